@@ -1,4 +1,4 @@
-"""Events that start one run together: how a trigger gathers them, and a batch of them."""
+"""Event batching: a trigger's batching settings, and the batches that each start one run."""
 
 from __future__ import annotations
 
@@ -8,17 +8,20 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 
 EVENTS_MAX: Final = 1_000
-"""So many events start one run at most, or as many as are together so large:"""
+"""The most events in one batch. `BATCH_BYTES_MAX` also limits their total size."""
 BATCH_BYTES_MAX: Final = 1 << 20
 
 
 class Intake(NamedTuple):
-    """How a trigger gathers events for the runs of a job; 0 where it does not.
+    """A trigger's settings for batching events into runs of a job; 0 disables a setting.
 
-    A batch starts once nothing came for `debounce_us`, at the latest `within_us` after its first
-    event, or once it has `most`; and `throttle_us` after the one before at the soonest, and not
-    before `from_us`. With `steps` it takes a sequence of so many events, within `within_us`; where
-    it `waits` for that to be over, others may call it off.
+    A batch starts when no event has arrived for `debounce_us`, at the latest `within_us` after its
+    first event, or as soon as it holds `most` events. It never starts sooner than `throttle_us`
+    after the previous batch, or before `from_us`.
+
+    If `steps` is set, the trigger needs a sequence of that many events within `within_us`. If
+    `waits` is set, it waits until that period ends, and other events can cancel the sequence
+    meanwhile.
     """
 
     trigger: str
@@ -33,15 +36,16 @@ class Intake(NamedTuple):
 
     @property
     def size(self) -> int:
-        """How many events a batch has at most."""
+        """The maximum number of events in one batch."""
         gathers = self.debounce_us or self.within_us or self.throttle_us
         return (self.most or EVENTS_MAX) if gathers else 1
 
 
 class EventBatch(Record, frozen=True, kw_only=True):
-    """Events, as JSON, that start the run `id` together, from `due_us` on and not before `from_us`.
+    """A batch of JSON-encoded events that together start the run `id`.
 
-    Until then further ones may join it that have the same `place`: their trigger and key.
+    The run starts once both `due_us` and `from_us` have passed. Until then, more events can join
+    the batch if they have the same `place`, which identifies their trigger and key.
     """
 
     id: ExecutionId
@@ -56,7 +60,7 @@ class EventBatch(Record, frozen=True, kw_only=True):
 
 
 class Begun(NamedTuple):
-    """The first events of a sequence; `run` is what they start once they are all there."""
+    """The events received so far of a sequence, which starts `run` once it is complete."""
 
     run: ExecutionId
     first_us: Instant
@@ -64,7 +68,7 @@ class Begun(NamedTuple):
 
 
 def due_us(intake: Intake, first_us: Instant, last_us: Instant) -> Instant:
-    """When a batch starts that has room for more, if nothing more comes.
+    """Return when a batch that is not full starts, if no more events arrive.
 
     >>> due_us(Intake("", "", debounce_us=5, within_us=8), 0, 2)
     7

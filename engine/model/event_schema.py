@@ -1,4 +1,4 @@
-"""JSON Schemas by which events are checked."""
+"""Validation of event data against JSON Schemas."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ if TYPE_CHECKING:
 
 
 def validator_of(definition: Mapping[str, Any]) -> Validator:
-    """What checks values by a schema.
+    """Build a validator for a JSON Schema.
 
-    It fetches nothing, and its patterns take time in proportion to the text.
+    The validator never fetches remote schemas, and matches patterns in linear time.
 
     Raises:
-        ValueError: the definition is no schema.
+        ValueError: the definition is not a valid JSON Schema.
     """
-    # A client, which has no such library, only reads what a node has checked.
+    # Imported here because clients lack this library; they only read what a node has validated.
     from jsonschema_rs import RegexOptions, ValidationError, validator_for
 
     try:
@@ -25,17 +25,17 @@ def validator_of(definition: Mapping[str, Any]) -> Validator:
             dict(definition), offline=True, pattern_options=RegexOptions(), validate_formats=True
         )
     except ValidationError as error:
-        raise ValueError(f"is no JSON Schema: {error.message[:200]}") from None
+        raise ValueError(f"is not a valid JSON Schema: {error.message[:200]}") from None
 
 
 def fault_of(validator: Validator, data: Any) -> str:
-    """What is wrong with a value, and where; empty where it fits.
+    """Describe where and how a value violates a schema; return "" if it is valid.
 
     >>> fault_of(validator_of({"required": ["total"]}), {})
-    'data has a fault: "total" is a required property'
+    'data is invalid: "total" is a required property'
     """
     if validator.is_valid(data):
         return ""
-    fault = next(iter(validator.iter_errors(data)))
-    place = ".".join(["data", *map(str, fault.instance_path)])
-    return f"{place} has a fault: {fault.message[:300]}"
+    error = next(iter(validator.iter_errors(data)))
+    path = ".".join(["data", *map(str, error.instance_path)])
+    return f"{path} is invalid: {error.message[:300]}"

@@ -1,4 +1,4 @@
-"""The execution: one run of a job at one fire time, its attempts, and how it ends.
+"""Executions: a run of a job at one fire time, its attempts, and its outcome.
 
 pending ──► running ──► success | failed | cancelled | unknown
    ▲           │
@@ -16,7 +16,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record, Value
 
 ELSEWHERE: Final = 1 << 62
-"""The epoch of what runs elsewhere: no change of leadership loses it."""
+"""The epoch of attempts that run outside the nodes, which survive a change of leader."""
 EARLIER_RUN: Final = "an earlier run of the job"
 """The wait reason of a run in its job's queue."""
 GATEWAY_ERRORS: Final = frozenset({502, 504, 520, 524})
@@ -25,7 +25,7 @@ working. The last two are Cloudflare's."""
 
 
 class Status(StrEnum):
-    """Where an execution stands; the last five are final."""
+    """The status of a run. All except `pending` and `running` are final."""
 
     PENDING = "pending"
     RUNNING = "running"
@@ -37,7 +37,7 @@ class Status(StrEnum):
 
 
 class Trigger(StrEnum):
-    """Why an execution exists."""
+    """The reason why a run was created."""
 
     SCHEDULE = "schedule"
     MANUAL = "manual"
@@ -48,7 +48,10 @@ class Trigger(StrEnum):
 
 
 class AttemptOutcome(StrEnum):
-    """How one try ended. `lost`: its dispatcher died or lost its lease; nobody knows."""
+    """The outcome of one attempt.
+
+    `lost` means that its dispatcher died or lost its lease, so the real outcome is unknown.
+    """
 
     SUCCESS = "success"
     FAILED = "failed"
@@ -58,10 +61,10 @@ class AttemptOutcome(StrEnum):
 
 
 class Effect(StrEnum):
-    """What an experiment did to an attempt or a run.
+    """The effect that a chaos experiment had on an attempt or a run.
 
-    `failure`: only the experiment kept it from succeeding. `delay`: its outcome is its own, but its
-    duration is not.
+    With `failure`, only the experiment prevented success. With `delay`, the outcome is genuine but
+    the duration is not.
     """
 
     FAILURE = "failure"
@@ -69,11 +72,11 @@ class Effect(StrEnum):
 
 
 class Injection(Value, frozen=True, kw_only=True):
-    """The label of an attempt or a run that an experiment affected.
+    """The label on an attempt or a run that a chaos experiment affected.
 
     Attributes:
-        experiment: its `namespace/name`.
-        is_held: the attempt is not over. `effect` applies if it is cut short now.
+        experiment: the experiment's `namespace/name`.
+        is_held: the attempt has not finished. `effect` applies if it is interrupted now.
     """
 
     experiment: str
@@ -82,11 +85,12 @@ class Injection(Value, frozen=True, kw_only=True):
 
 
 class Exposure(Value, frozen=True, kw_only=True):
-    """What experiments have done to an open run.
+    """A record of how chaos experiments have affected an unfinished run.
 
     Attributes:
-        experiment: the latest that affected it.
-        failed_attempts: how many attempts in a row, from the first, were failed or are held.
+        experiment: the latest experiment that affected the run.
+        failed_attempts: the number of consecutive attempts, starting with the first, that
+            experiments failed or are holding.
     """
 
     experiment: str
@@ -94,10 +98,10 @@ class Exposure(Value, frozen=True, kw_only=True):
 
 
 class Change(Record, frozen=True, kw_only=True):
-    """What one execution sends otherwise than its job; None keeps what the job says.
+    """Overrides of a job's request for a single run; None keeps the job's value.
 
-    `headers` is the whole set that is sent; `timeout_us` is in microseconds. `options` are those of
-    a protocol other than HTTP, whose `url` is the address that they make.
+    `headers` replaces the whole set of headers, and `timeout_us` is in microseconds. `options`
+    applies to protocols other than HTTP; `url` is then the address derived from those options.
     """
 
     url: str | None = None
@@ -109,14 +113,18 @@ class Change(Record, frozen=True, kw_only=True):
 
 
 class Lease(Record, frozen=True, kw_only=True):
-    """An attempt is under way outside of the nodes, with whoever was heard of at `heard_us`.
+    """A lease on an attempt that is running outside the nodes, on a worker or its target.
 
-    Its time is over at `until_us`, and it is given up after `silence_us` without a word; 0 sets no
-    bound. Where there is a `worker`, that runs it, and is heard of for all that it runs. Else its
-    target works on: `status_url` says where that tells how far it is, sealed, and `ask_us` when it
-    is asked next. `steps` are those of the attempt so far. A command on a node can have a lease,
-    too. `stop_reason` is set while a command is being terminated; its run then ends as cancelled.
-    `expects_state` is set if the status URL is known to report a state in its response body.
+    `heard_us` is when the holder last reported. The attempt times out at `until_us`, and is
+    abandoned after `silence_us` without a report; 0 means no limit.
+
+    If `worker` is set, that worker runs the attempt, and each of its reports counts for all of its
+    attempts. Otherwise the target is still working: `status_url` is the encrypted URL that reports
+    its progress, and `ask_us` is the time of the next poll. `expects_state` is set if that URL is
+    known to report a state in its response body.
+
+    `steps` is the attempt's trace so far. A command on a node can also have a lease. `stop_reason`
+    is set while a command is being terminated; its run then ends as cancelled.
     """
 
     until_us: Instant = 0
@@ -131,7 +139,10 @@ class Lease(Record, frozen=True, kw_only=True):
 
 
 class Part(NamedTuple):
-    """Of which run of a workflow an execution is a step; `item` counts those of a list, from 0."""
+    """The workflow run and node of which a run is a step.
+
+    `item` is the zero-based index if the step runs once for each item of a list.
+    """
 
     run: ExecutionId
     node: str
@@ -139,20 +150,30 @@ class Part(NamedTuple):
 
 
 class Execution(Record, frozen=True, kw_only=True):
-    """An execution that is not over. All instants are microseconds UTC.
+    """A run that has not finished yet. All instants are microseconds UTC.
 
-    `attempt` is the number of the current or next attempt, from 1; `failures` counts those that
-    used up the retry policy (a lost attempt does not); `due_us` is when a pending one may start;
-    `planned_us` is the start that was drawn in the job's window, or when it waited for no other job
-    any more, 0 where neither was; `epoch` is the leadership under which the running attempt was
-    begun, `ELSEWHERE` for one that no node has in its hands; `said` is what such a run reported so
-    far. It is under a `lease`, or nobody here dispatched it: then it may have a name of its own,
-    `run`. `permits` are the keys of the places that it has, or waits for before it has begun;
-    `wants` are the labels of the worker that it waits for; `awaits` is the target that takes no
-    runs, while it waits for that, until `due_us` at most; `after` are the jobs of which it waits
-    for a run, as long. A pending one waits for one of these at a time, or for `due_us`. `waited`
-    says what it had to wait for. `part` says of which run it is a step, and `captures_output`
-    whether another step refers to its output.
+    A pending run waits for only one thing at a time: `permits`, `wants`, `awaits`, `after` or
+    `due_us`.
+
+    Attributes:
+        attempt: the number of the current or next attempt, starting at 1.
+        failures: the attempts that count against the retry policy; lost attempts do not.
+        due_us: the earliest time at which a pending run may start.
+        planned_us: the random start time within the job's window, or the time at which its
+            dependencies were met; 0 if neither applies.
+        epoch: the leadership epoch in which the running attempt started, or `ELSEWHERE` if no node
+            is running it. Such an attempt either has a `lease` or was not dispatched by Chronos.
+        run: the external name, if any, of a run that Chronos did not dispatch.
+        said: what a run outside the nodes has reported so far.
+        permits: the keys of the concurrency slots that the run holds, or waits for before it
+            starts.
+        waited: a description of what the run had to wait for.
+        wants: the labels of the worker that the run is waiting for.
+        awaits: the target that is not accepting runs, while this run waits for it. The wait ends at
+            `due_us` at the latest.
+        part: the workflow run of which this run is a step.
+        after: the jobs for whose runs this run is waiting, also until `due_us` at the latest.
+        captures_output: whether another step refers to this run's output.
     """
 
     id: ExecutionId
@@ -173,7 +194,7 @@ class Execution(Record, frozen=True, kw_only=True):
     change: Change | None = None
     backfill: str = ""
     asks_first: bool = False
-    """Whether the next attempt asks the target before it sends."""
+    """Whether the next attempt checks with the target before sending the request again."""
     run: str = ""
     said: str = ""
     permits: tuple[str, ...] = ()
@@ -184,19 +205,20 @@ class Execution(Record, frozen=True, kw_only=True):
     part: Part | None = None
     after: tuple[JobId, ...] = ()
     root: ExecutionId = ""
-    """For a step, the outermost workflow run, whose trace it is part of."""
+    """For a workflow step, the outermost workflow run, to whose trace the step belongs."""
     traceparent: str = ""
-    """The trace context of the request or event that started it."""
+    """The trace context of the request or event that started the run."""
     captures_output: bool = False
     has_yielded: bool = False
-    """Whether it released its permits to wait for its target, and needs them before it retries."""
+    """Whether the run released its permits to wait for its target, and needs them to retry."""
     exposure: Exposure | UnsetType = UNSET
 
     @property
     def injection(self) -> Injection | None:
-        """The run's label, if an experiment affected it.
+        """The run's label, if a chaos experiment affected it.
 
-        A failure is the experiment's only if it failed every attempt, so it hides no real one.
+        A failure is attributed to the experiment only if it failed every attempt, so that a real
+        failure is never hidden.
         """
         if self.exposure is UNSET:
             return None
@@ -206,12 +228,12 @@ class Execution(Record, frozen=True, kw_only=True):
 
     @property
     def failed_by(self) -> str:
-        """The experiment that alone keeps the run from succeeding; empty if there is none."""
+        """The chaos experiment that alone keeps the run from succeeding; empty if none does."""
         label = self.injection
         return label.experiment if label and label.effect is Effect.FAILURE else ""
 
     def exposed(self, experiment: str, *, fails_attempt: bool) -> Execution:
-        """A copy that records whether an experiment fails the current attempt."""
+        """Return a copy of the run that records whether an experiment fails this attempt."""
         before = min(self.exposure.failed_attempts if self.exposure else 0, self.attempt - 1)
         count = self.attempt if fails_attempt and before == self.attempt - 1 else before
         exposure = Exposure(experiment=experiment, failed_attempts=count)
@@ -219,29 +241,29 @@ class Execution(Record, frozen=True, kw_only=True):
 
     @property
     def is_admitted(self) -> bool:
-        """Whether it has started and holds all the permits that it needs."""
+        """Whether the run has started and holds all the permits that it needs."""
         return bool(self.started_us) and not self.has_yielded
 
     @property
     def in_line(self) -> bool:
-        """Whether it waits for places, and begins when they are free."""
+        """Whether the run is waiting for concurrency slots, and starts when they are free."""
         return bool(self.permits) and not self.is_admitted and not self.wants
 
     @property
     def is_queued(self) -> bool:
-        """Whether it waits for earlier runs of its job, because of `concurrency: queue`."""
+        """Whether the run waits for earlier runs of its job, because of `concurrency: queue`."""
         return self.waited == EARLIER_RUN and not self.started_us
 
     @property
     def is_timed(self) -> bool:
-        """Whether it begins at `due_us`, and not once something else is there."""
+        """Whether the run is pending and waits only for `due_us`."""
         return self.status is Status.PENDING and not (
             self.in_line or self.wants or self.awaits or self.after
         )
 
     @property
     def waits_for(self) -> str:
-        """What keeps it from its attempt, in words; empty where that is its time alone."""
+        """A description of what blocks the next attempt; empty if it is only waiting to be due."""
         is_kept = self.wants or self.awaits or not self.is_admitted
         return self.waited if self.status is Status.PENDING and is_kept else ""
 
@@ -252,24 +274,28 @@ class Execution(Record, frozen=True, kw_only=True):
 
     @property
     def is_reported(self) -> bool:
-        """Whether somebody else runs it, and only reports here."""
+        """Whether an external system performs the run and only reports it to Chronos."""
         return self.epoch == ELSEWHERE and self.lease is None
 
 
 class AttemptResult(Record, frozen=True, kw_only=True):
-    """What the dispatcher reports of one attempt.
+    """The dispatcher's report on one attempt.
 
-    `trace` is a JSON array of steps `[kind, offset_us, detail]` with kind one of schedule,
-    prepare, auth, request, response, retry, complete, error; `offset_us` counts from
-    `started_us`; `detail` is an object with secrets redacted. `response` is cut to a bound.
-    `reached` is False only where it is certain that the attempt had no effect: nothing of it left,
-    or its target says so. `is_ambiguous` marks a failure whose status code does not show whether
-    the attempt had its effect, such as that of a response that broke off.
-    `retry_after_us` is how long the target asks to be left alone after a failure, microseconds;
-    None where its answer will not change, so that it is not tried again. With a `lease` the
-    attempt is not over: its target works on. `output` is the value for later steps, encoded as in
-    `step_output.py`; it is set only if the execution has `captures_output`. `injected` is set
-    only by `engine/dispatch/disturbing.py`, never from a response.
+    Attributes:
+        response: the response body, truncated to a size limit.
+        trace: a JSON array of steps `[kind, offset_us, detail]`. `kind` is schedule, prepare, auth,
+            request, response, retry, complete or error; `offset_us` counts from `started_us`;
+            `detail` is an object with secrets redacted.
+        reached: False only if the attempt certainly had no effect, because nothing was sent or
+            because the target says so.
+        is_ambiguous: marks a failure whose status code does not show whether the attempt took
+            effect, such as an interrupted response.
+        retry_after_us: the delay, in microseconds, that the target requests after a failure. None
+            means that the response will not change, so there is no retry.
+        lease: set if the attempt has not finished because its target is still working.
+        output: the encoded value for later workflow steps. Set only if the run has
+            `captures_output`.
+        injected: set only by the dispatcher's fault injection, never from a response.
     """
 
     execution_id: ExecutionId
@@ -290,13 +316,13 @@ class AttemptResult(Record, frozen=True, kw_only=True):
 
     @property
     def is_injected_failure(self) -> bool:
-        """Whether an experiment failed the attempt. A plugin may have turned it into a success."""
+        """Whether an experiment failed the attempt and no plugin turned it into a success."""
         is_failure = self.injected is not UNSET and self.injected.effect is Effect.FAILURE
         return is_failure and self.outcome is not AttemptOutcome.SUCCESS
 
     @property
     def is_doubtful(self) -> bool:
-        """Whether nobody knows if the attempt had its effect."""
+        """Whether it is unknown if the attempt took effect on its target."""
         if self.outcome in (AttemptOutcome.SUCCESS, AttemptOutcome.CANCELLED):
             return False
         is_unanswered = not self.status_code or self.status_code in GATEWAY_ERRORS

@@ -1,8 +1,9 @@
-"""Expressions: how people say which events count, and what one step takes from another.
+"""CEL expressions, used to filter events and to pass values between workflow steps.
 
-They are written in CEL, Google's Common Expression Language, and evaluated by its makers' library.
-That ends what loops for long. What only names a value, such as `steps.list.output.rows`, is looked
-up here: so it may be large. A text may hold expressions as `${{ inputs.day }}`.
+Expressions are written in Google's Common Expression Language and evaluated by its official
+library, which aborts long loops. An expression that is only a path, such as
+`steps.list.output.rows`, is looked up directly, so its value may be large. A string can embed
+expressions as `${{ inputs.day }}`.
 """
 
 from __future__ import annotations
@@ -26,18 +27,21 @@ if TYPE_CHECKING:
     Select = Callable[[Mapping[str, Any]], Any]
 
 NAMES: Final = ("inputs", "variables", "steps", "item", "index", "run", "event", "events")
-"""What an expression may know; where it stands says which of them there are."""
+"""The variables that an expression may use. Which of them exist depends on its context."""
 LENGTH_MAX: Final = 1_000
 VALUES_MAX: Final = 100_000
 LOOPED_MAX: Final = 1_000
-"""Of as many values a loop makes a list in some 50 ms; it takes the square of their number."""
+"""The most input values for an expression with a loop.
+
+Building a list of this size takes about 50 ms, and the time grows quadratically.
+"""
 _PART: Final = r"""\.[A-Za-z_]\w*|\[(?:\d{1,9}|"[^"\\]*"|'[^'\\]*')\]"""
 _PATH: Final = re.compile(rf"\s*({'|'.join(NAMES)})((?:{_PART})*)\s*")
 _PARTS: Final = re.compile(_PART)
 _REFERENCE: Final = re.compile(
     rf"(?<![\w.])({'|'.join(NAMES)})\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
 )
-"""A name, the path that follows it, and what shows that the path's last part may be a method."""
+"""Matches a variable, its path, and any sign that the last segment may be a method call."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
@@ -46,25 +50,25 @@ _INTEGERS: Final = range(-(2**63), 2**63)
 
 
 class Faulty(ValueError):
-    """An expression that is none, or that has no value here; the message says why."""
+    """An expression is invalid or cannot be evaluated; the message gives the reason."""
 
 
 class _TooMany(Exception):
-    """An expression would go through more values than it may."""
+    """An expression's inputs contain more values than the limit allows."""
 
 
 def check(text: str) -> None:
-    """Check how an expression is written.
+    """Check the syntax of an expression.
 
     Raises:
-        Faulty: it is none.
+        Faulty: the expression is invalid.
     """
     if not _PATH.fullmatch(text):
         _compiled(text)
 
 
 def evaluate(text: str, known: Mapping[str, Any]) -> Any:
-    """The value of an expression, as JSON has it.
+    """Evaluate an expression and return its result as a JSON value.
 
     >>> evaluate("steps.count.output.rows[0]", {"steps": {"count": {"output": {"rows": [3]}}}})
     3
@@ -72,18 +76,18 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     True
 
     Raises:
-        Faulty: it is none, names what is not there, or takes too long.
+        Faulty: the expression is invalid, refers to a missing value, or takes too long.
     """
     path, select, loops, splits = _read(text)
     if path:
         return _found(path, known)
     program = _compiled(text)
     most = LOOPED_MAX if loops else VALUES_MAX
-    room = [most]
+    budget = [most]
     try:
-        named = _plain(select(known), room, splits)
+        named = _plain(select(known), budget, splits)
     except _TooMany:
-        message = f"{text[:60]!r} would go through more than {most:,} values; name one of them"
+        message = f"{text[:60]!r} would process more than {most:,} values; refer to a specific one"
         raise Faulty(message) from None
     except OverflowError:
         raise Faulty(f"{text[:60]!r} uses a number that is too large") from None
@@ -92,7 +96,7 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     except RuntimeError as error:
         raise Faulty(_reason(text, str(error))) from None
     value = result.plain_value()
-    if value is True or value is False:  # as most filters say
+    if value is True or value is False:  # the usual result of a filter
         return value
     if result.type().name() == "ERROR":
         raise Faulty(_reason(text, str(value)))
@@ -100,7 +104,7 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
 
 
 def filled(text: str, known: Mapping[str, Any]) -> str:
-    """A text with the values of its expressions in their places.
+    """Replace each expression in a string with its value.
 
     >>> filled("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
     'Mon: [1]'
@@ -109,22 +113,27 @@ def filled(text: str, known: Mapping[str, Any]) -> str:
 
 
 def pieces_of(
-    text: str, known: Mapping[str, Any], written: Callable[[str], str] = str
+    text: str, variables: Mapping[str, Any], written: Callable[[str], str] = str
 ) -> list[str]:
-    """A text split at its expressions: its own pieces at even indexes, their values at odd ones.
+    """Split a string into literal text (even indexes) and expression values (odd indexes).
 
     Args:
-        text: such as "/runs/${{ inputs.day }}".
-        known: by name, what they may use.
-        written: how a value, which is a text or JSON, stands in the text.
+        text: a string such as "/runs/${{ inputs.day }}".
+        variables: the variables available to the expressions, by name.
+        written: the function that escapes each value, given as text or JSON, for use in the string.
     """
     pieces = EXPRESSION.split(text)
-    pieces[1::2] = [written(as_text(evaluate(expression, known))) for expression in pieces[1::2]]
+    pieces[1::2] = [
+        written(as_text(evaluate(expression, variables))) for expression in pieces[1::2]
+    ]
     return pieces
 
 
-def json_pieces_of(text: str, known: Mapping[str, Any]) -> list[str]:
-    r"""The same for a text of JSON: what stands within quotes is escaped, what does not is a value.
+def json_pieces_of(text: str, variables: Mapping[str, Any]) -> list[str]:
+    r"""Split JSON text into literal pieces and the JSON-encoded values of its expressions.
+
+    An expression inside quotes is escaped as string content. Outside quotes it becomes a JSON
+    value.
 
     >>> print(*json_pieces_of('{"a": "${{ item }}", "b": ${{ item }}}', {"item": 'I "a"'}), sep="")
     {"a": "I \"a\"", "b": "I \"a\""}
@@ -132,26 +141,30 @@ def json_pieces_of(text: str, known: Mapping[str, Any]) -> list[str]:
     pieces, is_within = EXPRESSION.split(text), False
     for index in range(1, len(pieces), 2):
         is_within ^= len(re.findall(r'(?<!\\)(?:\\\\)*"', pieces[index - 1])) % 2 == 1
-        value = evaluate(pieces[index], known)
+        value = evaluate(pieces[index], variables)
         encoded = json.dumps(as_text(value) if is_within else value, ensure_ascii=False)
         pieces[index] = encoded[1:-1] if is_within else encoded
     return pieces
 
 
-def url_pieces_of(text: str, known: Mapping[str, Any]) -> list[str]:
-    """The same for a URL: a value stays within one path segment or query parameter.
+def url_pieces_of(text: str, variables: Mapping[str, Any]) -> list[str]:
+    """Split a URL into literal pieces and the percent-encoded values of its expressions.
+
+    Each value stays within one path segment or query parameter.
 
     >>> "".join(url_pieces_of("http://h/${{ item }}?q=${{ item }}", {"item": "a/b&c"}))
     'http://h/a%2Fb%26c?q=a%2Fb%26c'
 
     Raises:
-        Faulty: a value makes a path segment `.` or `..`, which no encoding can protect.
+        Faulty: a value makes a path segment `.` or `..`, which no encoding can make safe.
     """
-    pieces = pieces_of(text, known, partial(quote, safe=""))
+    pieces = pieces_of(text, variables, partial(quote, safe=""))
     actual, neutral = "".join(pieces), "x".join(pieces[::2])
     for segment, written in zip(_segments(actual), _segments(neutral), strict=True):
         if segment != written and unquote(re.split("[;#]", segment)[0]) in (".", ".."):
-            raise Faulty(f"a value would make {segment!r} a segment of the URL's path")
+            raise Faulty(
+                f"an expression's value would create the unsafe URL path segment {segment!r}"
+            )
     return pieces
 
 
@@ -160,12 +173,12 @@ def _segments(url: str) -> list[str]:
 
 
 def expressions_in(text: str) -> list[str]:
-    """The expressions that a text holds."""
+    """Return the expressions embedded in a string."""
     return EXPRESSION.findall(text)
 
 
 def as_text(value: Any) -> str:
-    """A value within a text.
+    """Format an expression's value for insertion into a string.
 
     >>> as_text("a"), as_text(None), as_text(True), as_text(1.0), as_text({"a": 1})
     ('a', '', 'true', '1.0', '{"a": 1}')
@@ -177,7 +190,8 @@ def as_text(value: Any) -> str:
 
 @cache
 def _env() -> Env:
-    # Of the extra `node`: chronosctl reads documents without it, and is fast to start.
+    # Imported here because it is in the `node` extra: chronosctl reads documents without it, and
+    # starts faster.
     from cel_expr_python import cel
     from cel_expr_python.ext import ext_strings
 
@@ -187,7 +201,11 @@ def _env() -> Env:
 
 @lru_cache(4_096)
 def _read(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
-    """The path that an expression is, a selector of its inputs, and whether it loops or splits."""
+    """Analyze an expression before evaluating it.
+
+    Return the match if it is a plain path, a function that selects its inputs, whether it loops,
+    and whether it splits strings.
+    """
     # Imported here because chronosctl only checks expressions.
     from engine.model.value_selection import selected, selection_of
 
@@ -195,18 +213,18 @@ def _read(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
     selection = selection_of(_paths(text, has_loops=loops is not None))
     return (
         path,
-        lambda known: selected(known, selection, known),
+        lambda variables: selected(variables, selection, variables),
         loops is not None,
         ".split(" in text,
     )
 
 
 def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
-    """The paths that an expression refers to, each as far as it is known before evaluation."""
+    """Yield the paths that an expression uses, as far as they are known before evaluation."""
     from engine.model.value_selection import Variable
 
-    for name, rest, call in _REFERENCE.findall(text):
-        parts = _REFERENCE_PARTS.findall(rest)
+    for name, suffix, call in _REFERENCE.findall(text):
+        parts = _REFERENCE_PARTS.findall(suffix)
         path: list[Key] = [name]
         for part in parts[:-1] if call else parts:
             inner = part[1:] if part[0] == "." else part[1:-1]
@@ -227,27 +245,27 @@ def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
 @lru_cache(4_096)
 def _compiled(text: str) -> Expression:
     if len(text) > LENGTH_MAX:
-        raise Faulty(f"an expression has at most {LENGTH_MAX:,} characters")
+        raise Faulty(f"an expression can have at most {LENGTH_MAX:,} characters")
     if not text.strip():
-        raise Faulty("an expression is missing")
+        raise Faulty("the expression is empty")
     try:
         return _env().compile(text)
     except RuntimeError as error:
         raise Faulty(_reason(text, str(error))) from None
 
 
-def _reason(text: str, said: str) -> str:
-    """What the library says, in one line and without its codes."""
-    line = _CODES.sub("", said.partition("\n")[0])
+def _reason(text: str, message: str) -> str:
+    """Reformat an error from the CEL library as one line without error codes."""
+    line = _CODES.sub("", message.partition("\n")[0])
     return f"{text.strip()[:60]!r}: {line[:1].lower()}{line[1:200]}"
 
 
-def _found(path: re.Match[str], known: Mapping[str, Any]) -> Any:
-    """What a path leads to."""
+def _found(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
+    """Return the value at a plain path such as `steps.list.output`."""
     name = path[1]
-    if name not in known:
+    if name not in variables:
         raise Faulty(f"there is no {name} here")
-    value = known[name]
+    value = variables[name]
     for part in _PARTS.findall(path[2]):
         key = part[1:] if part[0] == "." else part[1:-1].strip("\"'")
         is_index = part[0] == "[" and part[1].isdigit()
@@ -269,40 +287,41 @@ def _loaded(value: Any) -> Any:
     return {key: _loaded(child) for key, child in value.items()}
 
 
-def _plain(value: Any, room: list[int], splits: bool) -> Any:
-    """A value as CEL takes it: its integers have 64 bits.
+def _plain(value: Any, budget: list[int], splits: bool) -> Any:
+    """Convert a value to CEL input, in which integers are limited to 64 bits.
 
-    What it holds takes `room`, a text as much as it is long where it may be split.
+    Each nested value reduces the budget `budget` by one. If the expression splits strings, a string
+    reduces it by its length.
 
     Raises:
-        _TooMany: there is none left.
+        _TooMany: the budget is used up.
     """
     kind = type(value)
-    room[0] -= len(value) if splits and kind is str else 1
-    if room[0] < 0:
+    budget[0] -= len(value) if splits and kind is str else 1
+    if budget[0] < 0:
         raise _TooMany
     if kind is str:
         return value
     if kind is int:
         return value if value in _INTEGERS else float(value)
     if kind is dict or isinstance(value, Mapping):
-        return {str(key): _plain(one, room, splits) for key, one in value.items()}
+        return {str(key): _plain(child, budget, splits) for key, child in value.items()}
     if isinstance(value, list | tuple):
-        return [_plain(one, room, splits) for one in value]
+        return [_plain(child, budget, splits) for child in value]
     return value
 
 
 def _shown(value: Any) -> Any:
-    """A result as JSON has it."""
+    """Convert a CEL result to a JSON value."""
     if isinstance(value, datetime):
         return rfc3339(from_datetime(value))
     if isinstance(value, timedelta):
         sign = "-" if value < timedelta() else ""
         return sign + format_duration(abs(value) // timedelta(microseconds=1))
     if isinstance(value, Mapping):
-        return {as_text(key): _shown(one) for key, one in value.items()}
+        return {as_text(key): _shown(child) for key, child in value.items()}
     if isinstance(value, list | tuple):
-        return [_shown(one) for one in value]
+        return [_shown(child) for child in value]
     if isinstance(value, bytes | bytearray):
         return bytes(value).decode(errors="replace")
     if value is None or isinstance(value, str | bool | int | float):

@@ -1,6 +1,6 @@
-"""The faults that experiments may bring about: each is a row here.
+"""The table of faults that chaos experiments can inject.
 
-Those of targets act in `engine/dispatch/disturbing.py`, those of nodes in `app/operate/faults`.
+Target faults are injected by the dispatcher, and node faults by the affected node.
 """
 
 from __future__ import annotations
@@ -9,10 +9,11 @@ from typing import Final, NamedTuple
 
 
 class FaultKind(NamedTuple):
-    """What a fault does, in words for `{jobs}`, or for a `{node}` and its `{peers}`.
+    """A type of fault that a chaos experiment can inject.
 
-    Where it `costs_node`, the others must be able to go on without that one. What happens `once`
-    needs no end.
+    `words` describes the effect, with placeholders for `{jobs}`, or for a `{node}` and its
+    `{peers}`. If `costs_node` is set, the cluster must be able to continue without that node. A
+    fault with `once` is a single event, which does not need to be ended.
     """
 
     words: str
@@ -21,8 +22,8 @@ class FaultKind(NamedTuple):
     once: bool = False
 
 
-def _of_node(words: str, *, costs_node: bool = False, once: bool = False) -> FaultKind:
-    return FaultKind("{node} " + words, on_node=True, costs_node=costs_node, once=once)
+def _of_node(effect: str, *, costs_node: bool = False, once: bool = False) -> FaultKind:
+    return FaultKind("{node} " + effect, on_node=True, costs_node=costs_node, once=once)
 
 
 FAILS: Final = "fails"
@@ -37,12 +38,12 @@ FAULTS: Final = {
     SLOW: FaultKind("targets of {jobs} answer late"),
     LEADER: _of_node("hands over to another leader", once=True),
     "partition": _of_node("is cut off from {peers}", costs_node=True),
-    LATENCY: _of_node("hears {peers} late, and they it", costs_node=True),
+    LATENCY: _of_node("has a slow connection to {peers}", costs_node=True),
     "silence": _of_node("answers nobody", costs_node=True),
-    RESTART: _of_node("ends at once, and begins anew", costs_node=True, once=True),
+    RESTART: _of_node("stops abruptly and restarts", costs_node=True, once=True),
     "clock": _of_node("has its clock ahead", costs_node=True),
     "cpu": _of_node("has little CPU left"),
     "memory": _of_node("has little memory left"),
-    "disk-full": _of_node("finds no room for its history"),
+    "disk-full": _of_node("has no disk space for its history"),
     "disk-slow": _of_node("writes its history slowly"),
 }

@@ -1,9 +1,9 @@
-"""From a template and values to a job's document, and back from the document to the values.
+"""Renders a job template into a job document, and recovers the values from such a document.
 
-A value is written as its place asks: percent-encoded in the path and query of a URL (what is
-encoded already stays so in the path), as JSON in a body that the template writes as an object, as
-it is elsewhere. A text that is one placeholder and nothing else becomes the value itself, with its
-type.
+Each value is encoded for its position. It is percent-encoded in a URL's path and query (existing
+escapes in the path are preserved), JSON-encoded in a body that the template writes as an object,
+and unchanged elsewhere. A string that consists of a single placeholder becomes the value itself,
+with its type.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ _TEXTS_OF: Final = ("headers", "auth")
 
 Path: TypeAlias = tuple[str, ...]
 Write: TypeAlias = Callable[[str, Any], str]
-"""How a value is written into a text: the name of its variable and the value."""
+"""A function that formats a template variable as text, given its name and value."""
 
 
 def placeholders(tree: Any, path: str = "") -> Iterator[tuple[str, str]]:
-    """Every placeholder of a document: the path of its text, and the variable's name."""
+    """Yield the field path and variable name of each placeholder in a document."""
     if isinstance(tree, str):
         for name in PLACEHOLDER.findall(tree):
             yield path, name
@@ -42,7 +42,10 @@ def placeholders(tree: Any, path: str = "") -> Iterator[tuple[str, str]]:
 
 
 def fill(template: Template, values: Mapping[str, Any]) -> Document:
-    """The job's document with each placeholder replaced; every variable used has a value."""
+    """Return a template's job document with its placeholders replaced by values.
+
+    Every variable that the template uses must have a value.
+    """
     document: Document = {}
     for key, value in template.job.items():
         is_object = isinstance(value, Mapping)
@@ -61,7 +64,7 @@ def fill(template: Template, values: Mapping[str, Any]) -> Document:
 def _dispatch(
     template: Template, dispatch: Mapping[str, Any], values: Mapping[str, Any]
 ) -> Document:
-    """What is done by other protocols: a text of theirs may be written as the JSON that it is."""
+    """Render a template's `dispatch` section, where string options may be written as JSON."""
     document = {}
     for name, value in dispatch.items():
         if name == "http" and isinstance(value, Mapping):
@@ -69,19 +72,19 @@ def _dispatch(
             continue
         document[name] = _filled(value, values)
         if name in PROTOCOLS and isinstance(value, Mapping):
-            kinds = {key: one.annotation for key, one in PROTOCOLS[name].model_fields.items()}
+            kinds = {key: field.annotation for key, field in PROTOCOLS[name].model_fields.items()}
             document[name] = {
-                key: _as_option(one, kinds.get(key)) for key, one in document[name].items()
+                key: _as_option(option, kinds.get(key)) for key, option in document[name].items()
             }
     return document
 
 
 def _as_option(value: Any, kind: Any) -> Any:
-    """A value as an option of this type is read."""
+    """Convert a rendered value to the type of the protocol option that receives it."""
     if kind is str:
         return _body(value, form=False) if isinstance(value, Mapping | list) else as_text(value)
     if kind == dict[str, str] and isinstance(value, Mapping):
-        return {name: as_text(one) for name, one in value.items()}
+        return {name: as_text(item) for name, item in value.items()}
     return value
 
 
@@ -101,10 +104,10 @@ def _webhook(template: Template, webhook: Mapping[str, Any], values: Mapping[str
 
 def _filled(tree: Any, values: Mapping[str, Any]) -> Any:
     if isinstance(tree, str):
-        whole = PLACEHOLDER.fullmatch(tree.strip())
-        if whole:
-            return values[whole[1]]
-        return PLACEHOLDER.sub(lambda found: as_text(values[found[1]]), tree)
+        full_match = PLACEHOLDER.fullmatch(tree.strip())
+        if full_match:
+            return values[full_match[1]]
+        return PLACEHOLDER.sub(lambda match: as_text(values[match[1]]), tree)
     if isinstance(tree, Mapping):
         return {key: _filled(value, values) for key, value in tree.items()}
     if isinstance(tree, list):
@@ -113,7 +116,7 @@ def _filled(tree: Any, values: Mapping[str, Any]) -> Any:
 
 
 def as_text(value: Any) -> Any:
-    """A value as it reads inside a text; what is no scalar stays, for the job's parser to refuse.
+    """Format a scalar as text. Other values are left for the job parser to reject.
 
     >>> as_text(True), as_text(5), as_text("x")
     ('true', '5', 'x')
@@ -124,10 +127,10 @@ def as_text(value: Any) -> Any:
 
 
 def _url(template: Template, text: str, values: Mapping[str, Any]) -> str:
-    """The URL: addresses and hosts as they are, everything after them percent-encoded.
+    """Render a template's URL, percent-encoding the values that come after the host.
 
-    In the path a slash stays, and so does a percent sign: `%2F` is how one writes a slash that is
-    no step of the path.
+    In the path, slashes and percent signs are left as they are, so that users can write `%2F` for a
+    slash that does not separate segments.
     """
     written = []
     for position, piece in enumerate(_pieces(text)):
@@ -144,7 +147,7 @@ def _url(template: Template, text: str, values: Mapping[str, Any]) -> str:
 
 
 def _pieces(text: str) -> list[str]:
-    """The text between placeholders, and their names, in turn."""
+    """Split a string into alternating literal text and placeholder names."""
     return PLACEHOLDER.split(text)
 
 
@@ -165,23 +168,23 @@ def _body(tree: Any, form: bool) -> str:
     return json.dumps(tree, ensure_ascii=False)
 
 
-# ---- back ---------------------------------------------------------------------------------------
+# Recovering values from a rendered document
 
 
 def recover(template: Template, document: Mapping[str, Any]) -> dict[str, str]:
-    """What the values must have been, as text, where the document still shows them.
+    """Infer, as text, the template values from which a job document was rendered.
 
-    A text that was edited since tells nothing; a value that two places tell differently is not
-    told at all.
+    Fields that were edited afterwards are ignored. A variable is omitted if two fields imply
+    different values for it.
     """
-    told: dict[str, set[str]] = {}
+    candidates: dict[str, set[str]] = {}
     for name, value in _told(template, template.job, document, ()):
-        told.setdefault(name, set()).add(value)
-    return {name: values.pop() for name, values in told.items() if len(values) == 1}
+        candidates.setdefault(name, set()).add(value)
+    return {name: values.pop() for name, values in candidates.items() if len(values) == 1}
 
 
 def _told(template: Template, written: Any, live: Any, path: Path) -> Iterator[tuple[str, str]]:
-    if isinstance(written, Mapping | list) and isinstance(live, str):  # a body, as it is sent
+    if isinstance(written, Mapping | list) and isinstance(live, str):  # a serialized request body
         live = _read_body(live, _is_form(template.job.get("webhook", {})))
     if isinstance(written, Mapping) and isinstance(live, Mapping):
         for key, value in written.items():
@@ -201,9 +204,9 @@ def _matched(written: str, live: str, decode: Callable[[str], str]) -> Iterator[
     if not names:
         return
     pattern = "(.*?)".join(re.escape(text) for text in pieces[::2])
-    found = re.fullmatch(pattern, live, re.DOTALL)
-    if found:
-        for position, (name, value) in enumerate(zip(names, found.groups(), strict=True)):
+    match = re.fullmatch(pattern, live, re.DOTALL)
+    if match:
+        for position, (name, value) in enumerate(zip(names, match.groups(), strict=True)):
             is_address = position == 0 and not pieces[0]
             yield name, value if is_address else decode(value)
 

@@ -1,8 +1,10 @@
-"""A finding: what a detector says is unusual about a job's runs, and what people made of it.
+"""Anomalies: unusual runs that a detector found in a job, and how users responded.
 
 open ──► acknowledged ──► resolved
   │            │              ▲
-  └──► muted ──┴──────────────┘   resolved by a person, or by itself once the runs are usual again
+  └──► muted ──┴──────────────┘
+
+An anomaly is resolved by a user, or automatically once the job's runs return to normal.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from engine.core.ids import ExecutionId, Instant, JobId
 
 
 class FindingState(StrEnum):
-    """What became of a finding; `muted` hides it until it ends."""
+    """The state of an anomaly. `muted` hides the anomaly until it ends."""
 
     OPEN = "open"
     ACKNOWLEDGED = "acknowledged"
@@ -24,23 +26,26 @@ class FindingState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """One episode of unusual runs of a job, as one detector sees it.
+    """An anomaly: one episode of unusual runs of a job, reported by one detector.
 
     Attributes:
-        id: a hash of job, detector and first run, so that who reports it again adds nothing.
+        id: a hash of the job, detector and first run, so that repeated reports create no
+            duplicates.
         signal: duration, failures, cadence or mixed.
-        first_us: fire time of the first unusual run, microseconds UTC.
-        last_us: that of the latest.
-        runs: how many runs left the band.
-        score: how far the worst of them was, in halves of the band; 1 is its edge.
-        value: what the worst run measured, in `unit`; `low` and `high` were its band.
-        execution_id: the worst run.
-        evidence: the same in words.
-        by: who changed the state last; empty while nobody has.
-        note: why they did.
-        job_name: of an imported job that this cluster does not have; empty for its own jobs.
-        namespace: likewise.
-        recorded_us: when a finding of an imported job was recorded: its runs may be years old.
+        first_us: the fire time of the first unusual run, in microseconds UTC.
+        last_us: the fire time of the latest unusual run.
+        runs: the number of runs outside the expected range.
+        score: the worst run's deviation, in half-widths of the expected range; 1 is the edge of the
+            range.
+        value: the worst run's measurement, in `unit`; `low` and `high` are its expected range.
+        execution_id: the ID of the worst run.
+        evidence: a readable description of these measurements.
+        by: the user who last changed the state; empty if no user has.
+        note: that user's reason for the change.
+        job_name: the name of an imported job that is not in this cluster; empty for the cluster's
+            own jobs.
+        namespace: the namespace of such an imported job.
+        recorded_us: when an imported job's anomaly was recorded, since its runs may be years old.
     """
 
     id: str

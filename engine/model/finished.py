@@ -1,6 +1,6 @@
-"""An execution that ended elsewhere, as a person describes it, and what is wrong with it.
+"""Parsing and validation of runs that finished in another system and are being imported.
 
-Pure: the caller says what time it is. Jobs are named, not looked up.
+The functions are pure: the caller passes the current time, and job names are not looked up.
 """
 
 from __future__ import annotations
@@ -37,18 +37,19 @@ RUN_ID_MAX: Final = 500
 NUMBER_MAX: Final = 1_000_000
 CLOCKS_APART_US: Final = 60 * SECOND_US
 _JOINERS: Final = dict.fromkeys((0x200C, 0x200D))
-"""They stand within words of Persian and Hindi, and within emoji."""
-_TIME_HINT: Final = "RFC 3339 with its offset, such as 2026-01-31T09:00:00Z"
+"""Zero-width joiners and non-joiners, which occur in Persian and Hindi words and in emoji."""
+_TIME_HINT: Final = "an RFC 3339 time with a UTC offset, such as 2026-01-31T09:00:00Z"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FinishedRun:
-    """One execution that is over.
+    """A finished run that is imported from another system.
 
     Attributes:
-        job_id: set where the job was named by its id.
-        run_id: what tells the runs of one job and time apart, as the other system names them.
-        is_fire_time: whether `scheduled_us` was given; there is one run of a job for it.
+        job_id: set if the job was identified by its ID.
+        run_id: the other system's identifier, which distinguishes runs with the same job and time.
+        is_fire_time: whether `scheduled_us` was given explicitly. A job has only one run per fire
+            time.
     """
 
     namespace: str
@@ -67,21 +68,21 @@ class FinishedRun:
 
 
 def parse_finished(document: object, now_us: Instant, namespace: str = "default") -> FinishedRun:
-    """The execution that a document describes.
+    """Parse and validate a document that describes a finished run.
 
-    Without `scheduled_time` it was due when it started, or ended where no start is known.
-
-    Args:
-        document: an object with the fields of `FIELDS`.
-        now_us: executions end before it, give or take a minute between two clocks.
-        namespace: of a job that is named without one.
-
-    Raises:
-        InvalidDocument: every fault of it.
+    `scheduled_time` defaults to the start time, or to the completion time if the start is unknown.
 
     >>> parse_finished({"job_name": "shop/orders", "status": "success",
     ...     "completed_at": "2026-01-31T09:00:00Z"}, 1 << 60).namespace
     'shop'
+
+    Args:
+        document: an object with the fields in `FIELDS`.
+        now_us: the current time. Runs must have ended by then, allowing one minute of clock skew.
+        namespace: the namespace for a job name that has none.
+
+    Raises:
+        InvalidDocument: lists every problem in the document.
     """
     if not isinstance(document, Mapping):
         raise InvalidDocument([Problem("", "is not an object", 'such as {"job_name": ...}')])
@@ -89,7 +90,7 @@ def parse_finished(document: object, now_us: Instant, namespace: str = "default"
     job_id, space, name = reader.job(namespace)
     completed = reader.time("completed_at")
     if completed is None:
-        reader.fault("completed_at", "is missing", "when it ended: " + _TIME_HINT)
+        reader.fault("completed_at", "is missing", "give the time when it ended: " + _TIME_HINT)
     started = reader.time("started_at")
     scheduled = reader.time("scheduled_time")
     status = reader.word("status", STATUSES, None)
@@ -99,7 +100,9 @@ def parse_finished(document: object, now_us: Instant, namespace: str = "default"
     error = reader.text("error")
     run_id = reader.text("run_id")
     if len(run_id) > RUN_ID_MAX:
-        reader.fault("run_id", f"is longer than {RUN_ID_MAX} characters", "a short name or number")
+        reader.fault(
+            "run_id", f"is longer than {RUN_ID_MAX} characters", "use a short name or number"
+        )
     if completed is not None:
         reader.order(scheduled, started, completed, now_us)
     if reader.problems or completed is None:
@@ -126,7 +129,7 @@ def _first(*instants: Instant | None) -> Instant:
 
 
 class _Reader:
-    """Takes fields out of a document and gathers what is wrong with them."""
+    """Reads the fields of a finished run's document and collects validation problems."""
 
     def __init__(self, document: Mapping[Any, Any]):
         self.document = document
@@ -154,7 +157,7 @@ class _Reader:
             return job_id, space or namespace, name
         if not name.strip():
             self.fault(
-                "job_name", "is missing", "the job's name, or job_id for one of this cluster"
+                "job_name", "is missing", "give the job's name, or job_id for a job in this cluster"
             )
             return "", "", ""
         if "/" in name and not space:
@@ -165,7 +168,7 @@ class _Reader:
                 or "/" in text
                 or not text.translate(_JOINERS).isprintable()
             ):
-                hint = f"1 to {NAME_MAX} printable characters, no slash"
+                hint = f"use 1 to {NAME_MAX} printable characters and no slash"
                 self.fault(field, f"{_shown(text)} is not a name", hint)
         return "", space or namespace, name
 
@@ -179,13 +182,13 @@ class _Reader:
             self.fault(field, f"{_shown(value)} is not a time", _TIME_HINT)
             return None
 
-    def word(self, field: str, words: tuple[str, ...], default: str | None) -> str:
+    def word(self, field: str, choices: tuple[str, ...], default: str | None) -> str:
         value = self.document.get(field)
         if value in (None, "") and default is not None:
             return default
-        if value not in words:
+        if value not in choices:
             reason = "is missing" if value in (None, "") else f"{_shown(value)} is not a {field}"
-            self.fault(field, reason, "one of " + ", ".join(words))
+            self.fault(field, reason, "one of " + ", ".join(choices))
             return ""
         return str(value)
 
@@ -202,17 +205,17 @@ class _Reader:
         self, scheduled: Instant | None, started: Instant | None, completed: Instant, now: Instant
     ) -> None:
         if completed < 0:
-            self.fault("completed_at", "lies before 1970", "the time when it ended")
+            self.fault("completed_at", "lies before 1970", "give the time when it ended")
         if completed > now + CLOCKS_APART_US:
-            reason = f"{rfc3339(completed)} lies in the future"
-            self.fault("completed_at", reason, "only what is over can be imported")
+            reason = f"{rfc3339(completed)} is in the future"
+            self.fault("completed_at", reason, "only finished runs can be imported")
         if started is not None and not 0 <= started <= completed:
-            self.fault("started_at", "lies after the end", "started_at <= completed_at")
+            self.fault("started_at", "is after the end of the run", "started_at <= completed_at")
         if scheduled is not None:
             latest = completed if started is None else started + CLOCKS_APART_US
             if not 0 <= scheduled <= latest:
                 hint = "scheduled_time <= started_at"
-                self.fault("scheduled_time", "lies after it began", hint)
+                self.fault("scheduled_time", "is after the start of the run", hint)
 
 
 def _shown(value: object) -> str:

@@ -1,4 +1,4 @@
-"""Webhooks of others: who signs how, and which event a request is."""
+"""Incoming webhooks: verifies each sender's signature and converts requests to events."""
 
 from __future__ import annotations
 
@@ -15,14 +15,18 @@ from engine.model.signatures import SCHEMES, Hook, equal
 
 
 class Sender(NamedTuple):
-    """Whether a request is signed with a secret at a time, and its event's id and type."""
+    """The functions that handle one webhook sender's requests.
+
+    `is_signed` verifies a request against a secret at a given time. `event` extracts the event's ID
+    and type.
+    """
 
     is_signed: Callable[[str, Hook, Instant], bool]
     event: Callable[[Hook, Any], tuple[Any, Any]]
 
 
 def _by_gitlab(secret: str, hook: Hook, now: Instant) -> bool:
-    """By its signing token, or by the older one that it shows as it is."""
+    """Verify a GitLab webhook by its signature, or else by the legacy plain-text token."""
     if hook.said("webhook-signature"):
         return SCHEMES["standard"].is_signed(secret, hook, now)
     return equal(hook.said("x-gitlab-token"), secret)
@@ -51,12 +55,15 @@ def _in(data: Any, name: str) -> Any:
 
 
 def _of_headers(identity: str, kind: str = "") -> Callable[[Hook, Any], tuple[Any, Any]]:
-    """The id and the type where headers say them; the type else in the data."""
+    """Return a function that reads an event's ID and type from the named headers.
+
+    The type falls back to the `type` field of the payload.
+    """
     return lambda hook, data: (hook.said(identity), hook.said(kind) or _in(data, "type"))
 
 
 def _of_slack(_: Hook, data: Any) -> tuple[Any, Any]:
-    """Of its Events API."""
+    """Return the event ID and type of a request from the Slack Events API."""
     return _in(data, "event_id"), _in(_in(data, "event"), "type") or _in(data, "type")
 
 
@@ -79,14 +86,14 @@ SENDERS: Final[dict[SenderName, Sender]] = {
     "token": Sender(_by_token, _of_headers("idempotency-key")),
     "slack": Sender(SCHEMES["slack"].is_signed, _of_slack),
 }
-"""By the names that a trigger gives them; `token` is for all that can send a header."""
+"""Webhook senders by the name used in triggers. `token` suits any that can set a header."""
 
 
 def hook_event(name: SenderName, hook: Hook) -> Event | None:
-    """What a request says that was signed; None where it only tries the address.
+    """Convert a verified webhook request to an event; return None for a test ping.
 
     Raises:
-        InvalidDocument: its body is no JSON.
+        InvalidDocument: the request body is not JSON.
     """
     if hook.said("x-github-event") == "ping":
         return None
@@ -96,7 +103,9 @@ def hook_event(name: SenderName, hook: Hook) -> Event | None:
     try:
         data = msgspec.json.decode(body)
     except msgspec.DecodeError:
-        raise InvalidDocument([Problem("body", "is not JSON", "have it sent as JSON")]) from None
+        raise InvalidDocument(
+            [Problem("body", "is not JSON", "configure the sender to send JSON")]
+        ) from None
     except RecursionError:
         raise InvalidDocument([TOO_DEEP]) from None
     identity, kind = SENDERS[name].event(hook, data)
@@ -105,7 +114,7 @@ def hook_event(name: SenderName, hook: Hook) -> Event | None:
 
 
 def challenge_of(hook: Hook) -> str:
-    """What Slack wants to read back when it tries an address; empty where nothing is asked."""
+    """Return the challenge of a Slack URL verification request, or "" for other requests."""
     if b"url_verification" not in hook.body:
         return ""
     try:

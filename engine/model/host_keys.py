@@ -1,4 +1,4 @@
-"""By which keys an SSH server is known: what people write, in the forms that OpenSSH prints."""
+"""Parses the trusted host keys of an SSH server, in the formats that OpenSSH prints."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ _LINE: Final = re.compile(
     r"(?:(@cert-authority|@revoked)\s+)?(?:(\S+)\s+)??"
     r"((?:ssh|ecdsa|sk)-[A-Za-z0-9@.-]+\s+AAAA[A-Za-z0-9+/]+=*)(?:\s.*)?"
 )
-_FORMS: Final = "write SHA256:..., as ssh-keygen -lf prints it, or a line as in known_hosts"
+_FORMS: Final = "use a SHA256:... fingerprint from ssh-keygen -lf, or a known_hosts line"
 
 
 class HostKeys(NamedTuple):
-    """What is trusted: `fingerprints`, and `lines` as in known_hosts."""
+    """The trusted keys of an SSH server, as `fingerprints` and as known_hosts `lines`."""
 
     fingerprints: frozenset[str] = frozenset()
     lines: tuple[str, ...] = ()
 
 
 def read_host_keys(text: str) -> HostKeys:
-    """What somebody wrote, one a line; a key without the name of a host is that of any.
+    """Parse SSH host keys, one per line. A key without a host name matches any host.
 
     >>> read_host_keys("256 SHA256:" + "a" * 43 + " root@db1 (ED25519)").lines
     ()
@@ -29,17 +29,17 @@ def read_host_keys(text: str) -> HostKeys:
     ('* ssh-ed25519 AAAAC3Nz',)
 
     Raises:
-        ValueError: a line is neither.
+        ValueError: a line is neither a fingerprint nor a known_hosts entry.
     """
     fingerprints, lines = set(), []
     for number, line in enumerate(text.splitlines(), 1):
-        line = line.strip()  # noqa: PLW2901  # as all that follows wants it
-        if not line or line.startswith("#"):  # as ssh-keyscan says whom it asked
+        line = line.strip()  # noqa: PLW2901  # only the stripped line is used
+        if not line or line.startswith("#"):  # ssh-keyscan prints hosts as comments
             continue
-        if found := _FINGERPRINT.fullmatch(line):
-            fingerprints.add(found[1])
-        elif found := _LINE.fullmatch(line):
-            lines.append(" ".join(filter(None, (found[1], found[2] or "*", found[3]))))
+        if match := _FINGERPRINT.fullmatch(line):
+            fingerprints.add(match[1])
+        elif match := _LINE.fullmatch(line):
+            lines.append(" ".join(filter(None, (match[1], match[2] or "*", match[3]))))
         else:
-            raise ValueError(f"line {number} is no host key; {_FORMS}")
+            raise ValueError(f"line {number} is not a host key; {_FORMS}")
     return HostKeys(frozenset(fingerprints), tuple(lines))

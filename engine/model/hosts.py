@@ -1,7 +1,8 @@
-"""To which hosts a secret may be sent, and to which one a URL leads.
+"""Restricts secrets to their allowed hosts, and determines which host a URL points to.
 
-Programs read odd URLs differently, and who wants a secret writes odd ones. So only what all of them
-read alike has a place here; a secret that is for some hosts goes nowhere else.
+URL parsers disagree about unusual URLs, and an attacker could use that to obtain a secret. Only
+URLs that all parsers read the same way therefore resolve to a host here, and a restricted secret is
+never sent to any other URL.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _EXAMPLES: Final = "write api.example.com, *.example.com or 10.0.0.1:8443"
 
 
 class Place(NamedTuple):
-    """A host, in lower case and ASCII, and a port."""
+    """A lower-case ASCII host name or address, and a port."""
 
     host: str
     port: int
@@ -40,14 +41,18 @@ class Place(NamedTuple):
 
 
 class Bound(NamedTuple):
-    """A secret that is for some hosts only, as `namespace/name`."""
+    """A secret, named as `namespace/name`, and the only hosts to which it may be sent."""
 
     secret: str
     hosts: tuple[str, ...]
 
 
 class _Pattern(NamedTuple):
-    """A host of a secret; `port` is None where any will do, `below` where it is its subdomains."""
+    """A parsed entry in a secret's list of allowed hosts.
+
+    `port` is None if any port is allowed. `below` is set if the entry matches the host's
+    subdomains.
+    """
 
     host: str
     port: int | None
@@ -55,7 +60,7 @@ class _Pattern(NamedTuple):
 
 
 def place_of(url: str) -> Place | None:
-    r"""Where a URL leads; None where not all programs may read the same in it.
+    r"""Return a URL's host and port, or None if URL parsers might disagree about them.
 
     >>> place_of("https://api.example.com@Other.Test./run"), place_of("http://[::1]:81")
     (Place(host='other.test', port=443), Place(host='::1', port=81))
@@ -63,18 +68,18 @@ def place_of(url: str) -> Place | None:
     (None, None)
     """
     try:
-        found = _URL.fullmatch(sendable_url(url))
+        match = _URL.fullmatch(sendable_url(url))
     except ValueError:
         return None
-    if found is None:
+    if match is None:
         return None
-    scheme, written, digits = found.groups()
+    scheme, written, digits = match.groups()
     host, port = _one_spelling(written.lower()), int(digits or _PORTS[scheme.lower()])
     return Place(host, port) if host and 0 < port <= PORT_MAX else None
 
 
 def _one_spelling(host: str) -> str:
-    """A host as all of its spellings have it; empty for what is none, or a number written oddly."""
+    """Return the canonical form of a host; "" if it is invalid or a non-standard address."""
     try:
         if host.startswith("["):
             return str(IPv6Address(host[1:-1]))
@@ -88,57 +93,64 @@ def _one_spelling(host: str) -> str:
 
 @lru_cache(maxsize=4096)
 def read_host(text: str) -> _Pattern:
-    """What somebody wrote as a host of a secret.
+    """Parse an entry in a secret's list of allowed hosts.
 
     >>> read_host("*.Example.com:8443")
     _Pattern(host='example.com', port=8443, below=True)
 
     Raises:
-        ValueError: it is none.
+        ValueError: the text is not a valid host pattern.
     """
     below = text.startswith("*.")
     host = text[2:] if below else text
     if host.count(":") > 1 and "[" not in host:
         host = f"[{host}]"
-    place = place_of(f"http://{host}/") if _AUTHORITY.fullmatch(host) else None
-    if place is None or (below and not _is_name(place.host)):
-        raise ValueError(f"{text[:60]!r} is no host; {_EXAMPLES}")
-    return _Pattern(place.host, place.port if _PORT.search(host) else None, below)
+    endpoint = place_of(f"http://{host}/") if _AUTHORITY.fullmatch(host) else None
+    if endpoint is None or (below and not _is_name(endpoint.host)):
+        raise ValueError(f"{text[:60]!r} is not a valid host; {_EXAMPLES}")
+    return _Pattern(endpoint.host, endpoint.port if _PORT.search(host) else None, below)
 
 
 def _is_name(host: str) -> bool:
-    """Whether it is no address."""
+    """Return whether a host is a domain name rather than an IP address."""
     return ":" not in host and not _NUMBER.fullmatch(host.rpartition(".")[2])
 
 
-def _admits(hosts: Iterable[str], place: Place) -> bool:
+def _admits(hosts: Iterable[str], endpoint: Place) -> bool:
     for host, port, below in map(read_host, hosts):
-        is_host = place.host.endswith(f".{host}") if below else place.host == host
-        if is_host and port in (None, place.port):
+        is_host = endpoint.host.endswith(f".{host}") if below else endpoint.host == host
+        if is_host and port in (None, endpoint.port):
             return True
     return False
 
 
 def withheld(bounds: Iterable[Bound], url: str, named: Sequence[str] = ()) -> str:
-    """Why a request may not have the secrets that it carries; empty where it may.
-
-    Args:
-        bounds: those of the secrets that are for some hosts only.
-        url: where the request goes.
-        named: what its own `Host` headers say: servers of many go by these.
+    """Return why a request may not be sent with its secrets, or "" if it may.
 
     >>> withheld([Bound("default/slack", ("slack.com",))], "https://other.test/")
     'other.test:443 is not among the hosts of the secret default/slack'
+
+    Args:
+        bounds: the request's secrets that are restricted to certain hosts.
+        url: the request's URL.
+        named: the values of the request's own `Host` headers, by which shared servers route.
     """
-    place, scheme = place_of(url), url.partition("://")[0]
-    others = [place_of(f"{scheme}://{one}/") for one in named if _AUTHORITY.fullmatch(one)]
-    is_odd = len(others) < len(named)
+    endpoint, scheme = place_of(url), url.partition("://")[0]
+    header_hosts = [
+        place_of(f"{scheme}://{header}/") for header in named if _AUTHORITY.fullmatch(header)
+    ]
+    is_odd = len(header_hosts) < len(named)
     for secret, hosts in bounds:
-        if place is None:
-            return f"its host can be read in more than one way, and {secret} is for some only"
-        if not _admits(hosts, place):
-            return f"{place} is not among the hosts of the secret {secret}"
-        # Not repeated: what stands in a header may be a secret itself.
-        if is_odd or not all(other and _admits(hosts, other) for other in others):
+        if endpoint is None:
+            return (
+                f"its host can be read in more than one way, and the secret {secret} is "
+                "restricted to certain hosts"
+            )
+        if not _admits(hosts, endpoint):
+            return f"{endpoint} is not among the hosts of the secret {secret}"
+        # The message omits the header's value, which may itself be a secret.
+        if is_odd or not all(
+            header_host and _admits(hosts, header_host) for header_host in header_hosts
+        ):
             return f"its Host header is not among the hosts of the secret {secret}"
     return ""

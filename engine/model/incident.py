@@ -1,10 +1,10 @@
-"""An incident: something that is wrong, how long it lasts, and who was told.
+"""Incidents: a problem, its duration, and the notifications sent about it.
 
-open ──► acknowledged ──► resolved      by a person, or by itself once it is over
+open ──► acknowledged ──► resolved      by a user, or automatically on recovery
   └───────────────────────────▲
 
-Jobs of one namespace share an incident if they have a common cause, such as a target that is down.
-A workflow that fails because of a step shares the incident of that step.
+Jobs in one namespace share an incident if they have a common cause, such as a target that is down.
+A workflow that fails because of a step shares that step's incident.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
 
 TRACKING_LEVEL: Final = 4
-"""The log level that introduced affected jobs, namespaces of incidents, updates and reminders."""
+"""The log format level that added affected jobs, incident namespaces, updates and reminders."""
 
 
 class AlertKind(StrEnum):
-    """What can be wrong."""
+    """The type of problem that an alert reports."""
 
     FAILED = "failed"
     MISSED = "missed"
@@ -36,7 +36,7 @@ class AlertKind(StrEnum):
 
 
 class News(StrEnum):
-    """Why a message is sent."""
+    """The reason why a notification about an incident is sent."""
 
     OPENED = "opened"
     UPDATED = "updated"
@@ -46,11 +46,11 @@ class News(StrEnum):
 
 
 class Message(Record, frozen=True, kw_only=True):
-    """What a channel is sent; `id` is the same for whoever sends it again.
+    """A notification about an incident, for one channel. All instants are microseconds UTC.
 
-    It waits until `due_us` for its next attempt; without one it is delivered or given up, and
-    `error` says why the last attempt failed. `jobs` are the first few jobs that it reports. All
-    instants are microseconds UTC.
+    `id` stays the same when any node resends it. `due_us` is the time of the next delivery attempt,
+    or None once the message is delivered or abandoned. `error` says why the last attempt failed.
+    `jobs` holds the first few jobs that the message reports.
     """
 
     id: str
@@ -68,12 +68,13 @@ class AffectedJob(Value, frozen=True, kw_only=True):
     """The state of one job in an incident. All instants are microseconds UTC.
 
     Attributes:
-        fire_us: the fire time of its latest recorded failure.
-        joined_us: when it became part of the incident.
-        recovered_us: when its recovery was noticed; 0 while it fails.
-        runs_disabled: it failed while it was disabled, so being disabled is not a recovery.
-        notified: the keys of the channels that were sent a message about it.
-        workflows: those that ran it as a step when it failed; their alert rules also report it.
+        fire_us: the fire time of the job's latest recorded failure.
+        joined_us: when the job became part of the incident.
+        recovered_us: when its recovery was noticed; 0 while it is still failing.
+        runs_disabled: the job failed while disabled, so being disabled does not count as recovery.
+        notified: the keys of the channels that were notified about the job.
+        workflows: the workflows that ran it as a step when it failed; their alert rules also report
+            it.
     """
 
     fire_us: Instant
@@ -87,12 +88,15 @@ class AffectedJob(Value, frozen=True, kw_only=True):
 
 
 class Incident(Record, frozen=True, kw_only=True):
-    """See the module. All instants are microseconds UTC, 0 where it has not happened.
+    """A problem that groups related alerts, tracked from opening to resolution.
 
-    `key` is the cause, by which further alerts join it. `jobs` are the first that are concerned,
-    and `jobs_total` counts them all. `last_us` is the fire time of the latest
-    alert, to a minute. `openings`
-    counts how often it came back soon after it was over. `by` and `note` are of who answered.
+    All instants are microseconds UTC, or 0 if the event has not happened.
+
+    `key` identifies the cause; later alerts with the same key join the incident. `jobs` holds the
+    first few affected jobs, and `jobs_total` counts all of them. `last_us` is the fire time of the
+    latest alert, accurate to a minute. `openings` increases each time the problem returns soon
+    after being resolved. `by` and `note` come from the user who responded.
+
     Incidents about failed or missed runs have the `namespace` of their jobs, and track each job in
     `affected`. After a reopening, that field can also hold recovered jobs that are not in `jobs`.
     """
@@ -118,31 +122,39 @@ class Incident(Record, frozen=True, kw_only=True):
 
     @property
     def is_open(self) -> bool:
-        """Whether it lasts."""
+        """Whether the incident is still unresolved."""
         return not self.resolved_us
 
     @property
     def state(self) -> str:
-        """Where it stands, in one word."""
+        """The incident's state: open, acknowledged or resolved."""
         if self.resolved_us:
             return "resolved"
         return "acknowledged" if self.acknowledged_us else "open"
 
     def recovered_us(self, job_id: JobId) -> Instant:
-        """When one of its jobs recovered; 0 if it has not, or is not tracked."""
+        """Return when a job in the incident recovered; 0 if it has not, or is not tracked."""
         job = self.affected.get(job_id)
         return job.recovered_us if job else 0
 
     def message(self, channel: str, news: News, at: Instant) -> Message:
-        """A message for a channel. Its id is fixed per opening, except for news that repeats."""
+        """Create a notification about this incident for a channel.
+
+        Its ID is fixed for each opening of the incident, except for updates and reminders, which
+        can repeat.
+        """
         subject = f"{news}:{at}" if news in (News.UPDATED, News.REMINDER) else news.value
         identity = message_id(self.id, self.openings, channel, subject)
         return Message(id=identity, channel=channel, news=news, made_us=at, due_us=at)
 
     def due(self, now: Instant) -> list[Message]:
-        """What is to be sent now; a channel hears the news in their order."""
+        """Return the notifications to send now: at most one per channel, to preserve order."""
         waits: dict[str, Message] = {}
         for message in self.messages:
             if message.due_us is not None:
                 waits.setdefault(message.channel, message)
-        return [one for one in waits.values() if one.due_us is not None and one.due_us <= now]
+        return [
+            message
+            for message in waits.values()
+            if message.due_us is not None and message.due_us <= now
+        ]

@@ -1,4 +1,4 @@
-"""The job: what a person wants run, and when. Frozen values; nothing here reads a clock."""
+"""Job definitions: what to run and when. All values are immutable, and none reads a clock."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from engine.timing.zones import find_zone
 
 SECOND_US = 1_000_000
 COMMAND: Final = "command"
-"""The protocol of jobs that run a line of a shell."""
+"""The protocol of jobs that run a shell command."""
 HEARTBEAT: Final = "heartbeat"
-"""The protocol of jobs that run elsewhere and report."""
+"""The protocol of jobs that run outside Chronos and report by pinging it."""
 WORKFLOW: Final = "workflow"
-"""The protocol of jobs whose runs are steps that follow each other."""
+"""The protocol of jobs that run a graph of steps."""
 COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"})
 """The protocols that start a process, which may run for days."""
 CALL_TIMEOUT_US_MAX: Final = 24 * 3600 * SECOND_US
@@ -36,7 +36,7 @@ COMMAND_TIMEOUT: Final = "24h"
 
 
 class Concurrency(StrEnum):
-    """What a fire does while an earlier execution of the job is open."""
+    """What happens at a fire time while an earlier run of the same job is unfinished."""
 
     ALLOW = "allow"
     FORBID = "forbid"
@@ -49,7 +49,7 @@ QUEUED_RUNS_MAX: Final = 100
 
 
 class MissedRunPolicy(StrEnum):
-    """What becomes of fire times that passed while nobody could decide them."""
+    """What happens to fire times that passed while the scheduler could not process them."""
 
     IGNORE = "ignore"
     EXECUTE_ONE = "execute_one"
@@ -57,24 +57,24 @@ class MissedRunPolicy(StrEnum):
 
 
 class WhenFull(StrEnum):
-    """What a fire time does for which a semaphore or its namespace's quotas leave no room."""
+    """What happens at a fire time if a semaphore or a namespace quota has no capacity left."""
 
     WAIT = "wait"
     SKIP = "skip"
 
 
 class AfterLastRun(StrEnum):
-    """What becomes of a job that will not fire again, once its last run is over."""
+    """What happens to a job with no more fire times once its last run has finished."""
 
     KEEP = "keep"
     DELETE = "delete"
 
 
 class WindowStart(StrEnum):
-    """Where in its window a job starts.
+    """How a job's start time is chosen within its start window.
 
-    DRAWN: at a moment drawn for each fire time, so that many jobs spread.
-    FIXED: at the fire time; the balancer may move the job within the window.
+    - DRAWN: at a random moment for each fire time, which spreads the load of many jobs.
+    - FIXED: at the fire time; the balancer may move the job within the window.
     """
 
     DRAWN = "drawn"
@@ -82,14 +82,14 @@ class WindowStart(StrEnum):
 
 
 class Guarantee(StrEnum):
-    """What is done where nobody knows whether an attempt had its effect.
+    """The delivery guarantee: what to do if it is unknown whether an attempt took effect.
 
-    That is: its dispatcher was lost, it timed out, or the connection broke after the request had
-    begun to leave. What the target answered is known, and a matter of the retry policy.
+    That is the case if the dispatcher was lost, the attempt timed out, or the connection broke
+    after sending began. If the target responded, the outcome is known and the retry policy applies.
 
-    AT_LEAST_ONCE: it is sent again, with the same execution id.
-    AT_MOST_ONCE: it is not sent again; the execution is unknown.
-    EFFECT_ONCE: the target is asked first, and it is sent again only if the target has not seen it.
+    - AT_LEAST_ONCE: send the request again with the same execution ID.
+    - AT_MOST_ONCE: do not send it again; the run ends as `unknown`.
+    - EFFECT_ONCE: check with the target, and send it again only if the target has not seen it.
     """
 
     AT_LEAST_ONCE = "at_least_once"
@@ -98,7 +98,7 @@ class Guarantee(StrEnum):
 
 
 class RetryPolicy(Value, frozen=True, kw_only=True):
-    """How often, and how far apart, a failed attempt is tried again; intervals in microseconds."""
+    """The attempt limit and backoff for retrying a failed run; intervals are microseconds."""
 
     max_attempts: int = 3
     initial_interval_us: int = SECOND_US
@@ -118,9 +118,9 @@ class WebhookAuth(Value, frozen=True, kw_only=True):
 
 
 class Acceptance(Value, frozen=True, kw_only=True):
-    """How long a target may work on that answered `202 Accepted`, in all and without a word.
+    """Time limits for a target that keeps working after responding `202 Accepted`.
 
-    `silence_us` 0 sets no bound.
+    `timeout_us` limits the total time, and `silence_us` the time without a report (0 for no limit).
     """
 
     timeout_us: int = 3600 * SECOND_US
@@ -128,15 +128,19 @@ class Acceptance(Value, frozen=True, kw_only=True):
 
 
 class Webhook(Value, frozen=True, kw_only=True):
-    """An HTTP call; `success_codes` holds single codes (int) and ranges ("200-299").
+    """The HTTP request that a job sends.
 
-    `status_url` answers whether the target has seen the execution that takes the place of
-    `{execution_id}` in it; a path is one at the host of `url`. Where there is a `connection`, as
-    `namespace/name`, both are paths at its URL. `retry_codes` are those worth another try, by
-    default all that may pass; `follow_redirects` is the node's to say where it is None.
-    `signing_keys` are names of secrets, by each of which it is signed. `cloudevent` has the
-    attributes of the CloudEvent that a run is sent as; see `engine/model/cloudevent.py`. Where
-    `accepted` says so, 202 means "not done yet".
+    Attributes:
+        success_codes: single status codes (int) and ranges ("200-299").
+        status_url: a URL that reports whether the target has seen a run, whose ID replaces
+            `{execution_id}`. A bare path is relative to the host of `url`.
+        cloudevent: the attributes of the CloudEvent as which each run is sent.
+        connection: a connection as `namespace/name`. If set, `url` and `status_url` are paths under
+            the connection's URL.
+        retry_codes: the status codes to retry; by default, all that may be temporary.
+        follow_redirects: None uses the node's setting.
+        signing_keys: the names of secrets, each of which signs the request.
+        accepted: if set, a 202 response means that the target has not finished yet.
     """
 
     url: str
@@ -155,10 +159,10 @@ class Webhook(Value, frozen=True, kw_only=True):
 
 
 class ReportOrder(Value, frozen=True, kw_only=True):
-    """A report that a job writes: its kind, and of which runs.
+    """The settings of a report job: the kind of report, and the runs that it covers.
 
-    It is about the `span_us` microseconds before the fire time, on the clock of the job's zone.
-    Empty filters leave all runs in; the tag's value "" stands for any.
+    The report covers the `span_us` microseconds before the fire time, measured in the job's time
+    zone. Empty filters match all runs, and the tag value "" matches any value.
     """
 
     kind: str
@@ -170,10 +174,10 @@ class ReportOrder(Value, frozen=True, kw_only=True):
 
 
 class Target(Value, frozen=True, kw_only=True):
-    """What a job's fires do by any other protocol; see `engine/model/targets`.
+    """The target of a job that uses a protocol other than HTTP.
 
-    `options` are as written, without defaults. `address` and `method` are what stands for a URL and
-    its method in the history.
+    `options` holds what the user wrote, without defaults. `address` and `method` are recorded in
+    the history instead of a URL and an HTTP method.
     """
 
     protocol: str
@@ -183,25 +187,33 @@ class Target(Value, frozen=True, kw_only=True):
 
 
 NO_RETRY_POLICY = "-retry_policy"
-"""In `JobSpec.written`: the user stated no retry policy, so an HTTP response that will not change
-ends the run. Jobs that earlier releases stored lack this mark, because they may have stated one."""
+"""The marker in `JobSpec.written` for a job whose user specified no retry policy.
+
+Such a job does not retry an HTTP response that will not change. Jobs stored by earlier releases
+lack the marker, because they may have specified a policy.
+"""
 
 
 class JobSpec(Value, frozen=True, kw_only=True):
-    """What a person writes, checked: the same value behind REST, YAML, CLI and console.
+    """A validated job definition, shared by the REST API, YAML files, CLI and console.
 
-    A fire calls `webhook`, or writes `report`, or does what `target` says, where there is one.
-    `window_us` is a permission: the job may start up to so long after its fire time; by
-    `window_start` it draws a moment in it, or leaves it to the balancer. What was missed longer ago
-    than `catch_up_us` is not made up for; None sets no bound. It observes the calendar named
-    `calendar`, if any, and `on_closed` says what becomes of fire times in its closures. `secrets`
-    are those that its webhook names, each as `namespace/name`, and so are `semaphores`, of which
-    each run takes a permit. `dependencies` are other jobs that it waits for. `region_config` says
-    in which regions it may run. `steps` are the requests of a workflow's own steps, by node.
-    `written` says what the values do not tell of what somebody wrote; see
-    `engine/model/written.py`. `has_escapes` is set if the request has literal text such as
-    `${!secret:NAME}`; see `engine/model/references.py`. The defaults are what an old log means by
-    saying nothing.
+    Each run calls `webhook`, unless `report` or `target` is set. The defaults must match what an
+    old log entry means when it omits a field.
+
+    Attributes:
+        window_us: how long after its fire time the job may start.
+        window_start: whether to start at a random moment in the window or leave that to the
+            balancer.
+        catch_up_us: missed fire times older than this are not caught up; None means no limit.
+        calendar: the name of the calendar that the job observes, if any.
+        on_closed: what happens to fire times during that calendar's closures.
+        secrets: the secrets that the webhook refers to, each as `namespace/name`.
+        semaphores: the semaphores from which each run takes a permit, each as `namespace/name`.
+        dependencies: the other jobs that this job waits for.
+        region_config: the regions in which the job may run.
+        written: details of what the user wrote that the values alone do not show.
+        steps: the requests of a workflow's inline steps, by node.
+        has_escapes: set if the request contains escaped literal text such as `${!secret:NAME}`.
     """
 
     name: str
@@ -238,14 +250,14 @@ class JobSpec(Value, frozen=True, kw_only=True):
     has_escapes: bool = False
 
     def fires(self, key: str, closures: Closures | None) -> Schedule:
-        """When a job of this spec fires, whether it is enabled or not.
+        """Return the schedule of a job with this spec, whether or not the job is enabled.
 
         Args:
-            key: the job's id.
-            closures: what the calendar closes that it observes; None where it observes none.
+            key: the job's ID.
+            closures: the closures of the job's calendar, or None if it observes no calendar.
 
         Raises:
-            InvalidDocument: the timing is at fault.
+            InvalidDocument: the timing settings are invalid.
         """
         schedule = schedule_of(self.timing, key)
         if closures is None:
@@ -253,15 +265,15 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return Observing(schedule, closures, self.on_closed, find_zone(self.timezone))
 
     def fires_like(self, other: JobSpec) -> bool:
-        """Whether jobs of both specs, with one id, would fire at the same times."""
-        mine, theirs = (
+        """Return whether both specs produce the same fire times for the same job ID."""
+        own_timing, other_timing = (
             (spec.timing, spec.calendar, spec.on_closed if spec.calendar else None)
             for spec in (self, other)
         )
-        return mine == theirs
+        return own_timing == other_timing
 
     def calls_like(self, other: JobSpec) -> bool:
-        """Whether the fires of both specs do the same."""
+        """Return whether both specs have the same webhook, report and target."""
         return (self.webhook, self.report, self.target) == (
             other.webhook,
             other.report,
@@ -270,7 +282,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
     @property
     def timing(self) -> Timing:
-        """Everything that decides when the job fires, apart from its id."""
+        """The settings that determine when the job fires, apart from its ID."""
         return Timing(
             text=self.schedule,
             timezone=self.timezone,
@@ -282,49 +294,49 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
     @property
     def depends_on(self) -> tuple[str, ...]:
-        """The jobs that it waits for, as `namespace/name`."""
+        """The jobs that this job waits for, as `namespace/name`."""
         return self.dependencies.depends_on if self.dependencies else ()
 
     @property
     def protocol(self) -> str:
-        """The name of the protocol that carries the job's attempts."""
+        """The name of the protocol used to dispatch the job's attempts."""
         if self.target:
             return self.target.protocol
         return "report" if self.report else "http"
 
     @property
     def calls_a_url(self) -> bool:
-        """Whether its fires are requests of HTTP."""
+        """Whether the job's runs are HTTP requests."""
         return self.protocol == "http"
 
     @property
     def runs_elsewhere(self) -> bool:
-        """Whether somebody else runs it, and reports: nothing is dispatched."""
+        """Whether this is a heartbeat job, which runs externally and is never dispatched."""
         return self.target is not None and self.target.protocol == HEARTBEAT
 
     @property
     def is_workflow(self) -> bool:
-        """Whether its runs are steps that follow each other."""
+        """Whether the job is a workflow."""
         return self.target is not None and self.target.protocol == WORKFLOW
 
     @property
     def has_target(self) -> bool:
-        """Whether its runs reach something by themselves; a workflow's steps do that for it."""
+        """Whether the job calls a target itself, unlike heartbeat jobs and workflows."""
         return not (self.runs_elsewhere or self.is_workflow)
 
     @property
     def parts(self) -> tuple[JobSpec, ...]:
-        """All that it sends: its own request, or those of its steps."""
+        """The specs of all requests that the job sends: its own, or those of its steps."""
         return tuple(self.steps.values()) if self.is_workflow else (self,)
 
     @property
     def has_at_most_once_request(self) -> bool:
-        """Whether its own request, or that of any of its steps, is `at_most_once`."""
+        """Whether the job's own request, or that of any of its steps, is `at_most_once`."""
         return any(part.guarantee is Guarantee.AT_MOST_ONCE for part in (self, *self.parts))
 
     @property
     def labels(self) -> tuple[str, ...]:
-        """Those of the worker that runs it, such as `host=db1`; none where the leader does."""
+        """The labels, such as `host=db1`, of the job's worker; empty if the leader runs the job."""
         if self.target is None or self.target.protocol != COMMAND:
             return ()
         labels = self.target.options.get("labels") or {}
@@ -332,7 +344,10 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
     @property
     def url(self) -> str:
-        """What a fire reaches: a URL, "report:weekly", or "http:etl/name/run" by a connection."""
+        """The job's target address: a URL, "report:weekly", or "http:etl/name/run".
+
+        The last form is a path under a connection.
+        """
         if self.target:
             return self.target.address
         if self.report:
@@ -342,7 +357,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
     @property
     def connection(self) -> str:
-        """The connection that its target names, as `namespace/name`; empty where it names none."""
+        """The connection that the job uses, as `namespace/name`; empty if it uses none."""
         if self.target is None:
             return self.webhook.connection
         name = self.target.options.get("connection", "")
@@ -350,18 +365,19 @@ class JobSpec(Value, frozen=True, kw_only=True):
 
     @property
     def method(self) -> str:
-        """How it is reached: the HTTP method, or "WRITE" for a report."""
+        """The method used to call the target, such as an HTTP method, or "WRITE" for a report."""
         if self.target:
             return self.target.method
         return "WRITE" if self.report else self.webhook.method
 
 
 class Job(Value, frozen=True, kw_only=True):
-    """A spec that the cluster knows.
+    """A job stored in the cluster: its spec, ID and version information.
 
-    `version` counts every edit; `generation` counts edits of the schedule, so that no fire time
-    of an old schedule is ever claimed again. `ping_key` is the random UUID in the ping URL of a
-    heartbeat job. It is empty for one created before log level 4, whose UUID derives from its id.
+    `version` counts every edit. `generation` counts edits of the schedule, so that a fire time of
+    an old schedule is never claimed again. `ping_key` is the random UUID in a heartbeat job's ping
+    URL. It is empty for jobs created before log format level 4, whose UUID is derived from their
+    ID.
     """
 
     id: JobId
@@ -375,7 +391,7 @@ class Job(Value, frozen=True, kw_only=True):
     ping_key: str = ""
 
     def planned_start(self, fire_us: Instant) -> Instant:
-        """When the run of a fire time is to start: then, or later in the window."""
+        """Return when a fire time's run should start: at that time, or later in the window."""
         spec = self.spec
         if not spec.window_us or spec.window_start is WindowStart.FIXED:
             return fire_us
@@ -383,17 +399,17 @@ class Job(Value, frozen=True, kw_only=True):
 
     @property
     def name(self) -> str:
-        """The name, unique within the namespace."""
+        """The job's name, unique within its namespace."""
         return self.spec.name
 
     @property
     def namespace(self) -> str:
-        """The namespace that the job lives in."""
+        """The namespace that contains the job."""
         return self.spec.namespace
 
 
 def unsaved(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id: JobId = "") -> Job:
-    """A job that no log has: somebody only looks at it, or sends its request."""
+    """Wrap a spec in a job that is not stored, to preview it or send its request."""
     return Job(
         id=job_id,
         spec=spec,
@@ -407,4 +423,4 @@ def unsaved(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id: Job
 
 
 Document = dict[str, Any]
-"""JSON as a person reads and writes it."""
+"""A JSON object in the form that users read and write."""

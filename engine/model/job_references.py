@@ -19,12 +19,12 @@ _STEP_TYPES: Final = ("job", "sub_workflow")
 
 
 def jobs_used_by(spec: JobSpec) -> frozenset[str]:
-    """The jobs that a job waits for or runs."""
+    """Return the jobs that a job depends on or runs as workflow steps."""
     return jobs_run_by(spec).union(spec.depends_on)
 
 
 def job_started_by(resource: Resource) -> str:
-    """The job that a trigger starts; empty for other kinds of resources."""
+    """Return the job that a trigger starts, or "" for other kinds of resources."""
     if resource.kind != "trigger":
         return ""
     return _qualified(resource.body.get("job"), resource.namespace)
@@ -39,7 +39,7 @@ def deletion_order(jobs: Iterable[Job]) -> list[Job]:
 
 
 def creation_order(documents: Sequence[Mapping[str, Any]]) -> list[int]:
-    """The indexes of job and workflow documents, each after those that it refers to.
+    """Return the indexes of job and workflow documents, with referenced ones first.
 
     The documents need not be valid, and duplicates are retained.
 

@@ -1,4 +1,4 @@
-"""A model card: what a trained model learned, how it was tested, and whether it is shown."""
+"""Model cards: what a trained model learned, how it tested, and whether users see it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ CARD_BYTES_MAX = 65_536
 
 
 class ModelKind(StrEnum):
-    """What a model foretells."""
+    """The quantity that a forecasting model predicts."""
 
     LOAD_RUNS = "load_runs"
     LOAD_BUSY = "load_busy"
@@ -21,7 +21,7 @@ class ModelKind(StrEnum):
 
 
 class Verdict(StrEnum):
-    """What the test of a model led to; with `baseline` the floor is shown in the model's place."""
+    """The outcome of testing a model. With `baseline`, a simple baseline is shown instead."""
 
     SHOWN = "shown"
     BASELINE = "baseline"
@@ -31,21 +31,21 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelCard:
-    """One training of one model.
+    """The record of one training of a forecasting model.
 
     Attributes:
-        id: a hash of job, kind and time.
-        job_id: whose runs it learned from; empty for the whole cluster.
-        version: counts the trainings of this kind and job; the machine gives it.
-        trained_at: microseconds UTC.
-        since_us: where the data began; 0 where there was none.
-        until_us: where the data ended.
-        rows: how many hours, slots or runs it learned from.
-        algorithm: the name of what is shown, or of what was not good enough.
-        why: the verdict in words.
-        metrics: of the test, by name.
-        numbers: the coefficients; what they mean is the algorithm's own. Only the latest version
-            of a kind and job keeps them.
+        id: a hash of the job, kind and time.
+        job_id: the job on whose runs the model was trained; empty for the whole cluster.
+        version: counts the trainings for this kind and job; assigned by the state machine.
+        trained_at: the time of training, in microseconds UTC.
+        since_us: the start of the training data; 0 if there was none.
+        until_us: the end of the training data.
+        rows: the number of hours, time slots or runs in the training data.
+        algorithm: the name of the algorithm that is shown, or of the one that was rejected.
+        why: a readable explanation of the verdict.
+        metrics: the test metrics, by name.
+        numbers: the coefficients, whose meaning depends on the algorithm. Only the latest version
+            for a kind and job retains them.
     """
 
     id: str
@@ -64,10 +64,10 @@ class ModelCard:
 
     @property
     def key(self) -> str:
-        """What it is a version of."""
+        """The job and model kind of which this card is a version."""
         return f"{self.job_id}/{self.kind.value}"
 
     @property
     def is_told(self) -> bool:
-        """Whether people are shown what it foretells, or its floor."""
+        """Whether users are shown predictions, from either the model or its baseline."""
         return self.verdict in (Verdict.SHOWN, Verdict.BASELINE)

@@ -7,17 +7,17 @@ from typing import Final
 from engine.core.value import Record
 
 REPOSITORY_PREFIX: Final = "repository:"
-"""Starts the name under which a Git repository writes, and so owns, its documents."""
+"""The prefix of the actor name under which a Git repository writes and owns its documents."""
 SUSPENSION_ALARM: Final = "resources are suspended because their owners lack permissions"
 """The title of the one alarm that suspended notification channels still receive."""
 
 
 class Ownership(Record, frozen=True, kw_only=True):
-    """Whose permissions a job or resource uses.
+    """The user or key whose permissions a job or resource uses.
 
-    `owner` is empty for one that an earlier release stored and that no owner was found for; `by`
-    is then its last editor before the upgrade, who may still become the owner.
-    `missing` describes a permission that the owner lacks, and is empty unless it is suspended.
+    `owner` is empty if an earlier release stored the job or resource and no owner was found. `by`
+    is then its last editor before the upgrade, who may still become the owner. `missing` describes
+    a permission that the owner lacks, and is empty unless the job or resource is suspended.
     """
 
     owner: str

@@ -1,4 +1,4 @@
-"""A parameter of a query: what `$name` in its text may be. Values are bound, never pasted."""
+"""Typed `$name` parameters of SQL queries. Values are always bound, never interpolated."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from engine.core.errors import InvalidDocument, Problem
 
 Value: TypeAlias = str | int | float | bool | datetime | date | None
 Given: TypeAlias = str | int | float | bool | None
-"""A value as JSON carries it."""
+"""A query parameter's value as it appears in JSON."""
 
 INTEGER_MAX: Final = 2**63 - 1
 _WORDS: Final = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
 class ParameterType(StrEnum):
-    """What a parameter holds; timestamps are UTC."""
+    """The type of a query parameter. Timestamps are UTC."""
 
     TEXT = "text"
     INTEGER = "integer"
@@ -42,7 +42,7 @@ EXAMPLES: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Parameter:
-    """What a saved query says of one `$name`; without a default the caller must give a value."""
+    """A saved query's declaration of one `$name` parameter; required if it has no default."""
 
     name: str
     type: ParameterType
@@ -56,102 +56,103 @@ _TOKENS: Final = re.compile(
       | (?<![\w$]) \$ (?P<name>[A-Za-z_]\w*)""",
     re.DOTALL | re.VERBOSE,
 )
-"""What may hold a $ that means nothing, and the parameter that means something."""
+"""Matches SQL parameters, and the quotes and comments in which `$` has no meaning."""
 
 
 def names_in(sql: str) -> list[str]:
-    r"""The parameters that a text names, in their order, each once; quotes and comments aside.
+    r"""Return the distinct parameter names in SQL, in order, ignoring quotes and comments.
 
     >>> names_in("SELECT '$no', $since -- $neither\n WHERE a = $Since AND b < $most")
     ['since', 'most']
     """
-    found = (token["name"] for token in _TOKENS.finditer(sql))
-    return list(dict.fromkeys(name.lower() for name in found if name))
+    names = (token["name"] for token in _TOKENS.finditer(sql))
+    return list(dict.fromkeys(name.lower() for name in names if name))
 
 
-def inferred(given: Given) -> ParameterType:
-    """The type that a value has where none is said: a text that is a date or a time is one.
+def inferred(value: Given) -> ParameterType:
+    """Infer a parameter's type from its value, recognizing dates and times in strings.
 
     >>> [inferred(one).value for one in (True, 3, 2.5, "x", "2026-01-31", "2026-01-31T09:00:00Z")]
     ['boolean', 'integer', 'double', 'text', 'date', 'timestamp']
     """
-    if isinstance(given, bool):
+    if isinstance(value, bool):
         return ParameterType.BOOLEAN
-    if isinstance(given, int):
+    if isinstance(value, int):
         return ParameterType.INTEGER
-    if isinstance(given, float):
+    if isinstance(value, float):
         return ParameterType.DOUBLE
     for kind in (ParameterType.DATE, ParameterType.TIMESTAMP):
         try:
-            typed(given or "", kind)
+            typed(value or "", kind)
         except ValueError:
             continue
         return kind
     return ParameterType.TEXT
 
 
-def typed(given: Given, kind: ParameterType) -> Value:
-    """The value to bind; None stays None, which is NULL.
+def typed(value: Given, kind: ParameterType) -> Value:
+    """Convert a parameter's value to its type for binding. None stays None (NULL).
 
     >>> typed("2026-01-31T10:00:00+01:00", ParameterType.TIMESTAMP)
     datetime.datetime(2026, 1, 31, 9, 0)
 
     Raises:
-        ValueError: it is none of that type.
+        ValueError: the value is not valid for that type.
     """
-    if given is None:
+    if value is None:
         return None
     if kind is ParameterType.TEXT:
-        return str(given).lower() if isinstance(given, bool) else str(given)
+        return str(value).lower() if isinstance(value, bool) else str(value)
     if kind is ParameterType.BOOLEAN:
-        return _boolean(given)
-    if isinstance(given, bool):
-        given = str(given)  # true is no number, and no date
+        return _boolean(value)
+    if isinstance(value, bool):
+        value = str(value)  # so that a boolean is rejected as a number or date
     if kind is ParameterType.INTEGER:
-        return _integer(given)
+        return _integer(value)
     if kind is ParameterType.DOUBLE:
-        number = float(given)
+        number = float(value)
         if not math.isfinite(number):
             raise ValueError("not finite")
         return number
-    if not isinstance(given, str):
-        given = str(given)  # which is no date, and is refused as one
+    if not isinstance(value, str):
+        value = str(value)  # so that a number is rejected as a date
     if kind is ParameterType.DATE:
-        return date.fromisoformat(given)
-    if len(given) <= len("2026-01-31"):
-        return datetime.fromisoformat(f"{date.fromisoformat(given)}T00:00:00")
-    moment = datetime.fromisoformat(given)
+        return date.fromisoformat(value)
+    if len(value) <= len("2026-01-31"):
+        return datetime.fromisoformat(f"{date.fromisoformat(value)}T00:00:00")
+    moment = datetime.fromisoformat(value)
     return moment if moment.tzinfo is None else moment.astimezone(UTC).replace(tzinfo=None)
 
 
-def _boolean(given: Given) -> bool:
-    word = str(given).strip().lower()
+def _boolean(value: Given) -> bool:
+    word = str(value).strip().lower()
     if word not in _WORDS:
         raise ValueError("no boolean")
     return _WORDS[word]
 
 
-def _integer(given: str | int | float) -> int:
-    if isinstance(given, float) and not given.is_integer():
+def _integer(value: str | int | float) -> int:
+    if isinstance(value, float) and not value.is_integer():
         raise ValueError("a fraction")
-    number = int(given)
+    number = int(value)
     if abs(number) > INTEGER_MAX:
         raise ValueError("too large")
     return number
 
 
-def checked(name: str, given: Any, kind: ParameterType) -> Value:
-    """The value to bind to `$name`.
+def checked(name: str, value: Any, kind: ParameterType) -> Value:
+    """Validate and convert the value to bind to `$name`.
 
     Raises:
-        InvalidDocument: it is none of that type; the problem names `parameters.<name>`.
+        InvalidDocument: the value is not valid for the type; the problem's field is
+            `parameters.<name>`.
     """
-    plain = given if given is None or isinstance(given, str | int | float) else str(given)
+    plain = value if value is None or isinstance(value, str | int | float) else str(value)
     try:
         return typed(plain, kind)
     except (ValueError, OverflowError):
         article = "an" if kind is ParameterType.INTEGER else "a"
-        shown = str(given)[:60]
-        reason = f"{shown!r} is not {article} {kind.value}"
+        excerpt = str(value)[:60]
+        reason = f"{excerpt!r} is not {article} {kind.value}"
         problem = Problem(f"parameters.{name}", reason, f"such as {EXAMPLES[kind]}")
         raise InvalidDocument([problem]) from None

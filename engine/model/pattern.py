@@ -1,7 +1,7 @@
-"""Regular expressions of people, which take a time that grows with the text and no faster.
+"""User-supplied regular expressions, matched in linear time.
 
-The engine is that of pydantic's own core: it never goes back over a text. What it may keep in mind
-at once is the pattern with its repetitions written out, so these are bounded, as is the text.
+The engine comes from pydantic-core and never backtracks. Its state grows with the size of the
+pattern once repetitions are expanded, so both that size and the input's length are limited.
 """
 
 from __future__ import annotations
@@ -22,41 +22,43 @@ _PART: Final = re.compile(
 
 
 class TooLong(ValueError):
-    """A text is longer than patterns look at."""
+    """The input is too long to be matched against a pattern."""
 
 
 class Pattern:
-    """A regular expression that is looked for anywhere in a text; `^` and `$` are its ends.
+    """A regular expression that matches anywhere in a string, unless anchored by `^` or `$`.
 
     Raises:
-        ValueError: it is none, or too large.
+        ValueError: the pattern is invalid or too large.
     """
 
     def __init__(self, text: str):
         if len(text) > PATTERN_MAX:
             raise ValueError(f"is longer than {PATTERN_MAX} characters")
         if weight(text) > WEIGHT_MAX:
-            raise ValueError(f"repeats more than {WEIGHT_MAX:,} parts in all; repeat fewer")
+            raise ValueError(
+                f"expands to more than {WEIGHT_MAX:,} parts; use smaller repetition counts"
+            )
         schema = core_schema.str_schema(pattern=text, regex_engine="rust-regex")
         try:
             self._validator = SchemaValidator(schema)
         except SchemaError as error:
-            raise ValueError(f"is no regular expression here: {_reason(error)}") from None
+            raise ValueError(f"is not a supported regular expression: {_reason(error)}") from None
 
     def is_in(self, text: str) -> bool:
-        """Whether a text has it.
+        """Return whether the pattern matches anywhere in a string.
 
         Raises:
-            TooLong: nobody looked.
+            TooLong: the string is too long to search.
         """
         if len(text) > TEXT_MAX:
-            raise TooLong(f"is longer than the {TEXT_MAX:,} characters that patterns look at")
+            raise TooLong(f"is longer than the {TEXT_MAX:,} characters that patterns can search")
         return self._validator.isinstance_python(text)
 
 
 @lru_cache(4_096)
 def pattern(text: str) -> Pattern:
-    """The pattern of a text, made once.
+    """Compile a regular expression, caching the result.
 
     >>> pattern("^https://").is_in("https://example.org"), pattern("b$").is_in("abc")
     (True, False)
@@ -65,20 +67,20 @@ def pattern(text: str) -> Pattern:
 
 
 def weight(text: str) -> int:
-    """How many parts a pattern has with its repetitions written out.
+    """Return the number of parts in a pattern once its repetitions are expanded.
 
     >>> weight("[a-z]{1,63}"), weight("(ab{2}){10}"), weight(r"[0-9]{4}-[0-9]{2}")
     (63, 30, 7)
     """
     sums, last = [0], 0
-    for found in _PART.finditer(text):
-        if found[0] == "(":
+    for match in _PART.finditer(text):
+        if match[0] == "(":
             sums.append(0)
-        elif found[0] == ")" and len(sums) > 1:
+        elif match[0] == ")" and len(sums) > 1:
             last = sums.pop()
             sums[-1] += last
-        elif found[1]:
-            times = max(int(found[1]), int(found[2] or 0), 1)
+        elif match[1]:
+            times = max(int(match[1]), int(match[2] or 0), 1)
             sums[-1] += last * (times - 1)
             last *= times
         else:
@@ -87,6 +89,6 @@ def weight(text: str) -> int:
 
 
 def _reason(error: SchemaError) -> str:
-    """The last line of what the engine says, which is the reason."""
+    """Extract the reason from a regex engine error, which is its last line."""
     lines = [line.strip() for line in str(error).splitlines() if line.strip()]
     return lines[-1].removeprefix("error: ").removeprefix("SchemaError: ")[:200]

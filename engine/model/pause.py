@@ -1,4 +1,4 @@
-"""A pause: the jobs of a scope do not run for a while, and everybody can see since when and why."""
+"""Pauses: periods in which some jobs do not run, with a visible start time and reason."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _NEVER: Final = 1 << 62
 
 
 class ScopeKind(StrEnum):
-    """Which jobs a pause is about."""
+    """The way in which a pause selects its jobs."""
 
     ALL = "all"
     NAMESPACE = "namespace"
@@ -24,9 +24,9 @@ class ScopeKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """Jobs: all of them, those of a namespace, those with a tag, or one by its id.
+    """The jobs that a pause covers: all jobs, a namespace, a tag, or a single job.
 
-    `value` is the namespace, `key=value` of the tag, or the id.
+    `value` is the namespace, the tag as `key=value`, or the job's ID.
     """
 
     kind: ScopeKind
@@ -36,7 +36,7 @@ class Scope:
         return f"{self.kind}:{self.value}" if self.value else self.kind.value
 
     def covers(self, job: Job) -> bool:
-        """Whether a job belongs to it."""
+        """Return whether a job is in this scope."""
         if self.kind is ScopeKind.JOB:
             return job.id == self.value
         if self.kind is ScopeKind.NAMESPACE:
@@ -49,10 +49,10 @@ class Scope:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pause:
-    """Fire times t with from_us <= t < until_us are decided as not run.
+    """A pause, which skips the fire times t with from_us <= t < until_us.
 
-    `until_us` is None while nobody has said when it ends; a resumption sets it. `changed_us` is
-    when somebody paused or resumed last.
+    `until_us` is None if the pause has no end yet; resuming sets it. `changed_us` is when a user
+    last paused or resumed.
     """
 
     id: str
@@ -64,7 +64,7 @@ class Pause:
     changed_us: Instant = 0
 
     def holds(self, instant: Instant) -> bool:
-        """Whether a fire time falls into it."""
+        """Return whether a fire time falls within the pause."""
         return self.from_us <= instant and (self.until_us is None or instant < self.until_us)
 
 
@@ -72,9 +72,9 @@ P = TypeVar("P", bound=Pause)
 
 
 def pause_of(pauses: Iterable[P], job: Job, instant: Instant) -> P | None:
-    """The pause that a fire time of a job falls into; of several the one that ends last."""
-    held = [one for one in pauses if one.holds(instant) and one.scope.covers(job)]
-    return max(held, key=_end, default=None)
+    """Return the pause that covers a job's fire time; if several do, the one that ends last."""
+    matching = [pause for pause in pauses if pause.holds(instant) and pause.scope.covers(job)]
+    return max(matching, key=_end, default=None)
 
 
 def _end(pause: Pause) -> Instant:

@@ -1,4 +1,4 @@
-"""The public document of a pause, and back."""
+"""Converts pauses to and from their API documents."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ _HINT = 'scope: "job:NAMESPACE/NAME", "tag:KEY:VALUE", "namespace:NAME" or "all"
 
 
 def parse_scope(text: str) -> Scope:
-    """The scope that a text names; of a job the reference as written, id or namespace/name.
-
-    Raises:
-        InvalidDocument: one Problem on the field "scope".
+    """Parse a pause's scope. A job reference (ID or namespace/name) is left as written.
 
     >>> str(parse_scope("tag:team:data")), str(parse_scope("tag:team=data"))
     ('tag:team=data', 'tag:team=data')
+
+    Raises:
+        InvalidDocument: with one problem, on the field "scope".
     """
     kind, _, value = text.strip().partition(":")
     value = value.strip()
@@ -44,16 +44,16 @@ def parse_scope(text: str) -> Scope:
 
 
 def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Instant) -> Pause:
-    """Check what a person wrote of a pause.
+    """Parse and validate a user's request for a pause.
 
     Args:
-        document: `scope`, and perhaps `from`, `until` or `for`, and `note`.
-        identity: the id that it gets.
-        by: who wrote it.
-        now_us: when it begins unless `from` says otherwise, microseconds UTC.
+        document: has `scope`, and optionally `from`, `until` or `for`, and `note`.
+        identity: the ID to give the pause.
+        by: the user who requests it.
+        now_us: the start of the pause unless `from` is given, in microseconds UTC.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: lists every problem in the document.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -69,13 +69,14 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
     from_us = now_us if start is None else start
     length = reader.duration("for", 0, low=1_000_000, high=PAUSE_US_MAX)
     if length and until is not None:
-        reader.fault("for", "stands beside until", "one of the two")
+        reader.fault("for", "cannot be combined with until", "remove one of the two")
     if length:
-        until = -(-(from_us + length) // 1_000_000) * 1_000_000  # whole seconds read better
+        # round up: whole seconds read better
+        until = -(-(from_us + length) // 1_000_000) * 1_000_000
     if start is not None and start < now_us:
-        reader.fault("from", "lies in the past", "a moment to come, or leave it out for now")
+        reader.fault("from", "is in the past", "give a future time, or leave it out to start now")
     if until is not None and until <= from_us:
-        reader.fault("until", "is not after its start", "a later moment")
+        reader.fault("until", "is not after the start of the pause", "a later moment")
     note = reader.text("note", most=NOTE_BYTES_MAX)
     reader.close()
     if problems:
@@ -84,7 +85,7 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
 
 
 def pause_document(pause: Pause, now_us: Instant, job_name: str = "") -> Document:
-    """A pause as the public sees it; `job_name` names the job of a scope that is one."""
+    """Return a pause's API document; `job_name` names the job if the scope is one job."""
     is_over = pause.until_us is not None and pause.until_us <= now_us
     state = "over" if is_over else "active" if pause.from_us <= now_us else "planned"
     return {
@@ -100,7 +101,7 @@ def pause_document(pause: Pause, now_us: Instant, job_name: str = "") -> Documen
 
 
 def pause_words(pause: Pause) -> str:
-    """Why a fire time that falls into it does not run.
+    """Describe a pause as the reason why a fire time was skipped.
 
     >>> pause_words(Pause(id="p", scope=Scope(ScopeKind.ALL), from_us=0, until_us=10**15,
     ...     note="upgrade", by="ann"))

@@ -1,7 +1,7 @@
-"""What can be permitted: `job:delete`, and patterns such as `job:*` and `*`.
+"""Permissions such as `job:delete`, and permission patterns such as `job:*` and `*`.
 
-Every kind brings `<kind>:create`, `read`, `update` and `delete`; those of people and their roles
-belong to `admin:`.
+Every resource kind adds `<kind>:create`, `read`, `update` and `delete`. Users and roles are covered
+by `admin:` permissions instead.
 """
 
 from __future__ import annotations
@@ -35,15 +35,18 @@ OWN: Final = {
     "worker": "run",
     "admin": "cluster users roles audit billing",
 }
-"""Beside those of kinds; `execution:create` brings runs from elsewhere, `event:create` sends
-events to triggers, `model:create` trains, and `worker:run` is what a worker takes runs by.
-`capture:read` shows what came to bins but for credentials, which `capture:reveal` shows, and
-`capture:send` sends anywhere that jobs of the namespace may call."""
+"""The permissions that exist in addition to those of resource kinds, as verbs by subject.
+
+`execution:create` imports runs, `event:create` sends events to triggers, `model:create` trains
+models, and `worker:run` lets a worker take runs. `capture:read` shows the requests in request bins
+without their credentials, and `capture:reveal` shows the credentials. `capture:send` sends a
+request to any host that the namespace's jobs may call.
+"""
 
 
 @lru_cache(10_000)
 def covers(pattern: str, permission: str) -> bool:
-    """Whether a pattern has a permission.
+    """Return whether a permission pattern matches a permission.
 
     >>> covers("job:*", "job:read"), covers("*", "admin:roles"), covers("job:read", "job:delete")
     (True, True, False)

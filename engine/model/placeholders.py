@@ -1,7 +1,7 @@
-"""Named parameters of a statement in SQL: `:name` stands for a value, which is sent apart from it.
+"""Converts `:name` parameters in SQL to a driver's placeholders, so values are sent separately.
 
-Only known names are parameters. Whatever else has a colon stays as it is written, and so does what
-stands in texts, names and comments.
+Only known names are parameters. Any other colon is left unchanged, as is everything inside string
+literals, quoted identifiers and comments.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 NAME: Final = r"[A-Za-z_][A-Za-z0-9_]*"
 _PARAMETER: Final = rf"(?<![\w:\]]):(?P<name>{NAME})"
-# Each alternative takes what it can and cannot fail later on: a text without an end costs no more.
+# Each alternative is greedy and cannot fail later, so unterminated strings cause no backtracking.
 _POSTGRESQL: Final = re.compile(
     r"(?<!\w)[eE]'(?:[^'\\]|\\.|'')*'?"
     r"|'(?:[^']|'')*'?"
@@ -38,32 +38,32 @@ _EDGE: Final = re.compile(r"/\*|\*/")
 
 
 class Placed(NamedTuple):
-    """A statement as a server reads it, and the names of the values that go with it, in order."""
+    """A SQL statement with positional placeholders, and the names of its values in order."""
 
     text: str
     names: tuple[str, ...]
 
 
-def for_postgresql(statement: str, known: Container[str]) -> Placed:
-    """With `$1` and so on, one for each name.
+def for_postgresql(statement: str, parameters: Container[str]) -> Placed:
+    """Replace `:name` parameters with PostgreSQL's `$1`, `$2`, ..., one for each name.
 
     >>> for_postgresql("SELECT :day::date, ':day', :day + :n", {"day", "n"})
     Placed(text="SELECT $1::date, ':day', $1 + $2", names=('day', 'n'))
     """
-    pieces, found = _divided(statement, known, _POSTGRESQL)
-    names = tuple(dict.fromkeys(found))
+    pieces, occurrences = _divided(statement, parameters, _POSTGRESQL)
+    names = tuple(dict.fromkeys(occurrences))
     marks = {name: f"${number}" for number, name in enumerate(names, 1)}
-    return Placed(_joined(pieces, [marks[name] for name in found]), names)
+    return Placed(_joined(pieces, [marks[name] for name in occurrences]), names)
 
 
-def for_mysql(statement: str, known: Container[str]) -> Placed:
-    """With `?`, one for each place.
+def for_mysql(statement: str, parameters: Container[str]) -> Placed:
+    """Replace each occurrence of a `:name` parameter with MySQL's `?`.
 
     >>> for_mysql("SELECT :day, 'it''s :day' -- :day", {"day"})
     Placed(text="SELECT ?, 'it''s :day' -- :day", names=('day',))
     """
-    pieces, found = _divided(statement, known, _MYSQL)
-    return Placed(_joined(pieces, ["?"] * len(found)), tuple(found))
+    pieces, occurrences = _divided(statement, parameters, _MYSQL)
+    return Placed(_joined(pieces, ["?"] * len(occurrences)), tuple(occurrences))
 
 
 def _joined(pieces: list[str], marks: list[str]) -> str:
@@ -71,31 +71,31 @@ def _joined(pieces: list[str], marks: list[str]) -> str:
 
 
 def _divided(
-    statement: str, known: Container[str], tokens: re.Pattern[str]
+    statement: str, parameters: Container[str], tokens: re.Pattern[str]
 ) -> tuple[list[str], list[str]]:
-    """What stands around the parameters, and their names."""
+    """Return the SQL fragments around a statement's parameters, and the parameters' names."""
     pieces, names = [], []
-    since = at = 0
-    while found := tokens.search(statement, at):
-        at = found.end()
-        if found["comment"]:
-            at = _after_comment(statement, at, nests=tokens is _POSTGRESQL)
-        elif quote := found["quote"]:
-            end = statement.find(quote, at)
-            at = end + len(quote) if end >= 0 else len(statement)
-        elif (name := found["name"]) and name in known:
-            pieces.append(statement[since : found.start()])
+    since = position = 0
+    while match := tokens.search(statement, position):
+        position = match.end()
+        if match["comment"]:
+            position = _after_comment(statement, position, nests=tokens is _POSTGRESQL)
+        elif quote := match["quote"]:
+            end = statement.find(quote, position)
+            position = end + len(quote) if end >= 0 else len(statement)
+        elif (name := match["name"]) and name in parameters:
+            pieces.append(statement[since : match.start()])
             names.append(name)
-            since = at
+            since = position
     return [*pieces, statement[since:]], names
 
 
-def _after_comment(statement: str, at: int, *, nests: bool) -> int:
+def _after_comment(statement: str, position: int, *, nests: bool) -> int:
     depth = 1
-    while depth and (edge := _EDGE.search(statement, at)):
-        at = edge.end()
+    while depth and (edge := _EDGE.search(statement, position)):
+        position = edge.end()
         if edge[0] == "*/":
             depth -= 1
         elif nests:
             depth += 1
-    return len(statement) if depth else at
+    return len(statement) if depth else position

@@ -1,4 +1,4 @@
-"""What a line for the shell is called by: the program that it runs, or the host that it asks."""
+"""Derives a short name for a shell command from the program it runs or the host it calls."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ LENGTH_MAX: Final = 100
 
 
 def program_of(command: str) -> str:
-    """The name of the program that a command runs, or of the host that it asks.
+    """Return the name of the program that a shell command runs, or of the host it calls.
 
-    Values are left out: they may be secrets.
+    Argument values are left out because they may be secrets.
 
     >>> program_of("[ -x /usr/sbin/backup ] && /usr/sbin/backup --all"), program_of("cd /srv")
     ('backup', 'cd')
@@ -27,7 +27,7 @@ def program_of(command: str) -> str:
         for word in _WORD.findall(command)
         if not _VALUE.search(word) and not word.startswith("-")
     ]
-    hosts = [found[1] for word in words if (found := _HOST.match(word))]
+    hosts = [match[1] for word in words if (match := _HOST.match(word))]
     words = [word for word in words if "://" not in word]
     paths = [word for word in words if "/" in word.strip("/") and not word.startswith("/dev/")]
     chosen = (paths or hosts or words or ["line"])[0]

@@ -1,4 +1,4 @@
-"""A saved query as a document: what REST, YAML and the command line carry."""
+"""Converts saved queries to and from the documents used by the REST API, YAML files and CLI."""
 
 from __future__ import annotations
 
@@ -17,30 +17,30 @@ TEXT_MAX: Final = 2_000
 _TEXTS: Final = ("title", "description", "namespace")
 _GIVEN: Final = ("name", "sql", *_TEXTS, "parameters", "chart")
 _KEPT: Final = ("owner", "version", "updated_at", "updated_by", "built_in")
-"""What an answer carries beside; it may be sent back, and is not read."""
+"""Fields that the server adds to responses. Clients may send them back, and they are ignored."""
 
 _OF_PARAMETER: Final = ("name", "type", "default", "description")
 _OF_CHART: Final = tuple(field.name for field in fields(Chart))
 
 
 def parse_query(document: Any) -> SavedQuery:
-    """The query that a document describes.
+    """Parse and validate the document of a saved query.
 
     Raises:
-        InvalidDocument: with every field at fault.
+        InvalidDocument: lists every invalid field.
     """
     if not isinstance(document, dict):
         raise InvalidDocument([Problem("body", "is not an object", '{"name": ..., "sql": ...}')])
     problems = _unknown("", document, (*_GIVEN, *_KEPT))
     name, sql = document.get("name", ""), document.get("sql", "")
     if not isinstance(name, str) or not NAME.fullmatch(name):
-        hint = "lower-case letters, digits, _ and -, 80 at most"
+        hint = "use at most 80 lower-case letters, digits, _ and -"
         problems.append(Problem("name", f"{str(name)[:80]!r} is not a name", hint))
     problems += faults_of_sql(document)
     for key in _TEXTS:
         text = document.get(key)
         if text is not None and (not isinstance(text, str) or len(text) > TEXT_MAX):
-            problems.append(Problem(key, f"is not a text of {TEXT_MAX} characters at most"))
+            problems.append(Problem(key, f"must be text of at most {TEXT_MAX} characters"))
     named = names_in(sql) if isinstance(sql, str) else []
     parameters = _parameters(document.get("parameters") or [], named, problems)
     chart = _chart(document.get("chart") or {}, problems)
@@ -51,7 +51,7 @@ def parse_query(document: Any) -> SavedQuery:
 
 
 def query_document(query: SavedQuery) -> Document:
-    """A saved query as the public sees it."""
+    """Return a saved query's API document."""
     chart = {name: getattr(query.chart, name) for name in _OF_CHART}
     return {
         "name": query.name,
@@ -61,12 +61,12 @@ def query_document(query: SavedQuery) -> Document:
         "sql": query.sql,
         "parameters": [
             {
-                "name": one.name,
-                "type": one.type.value,
-                "default": one.default,
-                "description": one.description,
+                "name": parameter.name,
+                "type": parameter.type.value,
+                "default": parameter.default,
+                "description": parameter.description,
             }
-            for one in query.parameters
+            for parameter in query.parameters
         ],
         "chart": chart if query.chart.kind else None,
         "owner": query.owner,
@@ -77,32 +77,32 @@ def query_document(query: SavedQuery) -> Document:
     }
 
 
-def values_of(query: SavedQuery, given: Document) -> Document:
-    """What to bind when a query is run: what the caller gave, and defaults for the rest."""
-    kinds = {one.name: one.type.value for one in query.parameters}
+def values_of(query: SavedQuery, arguments: Document) -> Document:
+    """Return the values to bind to a saved query: the caller's, plus defaults for the rest."""
+    kinds = {parameter.name: parameter.type.value for parameter in query.parameters}
     values: Document = {
-        one.name: {"type": one.type.value, "value": one.default}
-        for one in query.parameters
-        if one.default is not None
+        parameter.name: {"type": parameter.type.value, "value": parameter.default}
+        for parameter in query.parameters
+        if parameter.default is not None
     }
-    for name, value in given.items():
+    for name, value in arguments.items():
         kind = kinds.get(name.lower())
         typed = kind is not None and not isinstance(value, dict)
         values[name.lower()] = {"type": kind, "value": value} if typed else value
     return values
 
 
-def _unknown(where: str, document: Document, known: tuple[str, ...]) -> list[Problem]:
-    hint = "one of " + ", ".join(known)
+def _unknown(prefix: str, document: Document, allowed: tuple[str, ...]) -> list[Problem]:
+    hint = "one of " + ", ".join(allowed)
     return [
-        Problem(f"{where}{str(name)[:60]}", "is not a known field", hint)
+        Problem(f"{prefix}{str(name)[:60]}", "is not a known field", hint)
         for name in document
-        if name not in known
+        if name not in allowed
     ]
 
 
 def faults_of_sql(document: Document) -> list[Problem]:
-    """What is wrong with the field `sql` of a body, before DuckDB is asked."""
+    """Return the problems in a request's `sql` field that can be found without DuckDB."""
     sql = document.get("sql")
     if not isinstance(sql, str) or not sql.strip():
         reason = "is not a statement" if "sql" in document else "is missing"
@@ -117,33 +117,37 @@ def _parameters(documents: Any, named: list[str], problems: list[Problem]) -> tu
         hint = '[{"name": "since", "type": "date", "default": "2026-01-31"}]'
         problems.append(Problem("parameters", "is not a list", hint))
         return ()
-    found: dict[str, Parameter] = {}
-    for place, document in enumerate(documents):
-        where = f"parameters[{place}]"
+    parameters: dict[str, Parameter] = {}
+    for index, document in enumerate(documents):
+        path = f"parameters[{index}]"
         if not isinstance(document, dict):
-            problems.append(Problem(where, "is not an object", '{"name": "since", "type": "date"}'))
+            problems.append(Problem(path, "is not an object", '{"name": "since", "type": "date"}'))
             continue
-        problems += _unknown(f"{where}.", document, _OF_PARAMETER)
+        problems += _unknown(f"{path}.", document, _OF_PARAMETER)
         name = str(document.get("name", "")).lower()
-        if name not in named or name in found:
-            reason = "stands twice" if name in found else "does not stand in the statement as $name"
-            hint = "one of " + (", ".join(named) or "none: the statement names no parameter")
-            problems.append(Problem(f"{where}.name", f"{name[:60]!r} {reason}", hint))
+        if name not in named or name in parameters:
+            reason = (
+                "stands twice"
+                if name in parameters
+                else ("does not appear in the statement as $name")
+            )
+            hint = "one of " + (", ".join(named) or "none: the statement has no parameters")
+            problems.append(Problem(f"{path}.name", f"{name[:60]!r} {reason}", hint))
             continue
         try:
-            found[name] = _parameter(where, name, document)
+            parameters[name] = _parameter(path, name, document)
         except InvalidDocument as error:
             problems += error.problems
-    return tuple(found.values())
+    return tuple(parameters.values())
 
 
-def _parameter(where: str, name: str, document: Document) -> Parameter:
+def _parameter(path: str, name: str, document: Document) -> Parameter:
     default = document.get("default")
     kinds = [kind.value for kind in ParameterType]
     kind = meant(str(document.get("type") or inferred(default).value), kinds)
     if kind not in kinds:
         reason = f"{kind[:60]!r} is not a type"
-        raise InvalidDocument([Problem(f"{where}.type", reason, one_of(kind, kinds))])
+        raise InvalidDocument([Problem(f"{path}.type", reason, one_of(kind, kinds))])
     checked(name, default, ParameterType(kind))
     return Parameter(
         name=name,

@@ -1,4 +1,4 @@
-"""Reads one object of a document; gathers every fault with its path, its reason and a hint."""
+"""Reads typed fields from a document, collecting each problem with its path, reason and hint."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ from engine.core.ids import Instant
 
 TEXT_MAX: Final = 2000
 UNKNOWN_SHOWN: Final = 20
-"""So many fields that nobody knows are named, each with the nearest that is known."""
+"""The most unknown fields to report, each with the closest known field as a suggestion."""
 
 PAIRS_MAX: Final = 200
 PAIRS_BYTES_MAX: Final = 64 << 10
-"""Of an object of texts, such as tags or headers."""
+"""The size limit of a string mapping, such as tags or headers."""
 MOMENT_FIRST: Final = 0
 MOMENT_END: Final = 32_503_680_000_000_000
-"""From 1970 to before the year 3000, microseconds UTC."""
+"""Valid times range from 1970 to just before the year 3000, in microseconds UTC."""
 
 E = TypeVar("E", bound=StrEnum)
 T = TypeVar("T")
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
-"""What jobs and namespaces may be called."""
+"""The pattern for the names of jobs and namespaces."""
 _TRUTHS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 _NUMBER: Final = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _BETWEEN_WORDS: Final = re.compile(r"[\s_-]+")
 
 
 class Reader:
-    """Reads one object of a document and gathers problems under its path."""
+    """Reads the fields of one object in a document and collects problems under its path."""
 
     def __init__(self, document: object, path: str, problems: list[Problem]):
         self.path = path
@@ -50,20 +50,20 @@ class Reader:
             self.fault("", f"{shown(document)} is not an object", 'write {"key": value, ...}')
 
     def at(self, key: str) -> str:
-        """The path of a key from the document's root."""
+        """Return the path of a key from the document's root."""
         return f"{self.path}.{key}" if self.path and key else self.path or key
 
     def fault(self, key: str, reason: str, hint: str = "") -> None:
-        """Note what is wrong with a key."""
+        """Record a validation problem with a key."""
         self.problems.append(Problem(self.at(key), reason, hint))
 
     def take(self, key: str) -> Any:
-        """The value as it was written; None where there is none."""
+        """Return a key's raw value, or None if it is absent, and mark the key as known."""
         self.seen.add(key)
         return self.document.get(key)
 
     def text(self, key: str, default: str = "", *, most: int = TEXT_MAX) -> str:
-        """Text of at most `most` bytes in UTF-8."""
+        """Read a string field of at most `most` bytes in UTF-8."""
         value = self.take(key)
         if value is None:
             return default
@@ -74,12 +74,12 @@ class Reader:
             self.fault(key, f"is longer than {most} bytes", "shorten it")
             return default
         if "\x00" in value or not _encodable(value):
-            self.fault(key, "holds a character that is not text", "remove control characters")
+            self.fault(key, "contains a character that is not text", "remove control characters")
             return default
         return value
 
     def flag(self, key: str, default: bool) -> bool:
-        """True or false."""
+        """Read a boolean field."""
         value = self.take(key)
         if value is None:
             return default
@@ -91,12 +91,12 @@ class Reader:
         return value
 
     def number(self, key: str, default: T, low: float, high: float, kind: type[T]) -> T:
-        """A number of `kind` from `low` to `high`."""
+        """Read a numeric field of type `kind`, between `low` and `high` inclusive."""
         value = self.take(key)
         if value is None:
             return default
         if isinstance(value, float) and value.is_integer():
-            value = int(value)  # some programs write each number with a fraction
+            value = int(value)  # some programs write every number as a float
         accepted = (int, float) if kind is float else (int,)
         if isinstance(value, bool) or not isinstance(value, accepted) or not low <= value <= high:
             noun = "a number" if kind is float else "a whole number"
@@ -108,12 +108,14 @@ class Reader:
         return kind(value)  # type: ignore[call-arg]  # kind is int or float
 
     def duration(self, key: str, default: int, *, low: int, high: int) -> int:
-        """A duration written as text, in microseconds."""
+        """Read a duration field such as "30s", and return it in microseconds."""
         value = self.take(key)
         if value is None:
             return default
         if not isinstance(value, str):
-            self.fault(key, f"{shown(value)} is not a duration", 'text such as "30s" or "1h30m"')
+            self.fault(
+                key, f"{shown(value)} is not a duration", 'use text such as "30s" or "1h30m"'
+            )
             return default
         try:
             duration = parse_duration(value, self.at(key))
@@ -127,27 +129,27 @@ class Reader:
         return duration
 
     def moment(self, key: str) -> Instant | None:
-        """A date and time with its offset from UTC, in microseconds UTC; None where none is."""
+        """Read a time field with a UTC offset as microseconds UTC; None if it is absent."""
         value = self.take(key)
         if value is None or value == "":
             return None
-        hint = "text such as 2027-01-01T09:00:00Z"
+        hint = "use text such as 2027-01-01T09:00:00Z"
         try:
             moment = datetime.fromisoformat(value)
         except (TypeError, ValueError):
             self.fault(key, f"{shown(value)} is not a date and time", hint)
             return None
         if moment.utcoffset() is None:
-            self.fault(key, f"{shown(value)} does not say its offset from UTC", hint)
+            self.fault(key, f"{shown(value)} has no offset from UTC", hint)
             return None
         instant = from_datetime(moment)
         if not MOMENT_FIRST <= instant < MOMENT_END:
-            self.fault(key, f"{shown(value)} is out of range", "a year from 1970 to 2999")
+            self.fault(key, f"{shown(value)} is out of range", "use a year from 1970 to 2999")
             return None
         return instant
 
     def choice(self, key: str, kind: type[E], default: E) -> E:
-        """A member of `kind` by its value."""
+        """Read a field whose value names a member of the enum `kind`."""
         value = self.take(key)
         if value is None:
             return default
@@ -165,13 +167,13 @@ class Reader:
         *,
         stored: Mapping[str, str] = MappingProxyType({}),
     ) -> dict[str, str]:
-        """An object of texts, within bounds.
+        """Read a field that maps strings to strings, enforcing size limits.
 
         Args:
-            key: of the object.
-            check: is given each pair.
-            stored: what it replaces; an object that was stored before there were bounds may stay as
-                large as it is.
+            key: the field's name.
+            check: called with each name and value.
+            stored: the mapping being replaced. One that was stored before the limits existed may
+                keep its size.
         """
         value = self.take(key)
         if value is None:
@@ -197,43 +199,43 @@ class Reader:
         return result
 
     def names(self, key: str, namespace: str, *, most: int, hint: str) -> tuple[str, ...]:
-        """Names in a list or behind commas, each once as `namespace/name`, in their order.
+        """Read a list or comma-separated string of names as distinct `namespace/name` values.
 
         Args:
-            key: of the list.
-            namespace: in which a name is that says no other.
-            most: so many at most.
-            hint: what would be right.
+            key: the field's name.
+            namespace: the namespace for names that have none.
+            most: the maximum number of names.
+            hint: the hint to attach to any problem.
         """
-        given = self.take(key)
-        if given is None:
+        entries = self.take(key)
+        if entries is None:
             return ()
-        if isinstance(given, str):
-            given = [name.strip() for name in given.split(",") if name.strip()]
-        if not isinstance(given, list) or len(given) > most:
-            self.fault(key, f"{shown(given)} is not a list of {most} at most", hint)
+        if isinstance(entries, str):
+            entries = [name.strip() for name in entries.split(",") if name.strip()]
+        if not isinstance(entries, list) or len(entries) > most:
+            self.fault(key, f"{shown(entries)} is not a list of at most {most} items", hint)
             return ()
-        found = []
-        for place, written in enumerate(given):
+        full_names = []
+        for index, written in enumerate(entries):
             parts = written.split("/") if isinstance(written, str) else []
             if len(parts) in (1, 2) and all(map(NAME.match, parts)):
-                found.append(written if len(parts) == 2 else f"{namespace}/{written}")
+                full_names.append(written if len(parts) == 2 else f"{namespace}/{written}")
             else:
-                self.fault(f"{key}[{place}]", f"{shown(written)} is not a name", hint)
-        return tuple(dict.fromkeys(found))
+                self.fault(f"{key}[{index}]", f"{shown(written)} is not a name", hint)
+        return tuple(dict.fromkeys(full_names))
 
     def close(self, ignored: Iterable[str] = ()) -> None:
-        """Refuse what nobody asked for: a typing error must not be silently dropped."""
-        known = self.seen | set(ignored)
-        unknown = [str(key) for key in self.document if key not in known]
+        """Report every field that was not read, so that a typo is not silently ignored."""
+        known_keys = self.seen | set(ignored)
+        unknown = [str(key) for key in self.document if key not in known_keys]
         for key in unknown[:UNKNOWN_SHOWN]:
             self.fault(key, "is not a known field", one_of(key, sorted(self.seen)))
         if len(unknown) > UNKNOWN_SHOWN:
-            self.fault("", f"has {len(unknown)} fields that are not known", "see the first of them")
+            self.fault("", f"has {len(unknown)} unknown fields", "only the first few are listed")
 
 
 def _size(pairs: Mapping[Any, Any]) -> int:
-    """Bytes of all names and texts."""
+    """Return the total size of a mapping's string keys and values, in bytes."""
     texts = [text for pair in pairs.items() for text in pair if isinstance(text, str)]
     return sum(len(text.encode("utf-8", "replace")) for text in texts)
 
@@ -247,13 +249,13 @@ def _encodable(text: str) -> bool:
 
 
 def shown(value: object) -> str:
-    """A value as a message quotes it, cut to 60 characters."""
+    """Quote a value for an error message, truncated to 60 characters."""
     text = repr(value)
     return text if len(text) <= 60 else text[:57] + "..."
 
 
 def meant(text: str, names: Iterable[str]) -> str:
-    """The one of some names that a text spells in its own way; else the text as it is.
+    """Return the name that a text matches, ignoring case and separators; else the text.
 
     >>> meant(" Execute-All", ["ignore", "execute_all"]), meant("all", ["ignore", "execute_all"])
     ('execute_all', 'all')
@@ -262,12 +264,16 @@ def meant(text: str, names: Iterable[str]) -> str:
 
 
 def _letters(text: str) -> str:
-    # Japanese keyboards type full-width letters, too.
+    # NFKC also folds the full-width letters that Japanese keyboards produce.
     return _BETWEEN_WORDS.sub("_", normalize("NFKC", text).strip()).casefold()
 
 
 def one_of(value: object, names: Iterable[str]) -> str:
-    """A hint: the name that was probably meant, or all of them."""
-    known = {_letters(name): name for name in names}
-    close = difflib.get_close_matches(_letters(str(value)), known, n=1)
-    return f"did you mean {known[close[0]]}?" if close else "one of " + ", ".join(known.values())
+    """Return a hint that suggests the closest valid name, or else lists all of them."""
+    by_spelling = {_letters(name): name for name in names}
+    close = difflib.get_close_matches(_letters(str(value)), by_spelling, n=1)
+    return (
+        f"did you mean {by_spelling[close[0]]}?"
+        if close
+        else "one of " + ", ".join(by_spelling.values())
+    )

@@ -1,8 +1,9 @@
-"""What may be shown of a request: secrets, known by the names that carry them, read as `***`.
+"""Redacts secrets in requests: values with sensitive names are shown as `***`.
 
-Every function is pure and idempotent, and leaves what holds no secret exactly as it was written: a
-person edits what they read, and every node writes the same rows. `revealed_url` and
-`revealed_headers` go the other way: what was read and is written back keeps what is stored.
+Every function is pure and idempotent, and leaves text without secrets exactly as written, because
+users edit what they read and every node must write identical rows. `revealed_url` and
+`revealed_headers` do the reverse: when a redacted value is written back, the stored secret is
+retained.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ import msgspec
 HIDDEN: Final = "***"
 
 Change: TypeAlias = Callable[[str, str], str]
-"""Gives what stands in a secret's place, for its name and its value."""
+"""A function that returns the replacement for a secret, given its name and value."""
 
 _WORDS: Final = frozenset(
     {
@@ -28,10 +29,10 @@ _WORDS: Final = frozenset(
         *("secret", "secrets", "session", "sig", "signature", "token"),
     }
 )
-"""Words that mean a secret wherever they stand in a name."""
+"""Words that mark a name as sensitive wherever they occur in it."""
 
 _LAST_WORDS: Final = frozenset({"assertion", "auth", "authentication", "key", "otp", "pass", "pw"})
-"""Words that mean a secret at the end of a name: `X-Auth`, but not `X-Auth-Email`."""
+"""Words that mark a name as sensitive only at its end: `X-Auth`, but not `X-Auth-Email`."""
 
 _ENDINGS: Final = (
     *("authorization", "cookie", "credential", "credentials", "passphrase", "passwd", "password"),
@@ -40,7 +41,7 @@ _ENDINGS: Final = (
     *("encryptionkey", "masterkey", "passkey", "privatekey", "privatekeys", "secretkey"),
     *("secretkeys", "sessionkey", "sharedkey", "signingkey", "subscriptionkey"),
 )
-"""How compounds end that are written as one word, such as `clientsecret` and `jsessionid`."""
+"""Endings of sensitive names written as one word, such as `clientsecret` and `jsessionid`."""
 
 _OPEN_KEYS: Final = frozenset(
     {
@@ -48,16 +49,16 @@ _OPEN_KEYS: Final = frozenset(
         *("partition", "primary", "public", "routing", "sort", "surrogate"),
     }
 )
-"""A `key` after one of these names something and opens nothing."""
+"""Words after which `key` means an identifier and not a credential."""
 
 NAME_LOOKED_AT: Final = 128
-"""So many characters of a name are looked at, the last ones; what is longer is none."""
+"""How many characters at the end of a name are checked; longer text is not a real name."""
 
 _REFERENCE: Final = re.compile(r"(?:[A-Za-z]+ )?(?:\$\{(?:secret|env|file):[^{}]+\})+")
-"""The name of a secret, perhaps after that of a scheme: people may see it."""
+"""Matches a secret reference, optionally after an auth scheme. References are safe to show."""
 _IN_VAULT: Final = re.compile(r"(\$\{secret:[^{}#]+)#(?=[^{}]*\})")
 _FIELD_MARK: Final = "\x00"
-"""Stands for the `#` of such a name while its URL is divided: no fragment begins there."""
+"""Replaces the `#` of a vault reference while a URL is split, so it starts no fragment."""
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 _URL: Final = re.compile(
     r"([A-Za-z][A-Za-z0-9+.-]*://)?([^/?#]*)([^?#]*)(\?[^#]*)?(#.*)?", re.DOTALL
@@ -67,14 +68,14 @@ _BLANK: Final = re.compile(r"[\ufeff \t\r\n]*")
 _AFTER_NAME: Final = re.compile(r"[:=]\s*")
 _BETWEEN_NAMES: Final = re.compile(r"""[][{}"',:;&=\\]+""")
 _APART: Final = re.compile(r'"(?:[{[]|\s+:)')
-"""Begins a text that may be JSON itself, or ends a name that has space behind it."""
+"""Matches the start of a string that may itself be JSON, or a key followed by whitespace."""
 _REMEMBERED_MAX: Final = 10_000
-"""Longer bodies are those of single runs, and would fill the memory."""
+"""The longest body to cache. Longer ones belong to single runs and would fill memory."""
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
 
 def is_sensitive(name: str) -> bool:
-    """Whether a header, parameter or key of this name carries a secret; by the words of the name.
+    """Return whether the name of a header, parameter or key suggests a secret value.
 
     >>> is_sensitive("Ocp-Apim-Subscription-Key"), is_sensitive("accessToken")
     (True, True)
@@ -96,7 +97,7 @@ def _is_sensitive(name: str) -> bool:
 
 
 def redacted_headers(headers: Mapping[str, str]) -> dict[str, str]:
-    """The headers, with the values of sensitive ones hidden.
+    """Return the headers with the values of sensitive ones redacted.
 
     >>> redacted_headers({"Authorization": "Bearer x", "Accept": "*/*"})
     {'Authorization': '***', 'Accept': '*/*'}
@@ -109,30 +110,33 @@ def redacted_headers(headers: Mapping[str, str]) -> dict[str, str]:
 
 @lru_cache(maxsize=20_000)
 def redacted_url(url: str) -> str:
-    """The URL, with its user, its password and its sensitive parameters hidden.
+    """Return a URL with its user name, password and sensitive parameters redacted.
 
     >>> redacted_url("https://bob:pw@example.org/run?token=abc&day=1#x")
     'https://***@example.org/run?token=***&day=1#x'
     """
-    # Most have no user and no parameter, so nothing that could be hidden.
+    # Fast path: most URLs have no user and no parameter, so nothing needs redacting.
     return changed_url(url, _hide) if "=" in url or "@" in url else url
 
 
 class _Kept:
-    """Secrets by their names, in order, and the names of those that are hidden and not there."""
+    """Restores redacted values from stored secrets, matching them by name and order.
+
+    `missing` lists the redacted names for which no secret is stored.
+    """
 
     def __init__(self) -> None:
         self._known: dict[str, list[str]] = {}
         self.missing: list[str] = []
 
     def learn(self, name: str, value: str) -> str:
-        """Note a stored secret; it stays as it is."""
-        if not refers(value):  # it was shown
+        """Record a stored secret and return it unchanged."""
+        if not refers(value):  # references are never redacted
             self._known.setdefault(name, []).append(value)
         return value
 
     def reveal(self, name: str, value: str) -> str:
-        """The stored secret where one is hidden."""
+        """Return the stored secret if the value is redacted; otherwise return the value."""
         if value != HIDDEN:
             return value
         if self._known.get(name):
@@ -142,7 +146,9 @@ class _Kept:
 
 
 def revealed_url(url: str, stored: str) -> tuple[str, list[str]]:
-    """A URL with what was hidden taken from the stored one, and the parts that are not there.
+    """Restore a URL's redacted parts from the stored URL.
+
+    Return the URL and the names of the parts that could not be restored.
 
     >>> revealed_url("https://***@h/new?token=***&x=1", "https://u:p@h/old?token=abc")
     ('https://u:p@h/new?token=abc&x=1', [])
@@ -151,32 +157,36 @@ def revealed_url(url: str, stored: str) -> tuple[str, list[str]]:
     """
     if HIDDEN not in url:
         return url, []
-    kept = _Kept()
-    changed_url(stored, kept.learn)
-    return changed_url(url, kept.reveal), kept.missing
+    secrets = _Kept()
+    changed_url(stored, secrets.learn)
+    return changed_url(url, secrets.reveal), secrets.missing
 
 
 def revealed_headers(
     headers: Mapping[str, str], stored: Mapping[str, str]
 ) -> tuple[dict[str, str], list[str]]:
-    """Headers with what was hidden taken from the stored ones, and the names that are not there.
+    """Restore redacted header values from the stored headers.
+
+    Return the headers and the names of those that could not be restored.
 
     >>> revealed_headers({"Cookie": "***", "X-Token": "***"}, {"cookie": "a=b"})
     ({'Cookie': 'a=b', 'X-Token': '***'}, ['X-Token'])
     """
-    known = {name.lower(): value for name, value in stored.items()} | dict(stored)
+    stored_values = {name.lower(): value for name, value in stored.items()} | dict(stored)
     revealed, missing = {}, []
     for name, value in headers.items():
         hides = value == HIDDEN and is_sensitive(name)
-        kept = known.get(name, known.get(name.lower()))
-        if hides and kept is None:
+        stored_value = stored_values.get(name, stored_values.get(name.lower()))
+        if hides and stored_value is None:
             missing.append(name)
-        revealed[name] = kept if hides and kept is not None else value
+        revealed[name] = stored_value if hides and stored_value is not None else value
     return revealed, missing
 
 
 def revealed_body(body: str, stored: str) -> tuple[str, list[str]]:
-    """A request's body with what was hidden taken from the stored one, and the names not there.
+    """Restore a request body's redacted values from the stored body.
+
+    Return the body and the names of the values that could not be restored.
 
     >>> revealed_body('{"day": 2, "token": "***"}', '{"day": 1, "token": "t"}')
     ('{"day": 2, "token": "t"}', [])
@@ -194,44 +204,46 @@ def revealed_body(body: str, stored: str) -> tuple[str, list[str]]:
         except (ValueError, RecursionError):
             return body, []
         try:
-            known = json.loads(stored)
+            stored_json = json.loads(stored)
         except (ValueError, RecursionError):
-            known = None
-        shown = _revealed_json(value, known, missing)
-        return json.dumps(shown, ensure_ascii="\\u" in body), missing
-    kept = _Kept()
-    _pairs(stored, "&\n;", kept.learn)
-    return _pairs(body, "&\n;", kept.reveal), kept.missing
+            stored_json = None
+        restored = _revealed_json(value, stored_json, missing)
+        return json.dumps(restored, ensure_ascii="\\u" in body), missing
+    secrets = _Kept()
+    _pairs(stored, "&\n;", secrets.learn)
+    return _pairs(body, "&\n;", secrets.reveal), secrets.missing
 
 
-def _revealed_json(value: Any, known: Any, missing: list[str]) -> Any:
-    """The value with hidden members taken from the same places of the known one."""
+def _revealed_json(value: Any, stored: Any, missing: list[str]) -> Any:
+    """Restore a JSON value's redacted members from the same paths in the stored value."""
     if isinstance(value, dict):
-        there = known if isinstance(known, dict) else {}
+        stored_members = stored if isinstance(stored, dict) else {}
         revealed = {}
-        for name, one in value.items():
-            if one == HIDDEN and is_sensitive(name):
-                if name not in there:
+        for name, member in value.items():
+            if member == HIDDEN and is_sensitive(name):
+                if name not in stored_members:
                     missing.append(name)
-                revealed[name] = there.get(name, one)
+                revealed[name] = stored_members.get(name, member)
             else:
-                revealed[name] = _revealed_json(one, there.get(name), missing)
+                revealed[name] = _revealed_json(member, stored_members.get(name), missing)
         return revealed
     if isinstance(value, list):
-        others = known if isinstance(known, list) else []
+        stored_items = stored if isinstance(stored, list) else []
         return [
-            _revealed_json(one, others[place] if place < len(others) else None, missing)
-            for place, one in enumerate(value)
+            _revealed_json(
+                item, stored_items[index] if index < len(stored_items) else None, missing
+            )
+            for index, item in enumerate(value)
         ]
     if isinstance(value, str) and value.startswith(_JSON_BEGINS[:2]):
-        inner, gone = revealed_body(value, known if isinstance(known, str) else "")
-        missing.extend(gone)
+        inner, inner_missing = revealed_body(value, stored if isinstance(stored, str) else "")
+        missing.extend(inner_missing)
         return inner
     return value
 
 
 def changed_url(url: str, change: Change) -> str:
-    """The URL with every part that may be a secret changed; the user's part is named `user`."""
+    """Apply `change` to each possible secret in a URL; credentials get the name `user`."""
     if "${secret:" in url and _FIELD_MARK not in url:
         marked = _IN_VAULT.sub(rf"\1{_FIELD_MARK}", url)
         if marked != url:
@@ -240,14 +252,14 @@ def changed_url(url: str, change: Change) -> str:
                 return change(name, value.replace(_FIELD_MARK, "#"))
 
             return changed_url(marked, shown).replace(_FIELD_MARK, "#")
-    found = _URL.fullmatch(url)
-    assert found is not None  # the pattern matches any text
-    scheme, authority, path, query, fragment = found.groups("")
-    user, at, host = authority.rpartition("@")
+    match = _URL.fullmatch(url)
+    assert match is not None  # the pattern matches any string
+    scheme, authority, path, query, fragment = match.groups("")
+    user, at_sign, host = authority.rpartition("@")
     return "".join(
         (
             scheme,
-            (change("user", user) if user else "") + at + host,
+            (change("user", user) if user else "") + at_sign + host,
             "/".join(_pairs(segment, ";", change) for segment in path.split("/")),
             query[:1] + _pairs(query[1:], "&;", change),
             fragment[:1] + _pairs(fragment[1:], "&;", change),
@@ -256,7 +268,7 @@ def changed_url(url: str, change: Change) -> str:
 
 
 def changed_body(body: str, change: Change) -> str:
-    """A request's body with every part that may be a secret changed, if it is a text."""
+    """Apply `change` to each string in a request body that may be a secret."""
     if not body.startswith(_JSON_BEGINS, _after_blank(body, 0)):
         return _pairs(body, "&\n;", change)
     try:
@@ -269,19 +281,19 @@ def changed_body(body: str, change: Change) -> str:
 
 def _changed_json(value: Any, change: Change) -> Any:
     if isinstance(value, list):
-        return [_changed_json(one, change) for one in value]
+        return [_changed_json(item, change) for item in value]
     if isinstance(value, dict):
         return {
-            name: change(name, one)
-            if is_sensitive(name) and isinstance(one, str)
-            else _changed_json(one, change)
-            for name, one in value.items()
+            name: change(name, member)
+            if is_sensitive(name) and isinstance(member, str)
+            else _changed_json(member, change)
+            for name, member in value.items()
         }
     return value
 
 
 def refers(value: object) -> bool:
-    """Whether a value is the name of a secret, and not one itself.
+    """Return whether a value is a reference to a secret rather than a secret itself.
 
     >>> refers("Bearer ${secret:slack}"), refers("x${secret:slack}")
     (True, False)
@@ -294,10 +306,10 @@ def _hide(_name: str, value: str) -> str:
 
 
 def redacted_body(body: str) -> str:
-    """A request's body, with the values of sensitive JSON keys and form parameters hidden.
+    """Return a request body with sensitive JSON values and form parameters redacted.
 
-    JSON keys are looked at in any depth. Of what begins like JSON and is none, everything after the
-    first sensitive name is hidden.
+    JSON keys are checked at any depth. If the body starts like JSON but is invalid, everything
+    after the first sensitive name is redacted.
 
     >>> redacted_body('{"user": "bob", "login": {"password": "pw"}}')
     '{"user": "bob", "login": {"password": "***"}}'
@@ -318,9 +330,10 @@ _remembered: Final = lru_cache(maxsize=256)(_redacted)
 
 
 def _pairs(text: str, separators: str, change: Change) -> str:
-    """`name=value` pairs with sensitive values changed.
+    """Apply `change` to the sensitive values in a string of `name=value` pairs.
 
-    A sensitive value goes on to the first of the separators; the others divide what is not hidden.
+    A sensitive value extends to the first character in `separators`. The other separators split
+    only text that is not sensitive.
     """
     if "=" not in text:
         return text
@@ -338,36 +351,38 @@ def _pair(piece: str, separators: str, change: Change) -> str:
 
 
 def _redacted_json(text: str) -> str:
-    """JSON values, one or several after each other; each stays as written if it hides nothing."""
+    """Redact one or more consecutive JSON values, leaving those without secrets as written."""
     if _is_open(text):
         return text
-    hider = _Hider()  # apart from the decoder that calls it: no cycle for the collector
+    hider = _Hider()  # separate from the decoder, to avoid a reference cycle
     decoder = json.JSONDecoder(object_pairs_hook=hider.take)
-    # What was written without escapes is shown without; only an escape can be half a character.
+    # Escape the output only if the input had escapes, which alone can encode a lone surrogate.
     escaped = "\\u" in text
-    shown, at = "", 0
-    while at < len(text):
+    redacted, position = "", 0
+    while position < len(text):
         hider.hides = False
         try:
-            value, end = decoder.raw_decode(text, at)
+            value, end = decoder.raw_decode(text, position)
             value = hider.look_into(value)
-            shown += json.dumps(value, ensure_ascii=escaped) if hider.hides else text[at:end]
+            redacted += (
+                json.dumps(value, ensure_ascii=escaped) if hider.hides else text[position:end]
+            )
         except (ValueError, RecursionError):
-            return shown + _cut_at_secret(text[at:])
-        at = _after_blank(text, end)
-        shown += text[end:at]
-    return shown
+            return redacted + _cut_at_secret(text[position:])
+        position = _after_blank(text, end)
+        redacted += text[end:position]
+    return redacted
 
 
 def _is_open(text: str) -> bool:
-    """Whether it is JSON whose names can be read as they stand, and none of them is sensitive.
+    """Return whether a quick scan proves that a text is JSON without sensitive keys.
 
-    That is so for most, and seen several times faster than by making objects of it.
+    That is true of most bodies, and the scan is several times faster than building objects.
     """
     if "\\" in text or _APART.search(text):
         return False
     try:
-        _any_json.decode(text)  # reads it whole, and makes nothing of it
+        _any_json.decode(text)  # validates without building objects
     except (msgspec.DecodeError, UnicodeEncodeError, RecursionError):
         return False
     names = {piece.rpartition('"')[2] for piece in text.split('":')}
@@ -375,13 +390,13 @@ def _is_open(text: str) -> bool:
 
 
 class _Hider:
-    """Makes the objects of JSON with their secrets hidden, and notes whether there were any."""
+    """Builds JSON objects with their secrets redacted, and records whether it found any."""
 
     def __init__(self) -> None:
         self.hides = False
 
     def take(self, pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-        """The object of these pairs: all of them, also those of a key that stands twice."""
+        """Build a redacted object from key-value pairs, checking duplicate keys as well."""
         return {name: self._shown(name, value) for name, value in pairs}
 
     def _shown(self, name: str, value: Any) -> Any:
@@ -395,9 +410,9 @@ class _Hider:
         return self.look_into(value)
 
     def look_into(self, value: Any) -> Any:
-        """The value, where it is no object, with the secrets of texts hidden that are JSON."""
+        """Redact the JSON strings nested in a value that is not an object."""
         if isinstance(value, list):
-            return [self.look_into(one) for one in value]
+            return [self.look_into(item) for item in value]
         if isinstance(value, str) and value.startswith(_JSON_BEGINS[:2]):
             inner = redacted_body(value)
             self.hides = self.hides or inner != value
@@ -406,16 +421,16 @@ class _Hider:
 
 
 def _cut_at_secret(text: str) -> str:
-    """The text up to the first sensitive name that a value follows."""
-    for found in _AFTER_NAME.finditer(text):
-        before = text[max(0, found.start() - NAME_LOOKED_AT) : found.start()]
+    """Redact everything after the first sensitive name that is followed by a value."""
+    for match in _AFTER_NAME.finditer(text):
+        before = text[max(0, match.start() - NAME_LOOKED_AT) : match.start()]
         names = [name for name in _BETWEEN_NAMES.split(before) if name.strip()]
         if names and is_sensitive(unquote_plus(names[-1])):
-            return text[: found.end()] + HIDDEN
+            return text[: match.end()] + HIDDEN
     return text
 
 
-def _after_blank(text: str, at: int) -> int:
-    found = _BLANK.match(text, at)
-    assert found is not None  # the pattern matches the empty text
-    return found.end()
+def _after_blank(text: str, position: int) -> int:
+    match = _BLANK.match(text, position)
+    assert match is not None  # the pattern matches the empty string
+    return match.end()

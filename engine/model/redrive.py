@@ -1,4 +1,4 @@
-"""A redrive: runs that failed for good, sent again so many a minute."""
+"""Redrives: permanently failed runs that are sent again at a limited rate."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ RUNS_MAX: Final = 10_000
 
 
 class RedriveState(StrEnum):
-    """Where a redrive stands."""
+    """The state of a redrive."""
 
     RUNNING = "running"
     DONE = "done"
@@ -21,16 +21,18 @@ class RedriveState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redrive:
-    """All instants are microseconds UTC.
+    """A batch of permanently failed runs that are being sent again at a fixed rate.
+
+    All instants are microseconds UTC.
 
     Attributes:
-        runs: those that are still to be sent, each with its job.
-        namespaces: of all its jobs.
-        total: how many there were.
-        every_us: the time between two of them.
-        next_us: when the next may begin.
-        begun: how many were sent.
-        ended_us: when it was done or cancelled; None before.
+        runs: the runs still to be sent, each with its job.
+        namespaces: the namespaces of all jobs in the redrive.
+        total: the original number of runs.
+        every_us: the interval between two runs.
+        next_us: the earliest start of the next run.
+        begun: the number of runs sent so far.
+        ended_us: when the redrive finished or was cancelled; None until then.
     """
 
     id: str

@@ -1,4 +1,4 @@
-"""What people write of a redrive, and how it is shown."""
+"""Parses redrive requests, and converts redrives to API documents."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NOTE_BYTES_MAX: Final = 500
 
 
 class Chosen(NamedTuple):
-    """Which dead letters are meant: some by their ids, or all that these say."""
+    """A selection of dead letters, either by run ID or by filters."""
 
     since_us: Instant | None = None
     until_us: Instant | None = None
@@ -32,7 +32,7 @@ class Chosen(NamedTuple):
 
 
 class RedriveRequest(NamedTuple):
-    """What is to be sent again, and how fast."""
+    """A request to send dead letters again: which ones, and at what rate."""
 
     chosen: Chosen
     per_minute: int
@@ -40,10 +40,10 @@ class RedriveRequest(NamedTuple):
 
 
 def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
-    """Check what a person wants to be sent again.
+    """Parse and validate a request to send dead letters again.
 
     Raises:
-        InvalidDocument: one problem per fault.
+        InvalidDocument: lists every problem in the document.
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
@@ -57,10 +57,12 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
         executions=_executions(reader),
     )
     if chosen.executions is not None and chosen._replace(executions=None) != Chosen():
-        reader.fault("executions", "stand beside what chooses others", "keep one of them")
+        reader.fault(
+            "executions", "cannot be combined with filters", "use either executions or filters"
+        )
     if not problems and chosen == Chosen():
         hint = 'such as {"target": "api.example.com:443"}, or {"since": "2027-01-01T00:00:00Z"}'
-        reader.fault("executions", "are not named, nor what they have in common", hint)
+        reader.fault("executions", "are not listed, and no filter is given", hint)
     request = RedriveRequest(
         chosen=chosen,
         per_minute=reader.number("per_minute", PER_MINUTE, 1, PER_MINUTE_MAX, int),
@@ -76,16 +78,16 @@ def _executions(reader: Reader) -> tuple[ExecutionId, ...] | None:
     value = reader.take("executions")
     if value is None:
         return None
-    is_list = isinstance(value, list) and all(isinstance(one, str) for one in value)
+    is_list = isinstance(value, list) and all(isinstance(item, str) for item in value)
     if not is_list or not 1 <= len(value) <= RUNS_MAX:
-        hint = f"1 to {RUNS_MAX:,} ids of GET /api/v1/dead-letters"
+        hint = f"give 1 to {RUNS_MAX:,} IDs from GET /api/v1/dead-letters"
         reader.fault("executions", f"{shown(value)} is not a list of executions", hint)
         return None
     return tuple(dict.fromkeys(value))
 
 
 def redrive_document(redrive: Redrive) -> Document:
-    """A redrive as the public sees it."""
+    """Return a redrive's API document."""
     return {
         "id": redrive.id,
         "total": redrive.total,

@@ -1,11 +1,11 @@
-"""Secrets that a job names: `${secret:NAME}` in its webhook stands for a value that is kept apart.
+"""Secret references: `${secret:NAME}` in a job's request stands for a separately stored value.
 
-`${env:NAME}` and `${file:/path}` stand for what the node has that sends, and
-`${secret:VAULT/PATH#FIELD}` for what a vault has. What has a `#`, or more than one `/`, is in a
-vault: the text alone tells, whatever names there are.
+`${env:NAME}` and `${file:/path}` are read on the sending node, and `${secret:VAULT/PATH#FIELD}` is
+read from a vault. A reference with a `#` or more than one `/` is always a vault reference,
+regardless of which names exist.
 
-Only names that the job's spec lists are filled in. So a text that was written before there were
-secrets goes on to mean itself.
+Only references that the job's spec lists are resolved, so text written before secrets existed keeps
+its literal meaning.
 
 `${!` escapes what would otherwise start a reference or an expression: `${!secret:NAME}` is sent as
 `${secret:NAME}`, and `${!{` as `${{`. Run-time values enter a request only in this escaped form
@@ -30,7 +30,7 @@ from engine.model.texts import texts_in, webhook_texts
 NAME: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}"
 _LOCAL: Final = r"env:[A-Za-z_][A-Za-z0-9_]*|file:/[^\s{}]+"
 _MARKS: Final = r"A-Za-z0-9_@+=:~!\-"
-_PART: Final = rf"[{_MARKS}][{_MARKS}.]*"  # no "..": a path leads down only
+_PART: Final = rf"[{_MARKS}][{_MARKS}.]*"  # excludes "..", so a path cannot go up
 _VAULT: Final = rf"{NAME}/{_PART}(?:(?:/{_PART})*#[{_MARKS}./]*|(?:/{_PART})+)"
 REFERENCE: Final = re.compile(
     rf"\$\{{(?:secret:(?:(?:({NAME})/)?({NAME})|({_VAULT}))|({_LOCAL}))\}}"
@@ -46,14 +46,14 @@ _REFERENCE_OR_ESCAPE: Final = re.compile(f"{REFERENCE.pattern}|{_ESCAPE.pattern}
 _PERCENT_ESCAPE: Final = re.compile("%[0-9A-Fa-f]{2}")
 _EXCERPT_MAX: Final = 80
 SECRETS: Final = ("password", "token", "api_key")
-"""Fields of credentials that are secret."""
+"""The fields of a webhook's credentials that are secret."""
 _OF_AUTH: Final = ("username", *SECRETS)
 
 
 def named_in(webhook: Webhook, namespace: str) -> frozenset[str]:
-    """The secrets that a webhook names, each as `namespace/name`, or as `env:NAME`, `file:/path`.
+    """Return the secrets that a webhook refers to.
 
-    What is in a vault is named as `vault/path#field`.
+    Each is named as `namespace/name`, `env:NAME`, `file:/path` or, in a vault, `vault/path#field`.
 
     >>> sorted(named_in(Webhook(url="http://h/${secret:a}", body="${secret:ops/b}${env:X}"), "etl"))
     ['env:X', 'etl/a', 'ops/b']
@@ -65,7 +65,7 @@ def named_in(webhook: Webhook, namespace: str) -> frozenset[str]:
 
 
 def named_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[str]:
-    """The secrets that the options of a protocol name, as `named_in` has them.
+    """Return the secrets that a protocol's options refer to, named as by `named_in`.
 
     >>> sorted(named_in_options({"body": "${secret:a}", "headers": {"b": "${env:B}"}}, "x"))
     ['env:B', 'x/a']
@@ -74,17 +74,17 @@ def named_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[st
 
 
 def _named(texts: Iterable[tuple[str, str]], namespace: str) -> frozenset[str]:
-    found = (match for _, text in texts for match in REFERENCE.finditer(text))
-    return frozenset(_full(match, namespace) for match in found)
+    matches = (match for _, text in texts for match in REFERENCE.finditer(text))
+    return frozenset(_full(match, namespace) for match in matches)
 
 
 def looks_like_reference(text: str) -> bool:
-    """Whether a text contains a secret reference, or something that starts like one."""
+    """Return whether a text contains a secret reference, or something that starts like one."""
     return _REFERENCE_LIKE.search(text) is not None
 
 
 def malformed_in(text: str) -> Iterator[str]:
-    """An excerpt of everything in a text that starts like a reference but is not one.
+    """Yield an excerpt of each part of a text that starts like a reference but is not one.
 
     >>> list(malformed_in("${secret:a} ${secret:a b} ${!secret:a b} ${file:0:3}"))
     ['${secret:a b}']
@@ -96,7 +96,7 @@ def malformed_in(text: str) -> Iterator[str]:
 
 
 def escape(text: str) -> str:
-    """The text that a job must contain to send `text` unchanged.
+    """Escape references and expressions in a text, so that a job sends it unchanged.
 
     >>> escape("${secret:a} ${!env:B} ${{ item }} ${HOME}")
     '${!secret:a} ${!!env:B} ${!{ item }} ${HOME}'
@@ -109,27 +109,30 @@ def _escape_references(text: str) -> str:
 
 
 def unescape(text: str) -> str:
-    """The inverse of `escape`."""
+    """Remove the escapes that `escape` adds to references and expressions."""
     return _ESCAPE.sub("${", text)
 
 
 def has_escapes(texts: Iterable[tuple[str, str]]) -> bool:
-    """Whether any text contains an escape; `texts` are pairs of a field and its text."""
+    """Return whether any text in the (field, text) pairs contains an escaped reference."""
     return any("${!" in text and _ESCAPE.search(text) for _, text in texts)
 
 
 def change_has_escapes(change: Change) -> bool:
-    """Whether a run's change contains an escape, which nodes below level 4 would not remove."""
+    """Return whether a run's overrides have an escape, which nodes below level 4 keep."""
     return has_escapes(texts_in((change.url, change.headers, change.body, change.options)))
 
 
 def uses_level_4_syntax(spec: JobSpec) -> bool:
-    """Whether a job has an escape or a `!` in a vault path, which release 0.1.0 sends as text."""
+    """Return whether a job uses reference syntax that release 0.1.0 sends as literal text.
+
+    That syntax is an escape, or a `!` in a vault path.
+    """
     return spec.has_escapes or any(map(is_level_4_name, spec.secrets))
 
 
 def is_level_4_name(name: str) -> bool:
-    """Whether a secret is in a vault and has a `!`, as those that Amazon RDS manages do."""
+    """Return whether a vault secret's name has a `!`, as those managed by Amazon RDS do."""
     return "!" in name and not is_local(name)
 
 
@@ -159,7 +162,7 @@ def join_values(pieces: Sequence[str]) -> str:
 def with_values(
     text: str, namespace: str, values: Mapping[str, str], written: Callable[[str], str] = str
 ) -> str:
-    """A text with these secrets in place of their names; `written` says how a value stands in it.
+    """Replace the secret references in a text with their values, escaped by `written`.
 
     Escapes are removed, so the result must never be passed to this function again.
 
@@ -170,17 +173,17 @@ def with_values(
     def value(match: re.Match[str]) -> str:
         if match[0] == "${!":
             return "${"
-        found = values.get(_full(match, namespace))
-        return match[0] if found is None else written(found)
+        secret = values.get(_full(match, namespace))
+        return match[0] if secret is None else written(secret)
 
     return _REFERENCE_OR_ESCAPE.sub(value, text)
 
 
 def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webhook:
-    """The webhook with these secrets in place of their names, each as its place wants it written.
+    """Return a webhook with its secret references replaced by suitably encoded values.
 
-    In a body of JSON that is as JSON writes a text, in one of a form and after a `=` in a URL's
-    query percent-encoded, and everywhere else as it is.
+    Values are JSON-escaped in a JSON body, percent-encoded in a form body and after a `=` in the
+    URL's query, and unchanged everywhere else.
 
     >>> filled(Webhook(url="http://h/?k=${secret:a}"), "etl", {"etl/a": "x+y"}).url
     'http://h/?k=x%2By'
@@ -192,10 +195,12 @@ def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webho
     auth = webhook.auth
     start, mark, query = webhook.url.partition("?")
     pairs = (pair.partition("=") for pair in query.split("&"))
-    asked = "&".join(f"{fill(name)}{sign}{fill(value, _encoded)}" for name, sign, value in pairs)
+    resolved_query = "&".join(
+        f"{fill(name)}{sign}{fill(value, _encoded)}" for name, sign, value in pairs
+    )
     return structs.replace(
         webhook,
-        url=f"{fill(start)}{mark}{asked}",
+        url=f"{fill(start)}{mark}{resolved_query}",
         headers={name: fill(value) for name, value in webhook.headers.items()},
         body=fill(webhook.body, writer_of(webhook.body, webhook.headers)),
         auth=auth and structs.replace(auth, **{key: fill(getattr(auth, key)) for key in _OF_AUTH}),
@@ -204,19 +209,19 @@ def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webho
 
 
 def _full(match: re.Match[str], namespace: str) -> str:
-    own, vaulted, local = match[2], match[3], match[4]
+    name, vaulted, local = match[2], match[3], match[4]
     if vaulted:
         return vaulted if "#" in vaulted else f"{vaulted}#"
-    return local or f"{match[1] or namespace}/{own}"
+    return local or f"{match[1] or namespace}/{name}"
 
 
 def is_local(name: str) -> bool:
-    """Whether a named secret is the sending node's own."""
+    """Return whether a secret is an environment variable or file on the sending node."""
     return name.startswith(("env:", "file:"))
 
 
 class Vaulted(NamedTuple):
-    """What a named secret is in a vault; the whole of it where no field is named."""
+    """The location of a secret in a vault. An empty `field` means the whole secret."""
 
     vault: str
     path: str
@@ -224,25 +229,25 @@ class Vaulted(NamedTuple):
 
 
 def in_vault(name: str) -> Vaulted | None:
-    """Where a named secret is that a vault has; None for all others.
+    """Split a vault secret's name into vault, path and field; None for other secrets.
 
     >>> in_vault("vault/kv/db#password"), in_vault("ops/db")
     (Vaulted(vault='vault', path='kv/db', field='password'), None)
     """
     if "#" not in name or is_local(name):
         return None
-    place, _, field = name.partition("#")
-    vault, _, path = place.partition("/")
+    location, _, field = name.partition("#")
+    vault, _, path = location.partition("/")
     return Vaulted(vault, path, field)
 
 
 def _encoded(value: str) -> str:
-    """A value in a query; one that has escapes was copied from a URL."""
+    """Percent-encode a query value, unless its escapes show that it was copied from a URL."""
     return value if _PERCENT_ESCAPE.search(value) else quote(value, safe="")
 
 
 def writer_of(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:
-    """How a text is written within a body."""
+    """Return the function that escapes a value for insertion into a request body."""
     kinds = [value for name, value in headers.items() if name.lower() == "content-type"]
     if any("form-urlencoded" in kind for kind in kinds):
         return quote_plus
@@ -252,11 +257,11 @@ def writer_of(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:
 
 
 def with_names(webhook: Webhook, name_of: Callable[[str, str], str]) -> Webhook:
-    """The webhook with names in place of the secrets that stand in it.
+    """Return a webhook with its inline secret values replaced by references.
 
     Args:
-        webhook: as it is stored.
-        name_of: gives what stands for a secret, for the name under which it stands and its value.
+        webhook: the webhook as stored.
+        name_of: returns the reference for a secret, given its field name and value.
     """
 
     def change(name: str, value: str) -> str:
@@ -278,7 +283,7 @@ def with_names(webhook: Webhook, name_of: Callable[[str, str], str]) -> Webhook:
 
 
 def with_names_in(spec: JobSpec, name_of: Callable[[str, str], str]) -> JobSpec:
-    """The spec with names in place of the secrets that stand in it; itself where none does."""
+    """Replace a spec's inline secrets with references; return the same spec if it has none."""
     if spec.target is None:
         webhook = with_names(spec.webhook, name_of)
         return spec if webhook == spec.webhook else structs.replace(spec, webhook=webhook)

@@ -1,4 +1,4 @@
-"""In which regions a job may run, and which it prefers: its field `region_config`."""
+"""A job's `region_config` field: the regions in which it may run, and which it prefers."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ class Routing(StrEnum):
 
 
 class RegionConfig(Value, frozen=True, kw_only=True):
-    """What a job itself says of regions; what it leaves open, its placement says.
+    """A job's own region settings. Anything left unset comes from its placement.
 
-    `data_residency` has codes of countries, and `regions` names or patterns such as `eu-*`.
+    `data_residency` holds country codes, and `regions` holds names or patterns such as `eu-*`.
     """
 
     data_residency: tuple[str, ...] = ()
@@ -40,65 +40,69 @@ class RegionConfig(Value, frozen=True, kw_only=True):
 
 
 def read_region_config(job: Reader) -> RegionConfig | None:
-    """What a job's document says of it; None where that is nothing."""
+    """Read `region_config` from a job's document; return None if it is absent or empty."""
     value = job.take(FIELD)
     if value in (None, "", {}):
         return None
     reader = Reader(value, FIELD, job.problems)
-    found = RegionConfig(
-        data_residency=_each(reader, "data_residency", country_code, "codes such as [DE, FR]"),
+    config = RegionConfig(
+        data_residency=_each(
+            reader, "data_residency", country_code, "use country codes such as [DE, FR]"
+        ),
         routing=reader.choice("routing", Routing, Routing.PRIORITY)
         if reader.take("routing")
         else None,
-        regions=_each(reader, "regions", _region, "names such as [frankfurt, us-*]"),
+        regions=_each(reader, "regions", _region, "use region names such as [frankfurt, us-*]"),
         latitude=_degrees(reader, "latitude", 90),
         longitude=_degrees(reader, "longitude", 180),
     )
-    if (found.latitude is None) != (found.longitude is None):
-        reader.fault("latitude", "stands alone", "latitude and longitude belong together")
-    if found.routing is Routing.FIXED and not found.regions:
-        reader.fault("regions", "names none", "with fixed routing the job runs in the first")
+    if (config.latitude is None) != (config.longitude is None):
+        reader.fault("latitude", "stands alone", "latitude and longitude must be set together")
+    if config.routing is Routing.FIXED and not config.regions:
+        reader.fault(
+            "regions", "names none", "with fixed routing, the job runs in the first region listed"
+        )
     reader.close()
-    return found if found != RegionConfig() else None
+    return config if config != RegionConfig() else None
 
 
-def region_config_document(given: RegionConfig | None) -> dict[str, Any] | None:
-    """The field as the public sees it: what it says, and nothing else."""
-    if given is None:
+def region_config_document(config: RegionConfig | None) -> dict[str, Any] | None:
+    """Return `region_config` as an API document, with only the fields that are set."""
+    if config is None:
         return None
-    said = {name: getattr(given, name) for name in given.__struct_fields__}
+    fields = {name: getattr(config, name) for name in config.__struct_fields__}
     return {
-        name: list(one) if isinstance(one, tuple) else one
-        for name, one in said.items()
-        if one not in (None, ())
+        name: list(value) if isinstance(value, tuple) else value
+        for name, value in fields.items()
+        if value not in (None, ())
     }
 
 
 def _each(reader: Reader, key: str, read: Callable[[str], str], hint: str) -> tuple[str, ...]:
-    """Texts in a list or behind commas, each once."""
-    given = reader.take(key)
-    if isinstance(given, str):
-        given = [one for one in given.split(",") if one.strip()]
-    if given is None:
+    """Read the distinct strings of a list or a comma-separated string."""
+    entries = reader.take(key)
+    if isinstance(entries, str):
+        entries = [entry for entry in entries.split(",") if entry.strip()]
+    if entries is None:
         return ()
-    if not isinstance(given, list) or len(given) > MOST:
-        reader.fault(key, f"{shown(given)} is not a list of {MOST} at most", hint)
+    if not isinstance(entries, list) or len(entries) > MOST:
+        reader.fault(key, f"{shown(entries)} is not a list of at most {MOST} items", hint)
         return ()
-    found = []
-    for place, one in enumerate(given):
-        if not isinstance(one, str):
-            reader.fault(f"{key}[{place}]", f"{shown(one)} is not text", "put it in quotes")
+    values = []
+    for index, entry in enumerate(entries):
+        if not isinstance(entry, str):
+            reader.fault(f"{key}[{index}]", f"{shown(entry)} is not text", "put it in quotes")
             continue
         try:
-            found.append(read(one.strip()))
+            values.append(read(entry.strip()))
         except ValueError as error:
-            reader.fault(f"{key}[{place}]", str(error), hint)
-    return tuple(dict.fromkeys(found))
+            reader.fault(f"{key}[{index}]", str(error), hint)
+    return tuple(dict.fromkeys(values))
 
 
 def _region(text: str) -> str:
     if not _REGION.fullmatch(text):
-        raise ValueError(f"{shown(text)} is no name of a region")
+        raise ValueError(f"{shown(text)} is not a valid region name")
     return text
 
 

@@ -19,7 +19,7 @@ from engine.model.texts import request_texts
 _SCRIPT_FIELDS: Final = ("run", "input", "statement", "manifest", "entrypoint", "command", "args")
 """Fields that hold programs, in which `${env:` and `${file:` can be another language's syntax."""
 _SCRIPT_SYNTAX: Final = re.compile(r"\$\{(?:env|file):(?:\w+\(x86\)|\$?\(|\$\w)")
-"""Variables of PowerShell and offsets of Bash, which are accepted in any field."""
+"""Matches PowerShell variables and Bash offsets, which are accepted in any field."""
 _HINT: Final = (
     "write ${secret:NAME}, ${secret:VAULT/PATH#FIELD}, ${env:NAME} or ${file:/PATH}; "
     "to send the text itself, start it with ${! instead of ${"
@@ -27,16 +27,16 @@ _HINT: Final = (
 
 
 def check_request(spec: JobSpec, stored: JobSpec | None = None) -> None:
-    """Check the request of a job, or those of a workflow's steps.
+    """Validate the references and expressions in a job's request or a workflow's steps.
 
-    Problems that the `stored` version has too are accepted, so that it can still be edited.
+    Problems that the `stored` version also has are accepted, so that it can still be edited.
 
     Raises:
         InvalidDocument: a reference is malformed, or an expression is unsafe.
     """
     if problems := _problems(spec):
-        known = _problems(stored) if stored else []
-        if new := [problem for problem in problems if problem not in known]:
+        existing = _problems(stored) if stored else []
+        if new := [problem for problem in problems if problem not in existing]:
             raise InvalidDocument(new)
 
 
@@ -55,7 +55,7 @@ def _problems(spec: JobSpec) -> list[Problem]:
 
 
 def malformed_references(spec: JobSpec) -> Iterator[Problem]:
-    """A problem for each text in a request that starts like a secret reference but is not one."""
+    """Yield a problem for each malformed secret reference in a job's request."""
     for field, text in request_texts(spec):
         if "${" not in text:
             continue

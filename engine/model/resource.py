@@ -1,4 +1,4 @@
-"""What people define besides jobs, as the cluster keeps it: of any kind, known here or not."""
+"""The stored form of resources of any kind, including kinds that this node does not know."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ EXPERIMENT: Final = "experiment"
 SCALER: Final = "scaler"
 BIN: Final = "bin"
 PLUGIN: Final = "plugin"
-"""Kinds on which the machine itself decides: jobs name these, or live in them."""
+"""The kinds that the state machine itself checks, because jobs refer to or belong to them."""
 CLUSTER: Final = "cluster"
 BASELINE: Final = "baseline"
 REGION: Final = "region"
@@ -32,16 +32,17 @@ PLACEMENT: Final = "placement"
 
 
 def key_of(kind: str, namespace: str, name: str) -> str:
-    """By what a resource is known."""
+    """Return the key under which a resource is stored."""
     return f"{kind}/{namespace}/{name}"
 
 
 class Resource(Record, frozen=True, kw_only=True):
-    """A document, as written but for its defaults.
+    """A stored resource: the user's document without its default values.
 
-    `sealed` has its secrets, by field; `refs` the keys of others that it names. `set_by` says who
-    wrote each field last. `version` counts its edits from 1. What belongs to the whole cluster has
-    an empty namespace. `own` is what no document says, such as the hashes of a key.
+    `sealed` holds its encrypted secrets by field, and `refs` the keys of the resources that it
+    refers to. `set_by` records who last wrote each field. `version` counts edits, starting at 1.
+    Cluster-wide resources have an empty namespace. `own` holds internal data that is in no
+    document, such as an API key's hashes.
     """
 
     kind: str
@@ -59,26 +60,26 @@ class Resource(Record, frozen=True, kw_only=True):
 
     @property
     def key(self) -> str:
-        """By what it is known."""
+        """The key under which the resource is stored."""
         return key_of(self.kind, self.namespace, self.name)
 
 
 def as_written(resource: Resource) -> Document:
-    """Its document as one can edit and apply it: without defaults, its secrets hidden."""
-    place = {"namespace": resource.namespace} if resource.namespace else {}
+    """Return a resource as an editable document, without defaults and with secrets redacted."""
+    namespace_field = {"namespace": resource.namespace} if resource.namespace else {}
     hidden = dict.fromkeys(resource.sealed, HIDDEN)
-    # Of a kind whose name is a title, the key is its `id`.
+    # If the kind uses `name` for a title, the identifier goes in `id`.
     key = "id" if "name" in resource.body else "name"
-    return {"kind": resource.kind, key: resource.name, **place, **hidden, **resource.body}
+    return {"kind": resource.kind, key: resource.name, **namespace_field, **hidden, **resource.body}
 
 
 def document_of(resource: Resource, body: Document, identity: str = "name") -> Document:
-    """The public document of a resource: its place, its fields, and what became of it."""
-    place = {"namespace": resource.namespace} if resource.namespace else {}
+    """Return a resource's API document: its identity, fields and edit metadata."""
+    namespace_field = {"namespace": resource.namespace} if resource.namespace else {}
     return {
         "kind": resource.kind,
         identity: resource.name,
-        **place,
+        **namespace_field,
         **body,
         "version": resource.version,
         "created_at": rfc3339(resource.created_us),

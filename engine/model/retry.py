@@ -1,6 +1,6 @@
-"""How long a failed execution waits for its next attempt: exponential, bounded, spread.
+"""Retry delays: exponential backoff with an upper limit and jitter.
 
-Pure and deterministic, because the replicated machine computes it on every node.
+The functions are pure and deterministic, because the state machine calls them on every node.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ _SPREAD = 1 << 32
 
 
 def retry_wait_us(spec: JobSpec, failures: int, seed: str, asked_us: int) -> int:
-    """The wait after failure number `failures`, in microseconds, where the target asks for one.
+    """Return the retry delay, in microseconds, when the target has requested one.
 
-    It is as long as asked, and up to a tenth longer, so that jobs which were told the same do not
-    come back together. No target holds a run up for longer than the job's time-out, or its policy's
-    longest interval if that is longer.
+    `failures` is the number of failures so far. The requested delay is extended by up to a tenth,
+    so that jobs given the same delay do not retry together. The request is capped at the job's
+    timeout, or at its retry policy's longest interval if that is longer.
     """
     policy = spec.retry_policy
     asked_us = min(asked_us, max(spec.timeout_us, policy.max_interval_us))
@@ -26,11 +26,11 @@ def retry_wait_us(spec: JobSpec, failures: int, seed: str, asked_us: int) -> int
 
 
 def backoff_us(policy: RetryPolicy, failures: int, seed: str) -> int:
-    """The wait after failure number `failures`, in microseconds.
+    """Return the delay after failure number `failures`, in microseconds.
 
-    min(max, initial * multiplier ** (failures - 1)), times a factor in [0.5, 1.0) drawn from a hash
-    of the seed ("equal jitter": AWS Architecture Blog, Exponential Backoff And Jitter), so that
-    jobs which failed together do not come back together.
+    The delay is min(max, initial * multiplier ** (failures - 1)), times a factor in [0.5, 1.0)
+    derived from a hash of the seed, so that jobs that failed together do not retry together. This
+    is "equal jitter" (AWS Architecture Blog, Exponential Backoff And Jitter).
 
     >>> policy = RetryPolicy(initial_interval_us=1_000_000, multiplier=2.0)
     >>> 500_000 <= backoff_us(policy, 1, "exe_1") < 1_000_000

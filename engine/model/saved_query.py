@@ -1,4 +1,4 @@
-"""A saved query: SQL with a name, its parameters, and how its answer is drawn."""
+"""Saved queries: named SQL with its parameters and chart settings."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CHART_KINDS: Final = ("line", "bar", "point", "area")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chart:
-    """How an answer is drawn: columns by name; an empty `kind` leaves it to the reader."""
+    """The chart for a query's result, with columns by name; an empty `kind` is unspecified."""
 
     kind: str = ""
     x: str = ""
@@ -25,7 +25,7 @@ class Chart:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SavedQuery:
-    """A query as the cluster keeps it; `version` counts its edits from 1, 0 of a built-in one."""
+    """A stored SQL query. `version` counts edits from 1, and is 0 for a built-in query."""
 
     name: str
     sql: str

@@ -1,4 +1,4 @@
-"""Which jobs somebody means by names with `*` and by tags."""
+"""Job selectors: match jobs by name patterns with `*` and by tags."""
 
 from __future__ import annotations
 
@@ -13,15 +13,17 @@ from engine.model.workflow import owner_name, workflow_id
 
 
 def matches_name(patterns: Iterable[str], job_id: JobId, name: str) -> bool:
-    """Whether a pattern matches the name of a job or, for a step, that of its workflow."""
+    """Return whether a pattern matches a job's name or, for a step, its workflow's name."""
     names = {name, owner_name(job_id, name)}
-    return any(fnmatchcase(known, pattern) for pattern in patterns for known in names)
+    return any(fnmatchcase(candidate, pattern) for pattern in patterns for candidate in names)
 
 
 def selects(
     names: Sequence[str], tags: Sequence[str], job_id: JobId, job: str, job_tags: Mapping[str, str]
 ) -> bool:
-    """Whether names or tags cover a job, `namespace/name`; without any they cover all.
+    """Return whether any name pattern or tag matches a job; with neither, all jobs match.
+
+    `job` is the job's `namespace/name`.
 
     >>> selects(["etl/*"], [], "job_1", "etl/orders", {})
     True
@@ -39,7 +41,7 @@ def selects(
 
 
 def governing_workflows(job: Job, runs: Iterable[tuple[Execution, Job]]) -> list[Job]:
-    """The workflows of these enclosing runs whose selectors also apply to a run of `job`.
+    """Return the enclosing workflows whose selectors also apply to a run of `job`.
 
     A selector never follows a step into another namespace. A step's own workflow is left out,
     because the step already has its name and tags.

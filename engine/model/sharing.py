@@ -1,9 +1,8 @@
-"""What jobs have in common is kept once: zones, schedules, policies, headers, actors and defaults.
+"""Saves memory by interning values that jobs share, such as zones, schedules and policies.
 
-A job read from bytes comes with objects of its own for all that it says. Here each is replaced by
-an equal one seen before, which nobody can tell from outside, since none of them ever changes.
-What equals a default becomes the default's own object, so that equal jobs give equal bytes
-(`engine/core/value.py`).
+A decoded job has its own object for every field. Each is replaced with an equal object seen before,
+which is safe because they are never mutated. A value that equals a default is replaced with the
+default object itself, so that equal jobs serialize to equal bytes.
 """
 
 from __future__ import annotations
@@ -21,33 +20,35 @@ from engine.core.value import Value
 from engine.model.job import Job, JobSpec, Webhook
 
 KEPT_MAX: Final = 65_536
-"""Values of one field, before they are forgotten and the next ones are shared among themselves."""
+"""The most values interned per field. At this limit, the field's cache is cleared."""
 
 
 class _Sharing:
-    """Shares the fields of one kind of value, but for those that are one of a kind.
+    """Interns the fields of one struct type, except for those that are unique to each instance.
 
-    Choices are not looked at: each is an object that exists once.
+    Enum fields are skipped, because their members are already singletons.
     """
 
     def __init__(self, kind: type[Value], unlike: set[str]):
-        shared = [one for one in fields(kind) if one.name not in unlike and not _is_choice(one)]
+        shared = [
+            field for field in fields(kind) if field.name not in unlike and not _is_choice(field)
+        ]
         self._values: Callable[[Value], tuple[Any, ...]] = attrgetter(*(f.name for f in shared))
-        self._fields = [(one.name, _first(one), _default(one)) for one in shared]
+        self._fields = [(field.name, _first(field), _default(field)) for field in shared]
 
     def share(self, value: Value) -> None:
-        """Replace what equals something seen before, in place."""
-        for mine, (name, known, default) in zip(self._values(value), self._fields, strict=True):
-            if mine is default:
+        """Replace, in place, each field value that equals one seen before."""
+        for current, (name, cache, default) in zip(self._values(value), self._fields, strict=True):
+            if current is default:
                 continue
-            key = tuple(mine.items()) if type(mine) is dict else mine
-            one = known.get(key)
-            if one is None:
-                if len(known) >= KEPT_MAX:
-                    known.clear()
-                known[key] = mine
-            elif one is not mine:
-                force_setattr(value, name, one)
+            key = tuple(current.items()) if type(current) is dict else current
+            interned = cache.get(key)
+            if interned is None:
+                if len(cache) >= KEPT_MAX:
+                    cache.clear()
+                cache[key] = current
+            elif interned is not current:
+                force_setattr(value, name, interned)
 
 
 def _is_choice(field: FieldInfo) -> bool:
@@ -59,7 +60,7 @@ def _default(field: FieldInfo) -> Any:
 
 
 def _first(field: FieldInfo) -> dict[Any, Any]:
-    """What is known of a field at first: its default."""
+    """Return a field's initial intern cache, which holds only its default."""
     if field.default_factory is not NODEFAULT:
         empty = field.default_factory()
         return {tuple(empty): empty}
@@ -75,11 +76,7 @@ _NONE: Final[Mapping[JobId, JobId]] = {}
 
 
 def share(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
-    """The same job, with what it has in common with others kept once.
-
-    Args:
-        job: changed in place.
-        ids: those that are kept already, by themselves.
+    """Intern the values that a job has in common with other jobs, and return the job.
 
     >>> first, second = (
     ...     Job(
@@ -96,10 +93,14 @@ def share(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
     ... )
     >>> share(first).spec.schedule is share(second).spec.schedule
     True
+
+    Args:
+        job: modified in place.
+        ids: the job IDs already in memory, each mapped to itself.
     """
     _JOB.share(job)
-    if (known := ids.get(job.id)) is not None:
-        force_setattr(job, "id", known)
+    if (interned_id := ids.get(job.id)) is not None:
+        force_setattr(job, "id", interned_id)
     spec = job.spec
     _SPEC.share(spec)
     _WEBHOOK.share(spec.webhook)

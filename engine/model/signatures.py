@@ -1,4 +1,4 @@
-"""How the senders of webhooks sign: HMAC-SHA256 of what, by which key, and where it stands."""
+"""HMAC-SHA256 webhook signatures: the signed content, key and headers for each sender."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 
 AGE_S_MAX: Final = 300
-"""A signature with a time is good for so long, so that nobody can send it again later."""
+"""How long a timestamped signature stays valid, in seconds, to prevent replay attacks."""
 DIGITS_MAX: Final = 15
 
 
 class Hook(NamedTuple):
-    """A request as it came; the names of its headers are in small letters."""
+    """An incoming webhook request, with lower-case header names."""
 
     headers: Mapping[str, str]
     body: bytes
 
     def said(self, name: str) -> str:
-        """A header, "" where there is none."""
+        """Return a header's value, or "" if it is absent."""
         return self.headers.get(name, "")
 
 
 class Said(NamedTuple):
-    """What a request says of its signature: when it was made, the request's id, and digests."""
+    """The timestamp, request ID and digests that a request's signature headers contain."""
 
     at: str = ""
     identity: str = ""
@@ -36,18 +36,19 @@ class Said(NamedTuple):
 
 
 class Scheme(NamedTuple):
-    """How one sender signs.
+    """The signature scheme of one webhook sender.
 
     Attributes:
-        title: what the sender is called.
-        header: where the signature stands.
-        prefix: what stands before each digest.
-        separator: between several parts of the header, if there can be any.
-        at: the header with the time in seconds; `t` for a part of the signature's own.
-        identity: the header with the id of the request.
-        before: what is signed before the body, with `{at}` and `{identity}`.
-        is_base64: whether digests are; else they are hexadecimal.
-        is_packed: whether a secret is a key in base64, as `whsec_...` is; else its text is the key.
+        title: the sender's display name.
+        header: the header that contains the signature.
+        prefix: the text before each digest.
+        separator: separates the parts of that header, if it can have several.
+        at: the header with the timestamp in seconds, or `t` if it is part of the signature header.
+        identity: the header with the request ID.
+        before: the text that is signed before the body, with `{at}` and `{identity}` placeholders.
+        is_base64: whether digests are base64 rather than hexadecimal.
+        is_packed: whether the secret is a base64 key, such as `whsec_...`. Otherwise its text is
+            the key.
     """
 
     title: str
@@ -61,12 +62,12 @@ class Scheme(NamedTuple):
     is_packed: bool = False
 
     def said(self, hook: Hook) -> Said:
-        """What a request says of its signature."""
+        """Extract the timestamp, request ID and digests from a request's headers."""
         text = hook.said(self.header.lower())
         parts = text.split(self.separator) if self.separator else [text]
         begin = f"{self.at}="
-        inner = next((one[len(begin) :] for one in parts if one.startswith(begin)), "")
-        digests = (one.removeprefix(self.prefix) for one in parts if one.startswith(self.prefix))
+        inner = next((part[len(begin) :] for part in parts if part.startswith(begin)), "")
+        digests = (part.removeprefix(self.prefix) for part in parts if part.startswith(self.prefix))
         return Said(
             at=hook.said(self.at.lower()) or inner if self.at else "",
             identity=hook.said(self.identity.lower()),
@@ -74,14 +75,14 @@ class Scheme(NamedTuple):
         )
 
     def message(self, said: Said, body: bytes) -> bytes:
-        """The bytes that are signed."""
+        """Return the bytes that a request's signature covers."""
         return self.before.format(at=said.at, identity=said.identity).encode() + body
 
     def key(self, secret: str) -> bytes:
-        """The key that a secret stands for.
+        """Derive the HMAC key from a webhook secret.
 
         Raises:
-            ValueError: it stands for none.
+            ValueError: the scheme needs a base64 secret, and this one is not.
         """
         if not self.is_packed:
             return secret.encode()
@@ -89,48 +90,50 @@ class Scheme(NamedTuple):
         try:
             return b64decode(text + "=" * (-len(text) % 4), validate=True)
         except Error:
-            raise ValueError("is no key in base64") from None
+            raise ValueError("is not a base64-encoded key") from None
 
     def digest(self, key: bytes, message: bytes, algorithm: str = "sha256") -> str:
-        """A digest as it is written."""
-        made = hmac.digest(key, message, algorithm)
-        return b64encode(made).decode() if self.is_base64 else made.hex()
+        """Compute a message's HMAC, encoded as this scheme writes it."""
+        mac = hmac.digest(key, message, algorithm)
+        return b64encode(mac).decode() if self.is_base64 else mac.hex()
 
     def is_signed(self, secret: str, hook: Hook, now: Instant) -> bool:
-        """Whether somebody who has the secret signed a request, and not long ago."""
-        said = self.said(hook)
-        if self.at and not is_fresh(said.at, now):
+        """Return whether a request was signed with the secret, and its timestamp is recent."""
+        signature = self.said(hook)
+        if self.at and not is_fresh(signature.at, now):
             return False
         try:
-            own = self.digest(self.key(secret), self.message(said, hook.body))
+            expected = self.digest(self.key(secret), self.message(signature, hook.body))
         except ValueError:
             return False
-        return any(equal(one, own) for one in said.digests)
+        return any(equal(digest, expected) for digest in signature.digests)
 
     def sign(self, secret: str, body: bytes, now: Instant, identity: str) -> dict[str, str]:
-        """The headers by which a request is signed.
+        """Return the headers that sign a request body.
 
         Raises:
-            ValueError: the secret stands for no key.
+            ValueError: the secret is not a valid key for this scheme.
         """
-        said = Said(str(now // SECOND_US) if self.at else "", identity)
-        written = self.prefix + self.digest(self.key(secret), self.message(said, body))
+        signature = Said(str(now // SECOND_US) if self.at else "", identity)
+        written = self.prefix + self.digest(self.key(secret), self.message(signature, body))
         headers = {self.identity: identity} if self.identity else {}
         if self.at == "t":
-            written = f"t={said.at},{written}"
+            written = f"t={signature.at},{written}"
         elif self.at:
-            headers[self.at] = said.at
+            headers[self.at] = signature.at
         return headers | {self.header: written}
 
 
-def equal(one: str, other: str) -> bool:
-    """Whether two texts are equal, without showing by the time it takes how far they are."""
-    return hmac.compare_digest(one.encode(), other.encode())
+def equal(left: str, right: str) -> bool:
+    """Compare two strings in constant time, to prevent timing attacks."""
+    return hmac.compare_digest(left.encode(), right.encode())
 
 
-def is_fresh(at: str, now: Instant) -> bool:
-    """Whether a time in seconds is about now."""
-    return at.isdecimal() and abs(now // SECOND_US - int(at[:DIGITS_MAX])) <= AGE_S_MAX
+def is_fresh(timestamp: str, now: Instant) -> bool:
+    """Return whether a timestamp in seconds is within `AGE_S_MAX` of now."""
+    return (
+        timestamp.isdecimal() and abs(now // SECOND_US - int(timestamp[:DIGITS_MAX])) <= AGE_S_MAX
+    )
 
 
 SCHEMES: Final = {
@@ -157,4 +160,4 @@ SCHEMES: Final = {
     "bitbucket": Scheme("Bitbucket", "X-Hub-Signature", "sha256="),
     "shopify": Scheme("Shopify", "X-Shopify-Hmac-Sha256", is_base64=True),
 }
-"""By the names that triggers and bins give their senders."""
+"""Signature schemes by the sender names used in triggers and request bins."""

@@ -50,7 +50,10 @@ def text_output(text: str) -> str:
 
 
 def unavailable(reason: str) -> str:
-    """The marker for an output that is not passed on. `reason` follows "the output of step X"."""
+    """Return the marker for a step output that cannot be passed on.
+
+    `reason` must read well after "the output of step X".
+    """
     return msgspec.json.encode({_MARKER: reason}).decode()
 
 
@@ -61,7 +64,7 @@ TOO_LARGE: Final = unavailable(
 
 
 def unavailable_reason(value: Any) -> str:
-    """The reason if a parsed output is a marker, or a list of outputs that contains one.
+    """Return the reason in an unavailable-output marker, or in a list that contains one.
 
     >>> unavailable_reason([1, parse_output(unavailable("is lost"))]), unavailable_reason({})
     ('is lost', '')
@@ -73,13 +76,13 @@ def unavailable_reason(value: Any) -> str:
 
 
 def parse_output(output: str) -> Any:
-    """An output as a value if it is JSON, otherwise as text. An empty output is None.
+    """Parse a step's output as JSON, falling back to text. An empty output is None.
 
     >>> parse_output('{"rows": [1]}'), parse_output("done"), parse_output("")
     ({'rows': [1]}, 'done', None)
 
     Raises:
-        NestedTooDeeply: it exceeds `DEPTH_MAX`.
+        NestedTooDeeply: the output's nesting exceeds `DEPTH_MAX`.
     """
     try:
         value = msgspec.json.decode(output)

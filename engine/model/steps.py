@@ -1,4 +1,4 @@
-"""The steps that tell of an attempt: `(kind, microseconds since it began, details)`."""
+"""An attempt's trace: a list of steps `(kind, microseconds since its start, details)`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.core.ids import Instant
 from engine.model.execution import Execution
 
 Step: TypeAlias = tuple[str, int, dict[str, Any]]
-"""What happened, when (microseconds since the attempt began), and its details."""
+"""A step in an attempt's trace: its kind, offset from the start in microseconds, and details."""
 
 _FIRST: Final = ("schedule", "prepare", "auth")
 _LAST: Final = ("complete", "error")
@@ -21,9 +21,9 @@ _steps = msgspec.json.Decoder(list[Step])
 
 
 def opening_steps(execution: Execution) -> str:
-    """Why the attempt is made and how long it had been due, and who makes it of which version.
+    """Return the first two steps of an attempt's trace, as comma-separated JSON.
 
-    Two steps as JSON with a comma between them.
+    They record why the attempt is made, how long it had been due, the node and the job's version.
     """
     due_us = min(0, execution.scheduled_us - execution.attempt_started_us)
     return _opening(
@@ -37,32 +37,35 @@ def opening_steps(execution: Execution) -> str:
 
 
 def steps_of(execution: Execution, steps: Sequence[Step], took_us: int, error: str) -> str:
-    """An attempt as JSON: its opening steps, these, and its end; without an error it succeeded."""
+    """Return an attempt's full trace as JSON: opening steps, `steps` and a closing step.
+
+    An empty `error` means that the attempt succeeded.
+    """
     return f"[{opening_steps(execution)},{_encode([*steps, _end(took_us, error)]).decode()[1:]}"
 
 
 def steps_until(execution: Execution, end: Instant, error: str = "") -> str:
-    """All that is known of an attempt that somebody else ended than its dispatcher, as JSON.
+    """Return the JSON trace of an attempt that was not ended by its dispatcher.
 
-    What was sent and received by then, only the dispatcher knew, unless the attempt went on under
-    a lease.
+    Only the dispatcher knew what had been sent and received, so those steps are missing unless the
+    attempt continued under a lease.
     """
     return _behind(execution, [_end(end - execution.attempt_started_us, error)])
 
 
 def steps_so_far(trace: str) -> str:
-    """The steps of an attempt that is not over, though its dispatcher is done with it."""
+    """Remove the closing step from the trace of an attempt that continues after dispatch."""
     steps = [step for step in _read(trace) if step[0] not in _LAST]
     return _encode(steps).decode() if steps else ""
 
 
 def steps_together(execution: Execution, trace: str, started_us: Instant) -> str:
-    """The steps of an attempt that went on under a lease, and of what ended it.
+    """Combine a leased attempt's trace with that of the exchange that ended it.
 
     Args:
-        execution: whose attempt it is.
-        trace: of that last exchange.
-        started_us: when that began.
+        execution: the run to which the attempt belongs.
+        trace: the trace of the final exchange.
+        started_us: when the final exchange started.
     """
     since_us = max(0, started_us - execution.attempt_started_us)
     steps: list[Step] = [
@@ -78,10 +81,10 @@ def _end(took_us: int, error: str) -> Step:
 
 
 def _behind(execution: Execution, steps: Sequence[Step]) -> str:
-    """These steps behind those that are known of the attempt."""
+    """Return an attempt's known trace with more steps appended, as JSON."""
     lease = execution.lease
-    known = lease.steps[1:-1] if lease and lease.steps else opening_steps(execution)
-    return f"[{known},{_encode(steps).decode()[1:]}"
+    earlier_steps = lease.steps[1:-1] if lease and lease.steps else opening_steps(execution)
+    return f"[{earlier_steps},{_encode(steps).decode()[1:]}"
 
 
 def _read(trace: str) -> list[Step]:
@@ -95,7 +98,7 @@ def _read(trace: str) -> list[Step]:
 def _opening(
     due_us: int, trigger: str, attempt: int, job_version: int, node: str, waited: str
 ) -> str:
-    """Thousands of attempts have the same, those that one entry begins."""
+    """Encode and cache opening steps, which thousands of attempts in one log entry share."""
     waits = {"waited_for": waited} if waited else {}
     steps: tuple[Step, Step] = (
         ("schedule", due_us, {"trigger": trigger, "attempt": attempt, **waits}),

@@ -1,4 +1,4 @@
-"""What the cluster has of a Git repository."""
+"""The state of the cluster's sync with a Git repository."""
 
 from __future__ import annotations
 
@@ -11,19 +11,20 @@ from engine.core.value import Record
 
 
 class Held(NamedTuple):
-    """A thing as a repository brought it: its version here, and what stands for its document."""
+    """A job or resource synced from Git: its version in the cluster and its document's hash."""
 
     version: int
     digest: str
 
 
 class Synced(Record, frozen=True, kw_only=True):
-    """How far the cluster keeps to a repository.
+    """The progress of the cluster's sync with a Git repository.
 
-    `things` are those that it brought, by `kind/namespace/name`. A `fault` says why `tried`, the
-    latest commit, is not there yet; or `removing` has what it would remove, for a person to agree:
-    `agreed` is the commit to which one has. `asked_us` is when somebody wanted it looked at.
-    `ignored` maps the paths that were skipped in `commit` to the reason.
+    `things` holds the jobs and resources that came from the repository, by `kind/namespace/name`.
+    If the latest commit, `tried`, is not applied yet, either `fault` gives the error or `removing`
+    lists the removals that a user must confirm. `agreed` is the commit that a user has confirmed.
+    `asked_us` is when a sync was last requested. `ignored` maps the paths that were skipped in
+    `commit` to the reason.
     """
 
     commit: str = ""

@@ -1,4 +1,4 @@
-"""A tag as people write it: `team:data`, or `team=data` as in other programs."""
+"""Parses tags written as `team:data` or, as in other tools, `team=data`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _MARK: Final = re.compile(r"[:=]")
 
 
 def split_tag(text: str) -> tuple[str, str | None]:
-    """A tag's key, and its value where one is written.
+    """Split a tag into its key and its value, which is None if it has none.
 
     >>> split_tag("team:data"), split_tag("team=data"), split_tag("team")
     (('team', 'data'), ('team', 'data'), ('team', None))
@@ -20,7 +20,7 @@ def split_tag(text: str) -> tuple[str, str | None]:
 
 
 def has_tag(tags: Mapping[str, str], tag: tuple[str, str | None]) -> bool:
-    """Whether a tag is among some, with its value if it has one.
+    """Return whether `tags` has a tag's key and, if the tag specifies one, its value.
 
     >>> has_tag({"team": "data"}, ("team", None)), has_tag({"team": "data"}, ("team", "web"))
     (True, False)

@@ -1,4 +1,4 @@
-"""What a job's fires do, as a person writes it: a call, a report, or another protocol's."""
+"""Converts a job's target (webhook, report or other protocol) to and from its document form."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ AUTH_TYPES = ("basic", "bearer", "api_key")
 PLACE = "{execution_id}"
 BODY_BYTES_MAX = 64 * 1024
 SECRET_BYTES_MAX: Final = 16 * 1024
-"""Tokens that list the groups of an account are several kilobytes."""
+"""The size limit of a credential. Tokens that list an account's groups take several kilobytes."""
 ACCEPTED_US_MAX: Final = 366 * 86_400 * SECOND_US
 _TOKEN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+\Z")
 _UNPRINTED = re.compile(r"[\x00-\x20\x7f]")
@@ -63,7 +63,7 @@ _WRITE_IT: Final = "write the secret itself"
 
 
 Acts = tuple[Webhook, ReportOrder | None, Target | None]
-"""One of them says something."""
+"""What a job's runs do: a webhook, a report or another target. Only one of them is set."""
 
 
 def read_target(
@@ -72,15 +72,19 @@ def read_target(
     report_kinds: Sequence[str] = (),
     namespace: str = "default",
 ) -> Acts:
-    """What fires do, written as `webhook` or as `dispatch: {type: NAME, NAME: {...}}`.
+    """Read a job's target from `webhook` or `dispatch: {type: NAME, NAME: {...}}`.
 
-    Faults go to the reader; what is returned beside them stands for nothing.
+    Problems are added to the reader. If there are any, the result is meaningless.
     """
     webhook, dispatch = reader.take("webhook"), reader.take("dispatch")
     nothing = Webhook(url="")
     empty = nothing, None, None
     if webhook is not None and dispatch is not None:
-        reader.fault("dispatch", "stands beside webhook", "a job has one target: keep one of them")
+        reader.fault(
+            "dispatch",
+            "cannot be combined with webhook",
+            "a job has one target; remove one of the two",
+        )
         return empty
     if webhook is not None:
         part = Reader(webhook, "webhook", reader.problems)
@@ -91,7 +95,11 @@ def read_target(
     inner = Reader(dispatch, "dispatch", reader.problems)
     kind = meant(inner.text("type"), TYPES)
     if kind not in TYPES:
-        inner.fault("type", f"{shown(kind)} is not a protocol of this version", one_of(kind, TYPES))
+        inner.fault(
+            "type",
+            f"{shown(kind)} is not a protocol that this version supports",
+            one_of(kind, TYPES),
+        )
         return empty
     written = inner.take(kind)
     inner.close()
@@ -136,7 +144,7 @@ def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
     built_in = ReportOrder(kind=kind)
     tags = reader.strings("tags")
     if sum(len(f"{name}{text}".encode()) for name, text in tags.items()) > TAGS_BYTES_MAX:
-        reader.fault("tags", f"are longer than {TAGS_BYTES_MAX} bytes", "choose by fewer tags")
+        reader.fault("tags", f"are longer than {TAGS_BYTES_MAX} bytes", "filter by fewer tags")
     order = ReportOrder(
         kind=kind,
         span_us=reader.duration("span", built_in.span_us, low=SPAN_US_MIN, high=SPAN_US_MAX),
@@ -153,7 +161,7 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
     connection = read_connection(reader, namespace)
     url, hint = reader.text("url"), "an absolute URL, e.g. https://example.org/run"
     if connection:
-        # As it is shown beside an execution, and may be written back.
+        # Accept the form in which runs display the URL, since users may copy it back.
         url, hint = url.removeprefix(f"http:{connection}"), "a path there, e.g. /run"
     reason = _url_fault(url, connection)
     if reason and not any(p.field == reader.at("url") for p in reader.problems):
@@ -166,24 +174,26 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
         if not _TOKEN.match(name):
             reader.fault(f"headers.{name}", "is not a header name", "letters, digits and -")
         if "\r" in value or "\n" in value or "\x00" in value:
-            reader.fault(f"headers.{name}", "holds a line break", "headers are one line")
+            reader.fault(f"headers.{name}", "holds a line break", "a header must be a single line")
 
     status_url = _status_url(reader, connection)
-    known = stored.spec.webhook if stored else Webhook(url="")
-    kept = _Kept(known, connection, known.url if reason else url, status_url)
-    url, gone = revealed_url(url, kept.webhook.url)
-    for part in gone:
-        reader.fault("url", f"hides its {part}, and {kept.why_not}", "write it out")
-    written = reader.strings("headers", header, stored=known.headers)
-    headers, gone = revealed_headers(written, kept.webhook.headers)
-    for name in gone:
-        reader.fault(f"headers.{name}", f"is hidden, and {kept.why_not}", _WRITE_IT)
+    stored_webhook = stored.spec.webhook if stored else Webhook(url="")
+    retained = _Kept(stored_webhook, connection, stored_webhook.url if reason else url, status_url)
+    url, missing = revealed_url(url, retained.webhook.url)
+    for part in missing:
+        reader.fault(
+            "url", f"has a redacted {part}, and {retained.why_not}", "write the actual value"
+        )
+    written = reader.strings("headers", header, stored=stored_webhook.headers)
+    headers, missing = revealed_headers(written, retained.webhook.headers)
+    for name in missing:
+        reader.fault(f"headers.{name}", f"is hidden, and {retained.why_not}", _WRITE_IT)
     webhook = Webhook(
         url=url,
         method=method,
         headers=headers,
         body=reader.text("body", most=BODY_BYTES_MAX),
-        auth=_auth(reader, kept),
+        auth=_auth(reader, retained),
         success_codes=_success_codes(reader, stored),
         status_url=status_url,
         cloudevent=_cloudevent(reader),
@@ -207,47 +217,48 @@ def _cloudevent(reader: Reader) -> dict[str, str] | None:
 
 
 def _choice(reader: Reader, key: str) -> bool | None:
-    """True or false; None where nothing is said."""
+    """Read an optional boolean field; return None if it is absent."""
     return None if reader.take(key) is None else reader.flag(key, False)
 
 
 def _accepted(parent: Reader) -> Acceptance | None:
-    """What 202 means: an answer like others, or that the target works on."""
+    """Read the `accepted` field, which makes a 202 response mean "still working"."""
     value = parent.take("accepted")
     if value is None:
         return None
     reader, usual = Reader(value, parent.at("accepted"), parent.problems), Acceptance()
-    found = Acceptance(
+    acceptance = Acceptance(
         timeout_us=reader.duration(
             "timeout", usual.timeout_us, low=SECOND_US, high=ACCEPTED_US_MAX
         ),
         silence_us=reader.duration("silence", 0, low=0, high=ACCEPTED_US_MAX),
     )
     reader.close()
-    return found
+    return acceptance
 
 
 class _Kept:
-    """The stored webhook whose secrets `***` keeps: none where they would go to another endpoint.
+    """The stored webhook from which `***` values are restored, unless the endpoint changed.
 
-    So nobody who may edit a job, but not see its secrets, has them sent to a server of their own.
+    This stops a user who may edit a job, but not see its secrets, from redirecting them to their
+    own server.
     """
 
     def __init__(self, stored: Webhook, connection: str, url: str, status_url: str):
-        known = {_endpoint(stored.url), _endpoint(stored.status_url)}
+        stored_endpoints = {_endpoint(stored.url), _endpoint(stored.status_url)}
         moved = bool(stored.url or stored.connection) and (
             connection != stored.connection
-            or not {_endpoint(url), _endpoint(status_url)} <= known | {""}
+            or not {_endpoint(url), _endpoint(status_url)} <= stored_endpoints | {""}
         )
         self.webhook = Webhook(url="") if moved else stored
         self.why_not = "nothing is stored for it"
         if moved:
-            whose = stored.connection or _endpoint(stored.url)
-            self.why_not = f"what is stored belongs to {whose}"
+            stored_endpoint = stored.connection or _endpoint(stored.url)
+            self.why_not = f"the stored value belongs to {stored_endpoint}"
 
 
 def _endpoint(url: str) -> str:
-    """Scheme, host and port of a URL; empty for a path, and for what is no URL.
+    """Return a URL's scheme, host and port; "" for a bare path or an invalid URL.
 
     >>> _endpoint("https://bob:pw@Example.org/run"), _endpoint("/runs/{execution_id}")
     ('https://example.org:443', '')
@@ -267,11 +278,17 @@ def _status_url(reader: Reader, connection: str) -> str:
     hint = "a path such as /runs/{execution_id}, or an absolute URL"
     reason = _url_fault(f"http://host{url}" if url.startswith("/") else url)
     if connection:
-        reason, hint = _url_fault(url, connection), "a path there, such as /runs/{execution_id}"
+        reason, hint = (
+            _url_fault(url, connection),
+            "a path under the connection, such as /runs/{execution_id}",
+        )
     if PLACE not in url:
-        reason = reason or f"does not say where {PLACE} stands"
+        reason = reason or f"does not contain the placeholder {PLACE}"
     if not reason and redacted_url(url) != url:
-        reason, hint = "holds a secret", "send it in a header: the headers of the job are sent too"
+        reason, hint = (
+            "holds a secret",
+            "send it in a header instead; the job's headers are also sent to this URL",
+        )
     if reason:
         reader.fault("status_url", reason, hint)
     return url
@@ -302,14 +319,14 @@ def _url_fault(url: str, connection: str = "") -> str:
 
 
 def _success_codes(reader: Reader, stored: Job | None) -> tuple[int | str, ...]:
-    """The codes as written; as stored where they mean the same, so that writing back is no edit."""
+    """Read `success_codes`, keeping the stored form if equivalent so that it is no edit."""
     codes = read_codes(reader, "success_codes", SUCCESS_CODES)
-    kept = stored.spec.webhook.success_codes if stored else codes
-    return kept if shown_codes(kept) == shown_codes(codes) else codes
+    stored_codes = stored.spec.webhook.success_codes if stored else codes
+    return stored_codes if shown_codes(stored_codes) == shown_codes(codes) else codes
 
 
-def _auth(parent: Reader, kept: _Kept) -> WebhookAuth | None:
-    value, stored = parent.take("auth"), kept.webhook.auth
+def _auth(parent: Reader, retained: _Kept) -> WebhookAuth | None:
+    value, stored = parent.take("auth"), retained.webhook.auth
     if value is None:
         return None
     reader = Reader(value, parent.at("auth"), parent.problems)
@@ -322,9 +339,9 @@ def _auth(parent: Reader, kept: _Kept) -> WebhookAuth | None:
         if secret == HIDDEN:
             secret = (getattr(stored, key) if stored else "") or HIDDEN
             if secret == HIDDEN:
-                reader.fault(key, f"is hidden, and {kept.why_not}", _WRITE_IT)
+                reader.fault(key, f"is hidden, and {retained.why_not}", _WRITE_IT)
         if "\r" in secret or "\n" in secret:
-            reader.fault(key, "holds a line break", "secrets are one line")
+            reader.fault(key, "holds a line break", "a secret must be a single line")
         secrets[key] = secret
     needed = {"basic": "username", "bearer": "token", "api_key": "api_key"}.get(kind)
     auth = WebhookAuth(
@@ -334,7 +351,7 @@ def _auth(parent: Reader, kept: _Kept) -> WebhookAuth | None:
         **secrets,
     )
     if needed and not getattr(auth, needed):
-        reader.fault(needed, f"is missing for {kind}", "write it, or choose another type")
+        reader.fault(needed, f"is missing for {kind}", "provide it, or choose another type")
     if not _TOKEN.match(auth.header):
         reader.fault("header", "is not a header name", "e.g. X-API-Key")
     reader.close()
@@ -342,7 +359,7 @@ def _auth(parent: Reader, kept: _Kept) -> WebhookAuth | None:
 
 
 def target_document(spec: JobSpec) -> Document:
-    """The part of a job's document that says what its fires do, secrets hidden."""
+    """Return the target section of a job's document, with secrets redacted."""
     if spec.target:
         kind = spec.target.protocol
         return _with_redacted_key({"dispatch": {"type": kind, kind: options_document(spec.target)}})
@@ -352,7 +369,7 @@ def target_document(spec: JobSpec) -> Document:
 
 
 def report_document(order: ReportOrder) -> Document:
-    """A report as it was ordered; what was left open is left out."""
+    """Return a report job's settings as a document, omitting empty filters."""
     filters = {"namespace": order.namespace, "job": order.job, "tags": dict(order.tags)}
     return {
         "kind": order.kind,
@@ -363,9 +380,10 @@ def report_document(order: ReportOrder) -> Document:
 
 
 def webhook_document(webhook: Webhook, namespace: str = "") -> Document:
-    """A webhook with its secrets hidden; the body is as written, so that it can be edited.
+    """Return a webhook's document with its secrets redacted.
 
-    Its connection is named as within a namespace.
+    The body is left as written, so that it can be edited. The connection's name is relative to
+    `namespace`.
     """
     auth = webhook.auth
     return {
@@ -395,11 +413,11 @@ def _accepted_document(accepted: Acceptance | None) -> Document | None:
 
 
 _LATER: Final = webhook_document(Webhook(url=""))
-"""Of what is missing where an earlier release recorded a webhook."""
+"""Default values for the fields missing from webhooks recorded by earlier releases."""
 
 
 def recorded_document(job: Document) -> Document:
-    """A job's document as it was recorded, with its webhook as it is shown today."""
+    """Return a recorded job document with its webhook converted to the current format."""
     if webhook := job.get("webhook"):
         codes = shown_codes(webhook.get("success_codes", ()))
         return job | {"webhook": _LATER | webhook | {"success_codes": codes}}
@@ -407,7 +425,7 @@ def recorded_document(job: Document) -> Document:
 
 
 def request_document(url: str, method: str, headers: Mapping[str, str], body: str) -> Document:
-    """What an execution asked of its target, fit to be shown."""
+    """Return the request that a run sent, with secrets redacted for display."""
     return {
         "url": redacted_url(url),
         "method": method,
@@ -417,7 +435,7 @@ def request_document(url: str, method: str, headers: Mapping[str, str], body: st
 
 
 def auth_document(auth: WebhookAuth) -> Document:
-    """Credentials without the credentials: which are set, never what they are."""
+    """Return a webhook's `auth` document, showing which secrets are set but not their values."""
     document: Document = {"type": auth.type}
     if auth.username:
         document["username"] = auth.username

@@ -1,4 +1,4 @@
-"""The template: a job with gaps, and what may stand in them. Frozen values, versions ordered."""
+"""Job templates: immutable, versioned job documents with variables to fill in."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _VERSION: Final = re.compile(r"(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,
 
 
 class VariableType(StrEnum):
-    """What a variable of a template holds."""
+    """The type of a template variable."""
 
     STRING = "string"
     INTEGER = "integer"
@@ -38,7 +38,7 @@ class VariableType(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Variable:
-    """A gap in a template; `least` and `most` bound a number, a duration or a text's length."""
+    """A template variable. `least` and `most` limit a number, duration or string length."""
 
     name: str
     type: VariableType
@@ -55,7 +55,7 @@ class Variable:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Template:
-    """One version of a template; `job` is a job's document with `{{variable}}` in its texts."""
+    """One version of a template. `job` is a job document with `{{variable}}` placeholders."""
 
     category: str
     name: str
@@ -71,17 +71,17 @@ class Template:
 
     @property
     def ref(self) -> str:
-        """The name by which people address a template."""
+        """The name by which users refer to the template: `category/name`."""
         return f"{self.category}/{self.name}"
 
     def variable(self, name: str) -> Variable | None:
-        """The variable of that name."""
-        return next((one for one in self.variables if one.name == name), None)
+        """Return the template's variable with this name, or None."""
+        return next((variable for variable in self.variables if variable.name == name), None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PublishedTemplate:
-    """A version of an own template as the cluster keeps it: the text that was published."""
+    """A stored version of a custom template, with the text that was published."""
 
     namespace: str
     category: str
@@ -93,7 +93,7 @@ class PublishedTemplate:
 
 
 def template_id(namespace: str, category: str, name: str) -> str:
-    """The name of an own template in the replicated state.
+    """Return the key of a custom template in the replicated state.
 
     >>> template_id("payments", "backup", "ledger")
     'payments/backup/ledger'
@@ -102,10 +102,10 @@ def template_id(namespace: str, category: str, name: str) -> str:
 
 
 def version_order(version: str) -> tuple[int, ...] | None:
-    """What versions are compared by; None of what is no version.
+    """Return a template version's sort key, or None if the version is invalid.
 
     >>> version_order("1.10.0") > version_order("1.9.3"), version_order("1.0")
     (True, None)
     """
-    found = _VERSION.fullmatch(version)
-    return tuple(map(int, found.groups())) if found else None
+    match = _VERSION.fullmatch(version)
+    return tuple(map(int, match.groups())) if match else None

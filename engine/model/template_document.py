@@ -1,4 +1,4 @@
-"""The public document of a template, and the values that fill one: checked, every fault at once."""
+"""Validates template documents and the values that fill them, reporting all problems at once."""
 
 from __future__ import annotations
 
@@ -39,11 +39,11 @@ _STAND_INS: Final[Mapping[VariableType, Any]] = {
     VariableType.DURATION: "1m",
     VariableType.SECRET: "x",
 }
-"""What stands in a gap while a template is checked, where it names no default and no example."""
+"""The values used to validate a template whose variables have no default or example."""
 
 
 class _Faults:
-    """The faults of one document, each under its path."""
+    """Collects the validation problems of one document, each under its field path."""
 
     def __init__(self) -> None:
         self.problems: list[Problem] = []
@@ -51,11 +51,11 @@ class _Faults:
     def add(self, field: str, reason: str, hint: str = "") -> None:
         self.problems.append(Problem(field, reason, hint))
 
-    def unknown(self, document: Mapping[Any, Any], known: Iterable[str], path: str = "") -> None:
+    def unknown(self, document: Mapping[Any, Any], allowed: Iterable[str], path: str = "") -> None:
         for key in document:
-            if key not in known:
+            if key not in allowed:
                 field = f"{path}.{key}" if path else str(key)
-                self.add(field, "is not a known field", _nearest(key, known))
+                self.add(field, "is not a known field", _nearest(key, allowed))
 
     def text(self, document: Mapping[str, Any], key: str, path: str = "", default: str = "") -> str:
         value = document.get(key)
@@ -76,217 +76,229 @@ def _shown(value: object) -> str:
 
 
 def _nearest(value: object, names: Iterable[str]) -> str:
-    known = list(names)
-    return one_of(value, known) if known else "remove it"
+    candidates = list(names)
+    return one_of(value, candidates) if candidates else "remove it"
 
 
-# ---- the template -------------------------------------------------------------------------------
+# Templates
 
 
 def parse_template(document: object) -> Template:
-    """Check a template's document; its job too, filled with defaults and examples.
+    """Parse and validate a template, including its job filled with defaults and examples.
 
     Raises:
-        InvalidDocument: one problem per fault, with field path, reason and hint.
+        InvalidDocument: lists every problem with its field path, reason and hint.
     """
     if not isinstance(document, Mapping):
         raise InvalidDocument(
             [Problem("template", f"{_shown(document)} is not an object", "name: ..., job: {...}")]
         )
-    faults = _Faults()
-    faults.unknown(document, _KEYS)
+    errors = _Faults()
+    errors.unknown(document, _KEYS)
     job = document.get("job")
     if not isinstance(job, Mapping):
         reason = "is missing" if job is None else f"{_shown(job)} is not an object"
-        faults.add("job", reason, "a job's document, as chronosctl job get shows it")
+        errors.add("job", reason, "give a job's document, as chronosctl job get shows it")
         job = {}
     template = Template(
-        category=faults.text(document, "category"),
-        name=faults.text(document, "name"),
-        version=faults.text(document, "version"),
-        title=faults.text(document, "title"),
-        description=faults.text(document, "description"),
-        icon=faults.text(document, "icon", default="extension"),
-        tags=_tags(document.get("tags"), faults),
-        changes=faults.text(document, "changes"),
-        documentation=faults.text(document, "documentation"),
-        variables=tuple(_variables(document.get("variables"), faults)),
+        category=errors.text(document, "category"),
+        name=errors.text(document, "name"),
+        version=errors.text(document, "version"),
+        title=errors.text(document, "title"),
+        description=errors.text(document, "description"),
+        icon=errors.text(document, "icon", default="extension"),
+        tags=_tags(document.get("tags"), errors),
+        changes=errors.text(document, "changes"),
+        documentation=errors.text(document, "documentation"),
+        variables=tuple(_variables(document.get("variables"), errors)),
         job=dict(job),
     )
-    _check_head(template, document, faults)
-    _check_placeholders(template, faults)
-    if not faults.problems:
-        _check_job(template, faults)
-    if faults.problems:
-        raise InvalidDocument(faults.problems)
+    _check_head(template, document, errors)
+    _check_placeholders(template, errors)
+    if not errors.problems:
+        _check_job(template, errors)
+    if errors.problems:
+        raise InvalidDocument(errors.problems)
     return template
 
 
-def _check_head(template: Template, document: Mapping[str, Any], faults: _Faults) -> None:
+def _check_head(template: Template, document: Mapping[str, Any], errors: _Faults) -> None:
     def wrong(key: str, value: str, hint: str) -> None:
         is_text = document.get(key) is None or isinstance(document[key], str)
-        if is_text:  # otherwise it was said already
-            faults.add(key, f"{_shown(value)} is not a {key}" if value else "is missing", hint)
+        if is_text:  # otherwise it has already been reported
+            errors.add(key, f"{_shown(value)} is not a {key}" if value else "is missing", hint)
 
     if template.category not in CATEGORIES:
         wrong("category", template.category, _nearest(template.category, CATEGORIES))
     if not _NAME.fullmatch(template.name):
-        wrong("name", template.name, "small letters, digits and -, e.g. elasticsearch-snapshot")
+        wrong(
+            "name",
+            template.name,
+            "use lower-case letters, digits and -, e.g. elasticsearch-snapshot",
+        )
     if version_order(template.version) is None:
         wrong("version", template.version, 'three numbers in quotes, e.g. "1.0.0"')
     if not template.title:
-        wrong("title", "", "a few words, as a card shows them")
+        wrong("title", "", "a few words to show on the template's card")
     if not _ICON.fullmatch(template.icon):
         wrong("icon", template.icon, "the name of a Material symbol, e.g. database")
     if template.documentation and not template.documentation.startswith("https://"):
         wrong("documentation", template.documentation, "an https:// address")
 
 
-def _tags(value: object, faults: _Faults) -> tuple[str, ...]:
+def _tags(value: object, errors: _Faults) -> tuple[str, ...]:
     if value is None:
         return ()
     if not isinstance(value, list) or not all(isinstance(tag, str) for tag in value):
-        faults.add("tags", f"{_shown(value)} is not a list of texts", "tags: [slack, chat]")
+        errors.add("tags", f"{_shown(value)} is not a list of strings", "tags: [slack, chat]")
         return ()
     return tuple(value)
 
 
-def _variables(value: object, faults: _Faults) -> Iterable[Variable]:
+def _variables(value: object, errors: _Faults) -> Iterable[Variable]:
     if value is None:
         return
     if not isinstance(value, Mapping) or len(value) > VARIABLES_MAX:
         reason = f"{_shown(value)} is not an object of at most {VARIABLES_MAX} variables"
-        faults.add("variables", reason, "database: {type: string, title: Database}")
+        errors.add("variables", reason, "database: {type: string, title: Database}")
         return
-    for name, told in value.items():
+    for name, definition in value.items():
         path = f"variables.{name}"
         if not isinstance(name, str) or not _VARIABLE.fullmatch(name):
-            hint = "a small letter, then small letters, digits and _"
-            faults.add(path, f"{_shown(name)} is not the name of a variable", hint)
-        elif not isinstance(told, Mapping):
-            faults.add(path, f"{_shown(told)} is not an object", "type: string, title: ...")
+            hint = "start with a lower-case letter, then use lower-case letters, digits and _"
+            errors.add(path, f"{_shown(name)} is not the name of a variable", hint)
+        elif not isinstance(definition, Mapping):
+            errors.add(path, f"{_shown(definition)} is not an object", "type: string, title: ...")
         else:
-            variable = _variable(name, told, path, faults)
+            variable = _variable(name, definition, path, errors)
             if variable is not None:
                 yield variable
 
 
-def _variable(name: str, told: Mapping[str, Any], path: str, faults: _Faults) -> Variable | None:
-    faults.unknown(told, _VARIABLE_KEYS, path)
-    kind = told.get("type", "string")
+def _variable(
+    name: str, definition: Mapping[str, Any], path: str, errors: _Faults
+) -> Variable | None:
+    errors.unknown(definition, _VARIABLE_KEYS, path)
+    kind = definition.get("type", "string")
     if kind not in list(VariableType):
-        faults.add(f"{path}.type", f"{_shown(kind)} is not a type", _nearest(kind, VariableType))
+        errors.add(f"{path}.type", f"{_shown(kind)} is not a type", _nearest(kind, VariableType))
         return None
-    required = told.get("required", False)
+    required = definition.get("required", False)
     if not isinstance(required, bool):
-        faults.add(f"{path}.required", f"{_shown(required)} is not a boolean", "true or false")
+        errors.add(f"{path}.required", f"{_shown(required)} is not a boolean", "true or false")
         required = False
     variable = Variable(
         name=name,
         type=VariableType(kind),
-        title=faults.text(told, "title", path) or name.replace("_", " ").capitalize(),
-        description=faults.text(told, "description", path),
-        default=None if told.get("default") == "" else told.get("default"),
+        title=errors.text(definition, "title", path) or name.replace("_", " ").capitalize(),
+        description=errors.text(definition, "description", path),
+        default=None if definition.get("default") == "" else definition.get("default"),
         required=required,
-        example=told.get("example"),
-        pattern=faults.text(told, "pattern", path),
-        least=told.get("min"),
-        most=told.get("max"),
-        choices=_choices(told, path, faults),
+        example=definition.get("example"),
+        pattern=errors.text(definition, "pattern", path),
+        least=definition.get("min"),
+        most=definition.get("max"),
+        choices=_choices(definition, path, errors),
     )
-    if _bounds_hold(variable, path, faults):
+    if _bounds_hold(variable, path, errors):
         for key in ("default", "example"):
-            _check_own(variable, key, getattr(variable, key), path, faults)
+            _check_own(variable, key, getattr(variable, key), path, errors)
     return variable
 
 
-def _choices(told: Mapping[str, Any], path: str, faults: _Faults) -> tuple[str | int, ...]:
-    value = told.get("choices")
+def _choices(definition: Mapping[str, Any], path: str, errors: _Faults) -> tuple[str | int, ...]:
+    value = definition.get("choices")
     if value is None:
-        if told.get("type") == "enum":
-            faults.add(f"{path}.choices", "is missing for an enum", "choices: [small, large]")
+        if definition.get("type") == "enum":
+            errors.add(f"{path}.choices", "is missing for an enum", "choices: [small, large]")
         return ()
-    plain = isinstance(value, list) and value and all(type(one) in (str, int) for one in value)
+    plain = (
+        isinstance(value, list) and value and all(type(choice) in (str, int) for choice in value)
+    )
     if not plain:
-        reason = f"{_shown(value)} is not a list of texts or numbers"
-        faults.add(f"{path}.choices", reason, "choices: [small, large]")
+        reason = f"{_shown(value)} is not a list of strings or numbers"
+        errors.add(f"{path}.choices", reason, "choices: [small, large]")
         return ()
     return tuple(value)
 
 
-def _bounds_hold(variable: Variable, path: str, faults: _Faults) -> bool:
-    """Whether pattern, min and max can be used to check a value."""
-    before = len(faults.problems)
+def _bounds_hold(variable: Variable, path: str, errors: _Faults) -> bool:
+    """Check a variable's pattern, min and max, and return whether they are usable."""
+    before = len(errors.problems)
     if variable.pattern:
         try:
             re.compile(variable.pattern)
         except re.error as error:
             reason = f"is not a regular expression: {error}"
-            faults.add(f"{path}.pattern", reason, "as Python reads it; it must match the whole")
+            errors.add(
+                f"{path}.pattern",
+                reason,
+                "use Python syntax; the pattern must match the whole value",
+            )
     for key, bound in (("min", variable.least), ("max", variable.most)):
         if bound is None:
             continue
         if variable.type is VariableType.DURATION:
             if not isinstance(bound, str) or _duration(bound) is None:
-                faults.add(f"{path}.{key}", f"{_shown(bound)} is not a duration", '"30s"')
+                errors.add(f"{path}.{key}", f"{_shown(bound)} is not a duration", '"30s"')
         elif isinstance(bound, bool) or not isinstance(bound, int):
-            faults.add(f"{path}.{key}", f"{_shown(bound)} is not a whole number", "e.g. 1")
-    return len(faults.problems) == before
+            errors.add(f"{path}.{key}", f"{_shown(bound)} is not a whole number", "e.g. 1")
+    return len(errors.problems) == before
 
 
-def _check_own(variable: Variable, key: str, value: Any, path: str, faults: _Faults) -> None:
+def _check_own(variable: Variable, key: str, value: Any, path: str, errors: _Faults) -> None:
     if value is None or value == "":
         return
     try:
         _typed(variable, value)
     except _Wrong as wrong:
-        faults.add(f"{path}.{key}", wrong.reason, wrong.hint)
+        errors.add(f"{path}.{key}", wrong.reason, wrong.hint)
 
 
-def _check_placeholders(template: Template, faults: _Faults) -> None:
+def _check_placeholders(template: Template, errors: _Faults) -> None:
     names = [variable.name for variable in template.variables]
     used = set()
     for path, name in placeholders(template.job):
         used.add(name)
-        if template.variable(name) is None and f"variables.{name}" not in _faulty(faults):
+        if template.variable(name) is None and f"variables.{name}" not in _faulty(errors):
             reason = f"{{{{{name}}}}} is not a variable of this template"
-            faults.add(f"job.{path}", reason, _nearest(name, names))
+            errors.add(f"job.{path}", reason, _nearest(name, names))
     for name in names:
         if name not in used:
-            faults.add(f"variables.{name}", "is used nowhere in job", "use it, or remove it")
+            errors.add(f"variables.{name}", "is not used anywhere in job", "use it, or remove it")
     for path, text in _bodies(template.job):
         is_json = text.lstrip()[:1] in ("{", "[") and PLACEHOLDER.search(text)
         if is_json and not PLACEHOLDER.match(text.strip()):
-            hint = "write it as an object, so that each value is quoted as JSON asks"
-            faults.add(f"job.{path}", "is JSON with placeholders, written as text", hint)
+            hint = "write it as an object, so that each value is correctly JSON-encoded"
+            errors.add(f"job.{path}", "is JSON with placeholders, written as text", hint)
 
 
 def _bodies(job: Mapping[str, Any]) -> Iterable[tuple[str, str]]:
-    """The bodies of a job that are written as text, by their paths."""
+    """Yield the path and text of each request body that a job writes as a string."""
     dispatch = job.get("dispatch")
-    places = {"webhook": job.get("webhook")}
+    sections = {"webhook": job.get("webhook")}
     if isinstance(dispatch, Mapping):
-        places |= {f"dispatch.{name}": one for name, one in dispatch.items()}
-    for path, one in places.items():
-        if isinstance(one, Mapping) and isinstance(text := one.get("body"), str):
+        sections |= {f"dispatch.{name}": options for name, options in dispatch.items()}
+    for path, section in sections.items():
+        if isinstance(section, Mapping) and isinstance(text := section.get("body"), str):
             yield f"{path}.body", text
 
 
-def _faulty(faults: _Faults) -> set[str]:
-    return {".".join(problem.field.split(".")[:2]) for problem in faults.problems}
+def _faulty(errors: _Faults) -> set[str]:
+    return {".".join(problem.field.split(".")[:2]) for problem in errors.problems}
 
 
-def _check_job(template: Template, faults: _Faults) -> None:
-    """Parse the job with something in each gap, so that a slip in it is found now."""
+def _check_job(template: Template, errors: _Faults) -> None:
+    """Parse a template's job with sample values, so that mistakes in it are found early."""
     try:
         parse_job(fill(template, stand_ins(template)))
     except InvalidDocument as error:
         for problem in error.problems:
-            faults.add(f"job.{problem.field}", problem.reason, problem.hint)
+            errors.add(f"job.{problem.field}", problem.reason, problem.hint)
 
 
 def stand_ins(template: Template) -> dict[str, Any]:
-    """Something for each variable: its example, its default, or what its type suggests."""
+    """Return a sample for each template variable: its example, default or a generic value."""
     chosen = {}
     for variable in template.variables:
         value = variable.default if variable.example is None else variable.example
@@ -297,7 +309,7 @@ def stand_ins(template: Template) -> dict[str, Any]:
 
 
 def template_document(template: Template) -> Document:
-    """A template as the public reads and writes it."""
+    """Return a template's API document."""
     return {
         "category": template.category,
         "name": template.name,
@@ -308,13 +320,15 @@ def template_document(template: Template) -> Document:
         "tags": list(template.tags),
         "changes": template.changes,
         "documentation": template.documentation,
-        "variables": {one.name: variable_document(one) for one in template.variables},
+        "variables": {
+            variable.name: variable_document(variable) for variable in template.variables
+        },
         "job": template.job,
     }
 
 
 def variable_document(variable: Variable) -> Document:
-    """A variable as the public reads and writes it; what it does not say is left out."""
+    """Return a template variable's API document, omitting fields that are not set."""
     document: Document = {
         "type": variable.type.value,
         "title": variable.title,
@@ -330,11 +344,11 @@ def variable_document(variable: Variable) -> Document:
     return {key: value for key, value in document.items() if value not in (None, "", [])}
 
 
-# ---- values -------------------------------------------------------------------------------------
+# Values
 
 
 class _Wrong(Exception):
-    """A value that its variable does not take; never says what a secret is."""
+    """A value is invalid for its template variable. The message never includes a secret."""
 
     def __init__(self, reason: str, hint: str):
         self.reason = reason
@@ -342,35 +356,36 @@ class _Wrong(Exception):
         super().__init__(reason)
 
 
-def checked_values(template: Template, given: object) -> dict[str, Any]:
-    """A value for each variable, of its type: the given one, otherwise the default.
+def checked_values(template: Template, supplied: object) -> dict[str, Any]:
+    """Validate the values for a template's variables, filling in defaults.
 
-    Text is read as the type asks ("5", "true"), so that forms and command lines can send it.
+    Strings are converted to the variable's type ("5", "true"), so that forms and command lines can
+    supply them.
 
     Raises:
-        InvalidDocument: one problem per fault, as `values.<variable>`; a secret is never repeated.
+        InvalidDocument: lists every problem as `values.<variable>`, without repeating any secret.
     """
-    if not isinstance(given, Mapping):
+    if not isinstance(supplied, Mapping):
         hint = 'send {"variable": value, ...}'
-        raise InvalidDocument([Problem("values", f"{_shown(given)} is not an object", hint)])
-    faults = _Faults()
-    faults.unknown(given, [variable.name for variable in template.variables], "values")
+        raise InvalidDocument([Problem("values", f"{_shown(supplied)} is not an object", hint)])
+    errors = _Faults()
+    errors.unknown(supplied, [variable.name for variable in template.variables], "values")
     values = {}
     for variable in template.variables:
-        value = given.get(variable.name)
+        value = supplied.get(variable.name)
         if value is None or value == "":
             value = variable.default
         if value is None or value == "":
             if variable.required:
-                faults.add(f"values.{variable.name}", "is missing", _wanted(variable))
+                errors.add(f"values.{variable.name}", "is missing", _wanted(variable))
             values[variable.name] = _nothing(variable)
             continue
         try:
             values[variable.name] = _typed(variable, value)
         except _Wrong as wrong:
-            faults.add(f"values.{variable.name}", wrong.reason, wrong.hint)
-    if faults.problems:
-        raise InvalidDocument(faults.problems)
+            errors.add(f"values.{variable.name}", wrong.reason, wrong.hint)
+    if errors.problems:
+        raise InvalidDocument(errors.problems)
     return values
 
 
@@ -381,7 +396,7 @@ def _wanted(variable: Variable) -> str:
 
 
 def _nothing(variable: Variable) -> Any:
-    """What an optional variable without a default stands for."""
+    """Return the value of an optional template variable that has no default."""
     return {VariableType.INTEGER: 0, VariableType.BOOLEAN: False}.get(variable.type, "")
 
 
@@ -392,10 +407,12 @@ def _typed(variable: Variable, value: Any) -> Any:
     elif kind is VariableType.BOOLEAN:
         value = _boolean(value)
     elif kind is VariableType.ENUM:
-        value = next((one for one in variable.choices if str(one) == as_text(value)), value)
+        value = next(
+            (choice for choice in variable.choices if str(choice) == as_text(value)), value
+        )
     elif not isinstance(value, str):
-        shown = "it" if kind is VariableType.SECRET else _shown(value)
-        raise _Wrong(f"{shown} is not text", "put it in quotes")
+        label = "it" if kind is VariableType.SECRET else _shown(value)
+        raise _Wrong(f"{label} is not text", "put it in quotes")
     if isinstance(value, str):
         _check_text(variable, value)
     if variable.choices and value not in variable.choices:
@@ -424,17 +441,19 @@ def _boolean(value: Any) -> bool:
 
 
 def _check_text(variable: Variable, value: str) -> None:
-    kind, shown = variable.type, _shown(value)
+    kind, label = variable.type, _shown(value)
     if len(value) > VALUE_LENGTH_MAX:
         raise _Wrong(f"is longer than {VALUE_LENGTH_MAX} characters", "shorten it")
     if kind is VariableType.SECRET:
-        shown = "it"
+        label = "it"
         if value == HIDDEN:
-            raise _Wrong(f"{HIDDEN} is what a hidden secret reads as", "write the secret itself")
+            raise _Wrong(
+                f"{HIDDEN} is the placeholder for a redacted secret", "write the secret itself"
+            )
     if "\x00" in value or (kind is not VariableType.STRING and "\n" in value):
         raise _Wrong("holds a line break or a control character", "one line of text")
     if kind is VariableType.URL and not re.match(r"https?://[^/\s]+\S*\Z", value):
-        raise _Wrong(f"{shown} is not a URL", "http:// or https://, e.g. https://example.org")
+        raise _Wrong(f"{label} is not a URL", "http:// or https://, e.g. https://example.org")
     if kind is VariableType.CRON:
         try:
             parse_schedule(value, "UTC")
@@ -443,12 +462,12 @@ def _check_text(variable: Variable, value: str) -> None:
     if kind is VariableType.DURATION:
         length = _duration(value)
         if length is None:
-            raise _Wrong(f"{shown} is not a duration", 'such as "30s", "5m" or "1h30m"')
+            raise _Wrong(f"{label} is not a duration", 'such as "30s", "5m" or "1h30m"')
         _check_range(variable, length, " long", _duration)
     elif kind is not VariableType.ENUM:
         _check_range(variable, len(value), " characters long")
     if variable.pattern and not re.fullmatch(variable.pattern, value):
-        raise _Wrong(f"{shown} does not have the form {variable.pattern}", _wanted(variable))
+        raise _Wrong(f"{label} does not match the pattern {variable.pattern}", _wanted(variable))
 
 
 def _check_range(variable: Variable, size: int, unit: str, read: Any = lambda bound: bound) -> None:

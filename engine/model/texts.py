@@ -11,7 +11,7 @@ from engine.model.job import JobSpec, Webhook
 
 
 def texts_in(value: Any, field: str = "") -> Iterator[tuple[str, str]]:
-    """The field path and content of every string in a JSON value.
+    """Yield the field path and content of every string in a JSON value.
 
     >>> list(texts_in({"env": {"A": "b"}, "args": ["c", 1]}))
     [('env.A', 'b'), ('args.0', 'c')]
@@ -24,7 +24,7 @@ def texts_in(value: Any, field: str = "") -> Iterator[tuple[str, str]]:
 
 
 def map_texts(value: Any, change: Callable[[str, str], Any], field: str) -> Any:
-    """A copy of the JSON value at `field`, with `change(field, text)` in place of each string."""
+    """Copy the JSON value at `field`, replacing each string with `change(field, text)`."""
     if isinstance(value, str):
         return change(field, value)
     if isinstance(value, Mapping):
@@ -36,7 +36,7 @@ def map_texts(value: Any, change: Callable[[str, str], Any], field: str) -> Any:
 
 
 def webhook_texts(webhook: Webhook) -> Iterator[tuple[str, str]]:
-    """The strings of a webhook that can refer to secrets."""
+    """Yield the path and text of each webhook string that can refer to secrets."""
     yield from (("url", webhook.url), ("body", webhook.body))
     if webhook.headers:
         yield from texts_in(webhook.headers, "headers")
@@ -47,5 +47,5 @@ def webhook_texts(webhook: Webhook) -> Iterator[tuple[str, str]]:
 
 
 def request_texts(spec: JobSpec) -> Iterator[tuple[str, str]]:
-    """The strings of a job's request that can refer to secrets."""
+    """Yield the path and text of each string in a job's request that can refer to secrets."""
     return webhook_texts(spec.webhook) if spec.target is None else texts_in(spec.target.options)

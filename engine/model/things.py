@@ -1,4 +1,4 @@
-"""By what the cluster knows the thing that a document defines, whatever its kind."""
+"""Derives the storage key of the job or resource that a document of any kind defines."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ JOB: Final = "job"
 
 
 def key_in(document: Mapping[str, Any]) -> str:
-    """Its kind, namespace and name; workflows are jobs.
+    """Return a document's key as `kind/namespace/name`. Workflows count as jobs.
 
     >>> key_in({"kind": "workflow", "name": "a"}), key_in({"kind": "policy", "name": "b"})
     ('job/default/a', 'policy//b')
 
     Raises:
-        InvalidDocument: its kind is none.
+        InvalidDocument: the document's kind is unknown.
     """
     kind = document.get("kind")
     if kind in (JOB, workflow_document.KIND):
         return f"{JOB}/{document.get('namespace') or 'default'}/{document.get('name')}"
-    known = KINDS.get(str(kind))
-    if known is None:
+    resource_kind = KINDS.get(str(kind))
+    if resource_kind is None:
         hint = one_of(str(kind), [JOB, workflow_document.KIND, *KINDS])
         raise InvalidDocument([Problem("kind", f"{shown(kind)} is not a kind", hint)])
-    namespace = "" if known.is_global else document.get("namespace") or "default"
-    return f"{known.name}/{namespace}/{known.name_in(document)}"
+    namespace = "" if resource_kind.is_global else document.get("namespace") or "default"
+    return f"{resource_kind.name}/{namespace}/{resource_kind.name_in(document)}"

@@ -13,15 +13,15 @@ RUNS: Final = "running"
 HELD: Final = "held"
 BROKEN: Final = "broken"
 UNKNOWN: Final = "unknown"
-"""The trial ran, but what was observed supports no verdict."""
+"""The verdict of a trial that ran, but whose observations were inconclusive."""
 STOPPED: Final = "stopped"
 NOTES_MAX: Final = 20
 UNKNOWN_LEVEL: Final = 4
-"""The log level from which all nodes know `UNKNOWN` and every count of `Measured`."""
+"""The log format level from which all nodes know `UNKNOWN` and every count of `Measured`."""
 
 
 class Note(NamedTuple):
-    """Something that happened during a trial."""
+    """A timestamped note about something that happened during a chaos experiment."""
 
     at_us: Instant
     text: str
@@ -57,7 +57,7 @@ class Measured(Record, frozen=True, kw_only=True):
 
 
 class Trial(Record, frozen=True, kw_only=True):
-    """The latest run of an experiment. Its fault lasts from `begun_us` to `until_us`.
+    """The latest run of a chaos experiment. Its fault lasts from `begun_us` to `until_us`.
 
     `verdict` is empty if the experiment has never run. `asked_us` and `halted_us` are the times of
     the latest requests to start and to stop it.
@@ -75,12 +75,15 @@ class Trial(Record, frozen=True, kw_only=True):
 
 
 def node_of(trial: Trial) -> str:
-    """The node that a node fault is injected into, which is the first word of the first note."""
+    """Return the node that a trial's fault targets, which is the first word of its first note."""
     return trial.notes[0].text.partition(" ")[0] if trial.notes else ""
 
 
 def for_older_nodes(trial: Trial) -> Trial:
-    """The trial without what needs `UNKNOWN_LEVEL`. Its notes still give the reason."""
+    """Remove from a trial everything that nodes below `UNKNOWN_LEVEL` cannot read.
+
+    The trial's notes still give the reason for its verdict.
+    """
     before, during = (
         structs.replace(counts, skipped=0, unrecorded=0, open=0, excluded=0)
         for counts in (trial.before, trial.during)

@@ -1,4 +1,4 @@
-"""URLs as they go on the wire: people write them in their own letters, HTTP knows ASCII only."""
+"""Converts URLs that users write in Unicode to the ASCII form that HTTP requires."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ import idna
 _PARTS: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*://)([^/?#\\]*)(.*)", re.DOTALL)
 _AUTHORITY: Final = re.compile(r"(.*@)?(.*?)(:[0-9]*)?", re.DOTALL)
 _ODD: Final = re.compile(r'["<>^`{|}]|%(?![0-9A-Fa-f]{2})')
-"""ASCII that no URL may hold: strict servers answer it with 400."""
+"""ASCII characters that are illegal in URLs, and that strict servers reject with 400."""
 _ASCII: Final = "".join(mark for mark in map(chr, range(33, 127)) if not _ODD.fullmatch(mark)) + "%"
-"""What else is written in ASCII is sent as written: it may be encoded already."""
+"""The ASCII characters that are sent unchanged, because they may already be encoded."""
 
 
 def sendable_url(url: str) -> str:
-    """The URL in ASCII: its host by IDNA, all else as percent-encoded UTF-8 (RFC 3987).
+    """Convert a URL to ASCII: the host by IDNA, the rest as percent-encoded UTF-8 (RFC 3987).
 
     >>> sendable_url("http://bücher.example/größe?name=Müller&x=%20")
     'http://xn--bcher-kva.example/gr%C3%B6%C3%9Fe?name=M%C3%BCller&x=%20'
@@ -25,7 +25,7 @@ def sendable_url(url: str) -> str:
     'http://a.example/?rate=100%25&is=%7B%22a%22:1%7D'
 
     Raises:
-        ValueError: no host can have such a name.
+        ValueError: the text is not a URL, or its host name is invalid.
     """
     if url.isascii() and not _ODD.search(url):
         return url
@@ -33,9 +33,9 @@ def sendable_url(url: str) -> str:
     if parts is None:
         raise ValueError("it is not a URL")
     scheme, authority, rest = parts.groups()
-    found = _AUTHORITY.fullmatch(authority)
-    assert found is not None, "every text matches"
-    user, host, port = found[1] or "", found[2], found[3] or ""
+    match = _AUTHORITY.fullmatch(authority)
+    assert match is not None, "every text matches"
+    user, host, port = match[1] or "", match[2], match[3] or ""
     return f"{scheme}{_quoted(user)}{_host(host)}{port}{_quoted(rest)}"
 
 
@@ -49,4 +49,4 @@ def _host(name: str) -> str:
     try:
         return idna.encode(name, uts46=True).decode()
     except idna.IDNAError as error:
-        raise ValueError(f"{name!r} is not the name of a host: {error}") from None
+        raise ValueError(f"{name!r} is not a valid host name: {error}") from None

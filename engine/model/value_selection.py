@@ -11,18 +11,18 @@ from typing import Any, NamedTuple, TypeAlias
 
 
 class Variable(NamedTuple):
-    """A key that is the value of a variable, as in `rows[index]`."""
+    """A key in an expression's path that is a variable's value, as in `rows[index]`."""
 
     name: str
 
 
 Key: TypeAlias = str | int | Variable
 Selection: TypeAlias = "dict[Key, Selection] | None"
-"""The selected children by key. None selects the whole value."""
+"""The selected children of a value, by key. None selects the whole value."""
 
 
 def selection_of(paths: Iterable[Sequence[Key]]) -> Selection:
-    """Merge paths into a tree.
+    """Merge the paths that an expression uses into a selection tree.
 
     >>> selection_of([["a", "b"], ["a", "c", 0], ["a", "c"]])
     {'a': {'b': None, 'c': None}}
@@ -36,7 +36,7 @@ def selection_of(paths: Iterable[Sequence[Key]]) -> Selection:
 
 
 def selected(value: Any, selection: Selection, variables: Mapping[str, Any]) -> Any:
-    """A copy of `value` without the unselected parts. List entries keep their positions.
+    """Copy `value` without its unselected parts. List entries keep their positions.
 
     >>> selected({"a": [1, 2, 3], "b": 4}, {"a": {Variable("i"): None}, "c": None}, {"i": 1})
     {'a': [None, 2]}

@@ -1,4 +1,4 @@
-"""Where secrets are that the cluster does not keep itself, as whoever asks for them needs it."""
+"""The settings that a node needs to fetch secrets from an external vault."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ from typing import NamedTuple
 
 
 class Access(NamedTuple):
-    """A store and how to log in there, as in `engine/model/kinds/vault.py`.
+    """A vault's address and credentials, with the same fields as the `vault` resource.
 
-    `password` may still be `${file:/path}` or `${env:NAME}` of the node that asks.
+    `password` may still be a `${file:/path}` or `${env:NAME}` reference, which the fetching node
+    resolves.
     """
 
     provider: str
@@ -24,9 +25,11 @@ class Access(NamedTuple):
 
 
 class Vault(NamedTuple):
-    """A store, whose jobs may name its secrets, and where these may be sent: all where empty.
+    """An external secret store, with its access restrictions and caching periods.
 
-    After `refresh_us` it is asked again; `keep_us` longer the last value serves without an answer.
+    `namespaces` lists those whose jobs may use its secrets, and `hosts` where they may be sent;
+    empty means no restriction. A value is fetched again after `refresh_us`, and is used for another
+    `keep_us` if the vault does not respond.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""What a webhook says beside its request: what its answers mean, its connection, its signatures."""
+"""Reads a webhook's status codes, connection and signing keys from a job's document."""
 
 from __future__ import annotations
 
@@ -12,32 +12,32 @@ from engine.model.references import NAME
 
 CODES_MAX: Final = 100
 SIGNING_KEYS_MAX: Final = 4
-"""Two kinds, and two of each while they are changed."""
+"""The most signing keys for a webhook: two kinds of key, with two of each during rotation."""
 SUCCESS_CODES: Final[tuple[int | str, ...]] = ("200-299",)
-"""What counts as success where a job names none."""
+"""The HTTP status codes that count as success if a job specifies none."""
 _CODES: Final = re.compile(r"([1-5]\d\d)-([1-5]\d\d)\Z")
 _CONNECTION: Final = re.compile(rf"(?:{NAME}/)?{NAME}")
 _UPWARDS: Final = re.compile(r"/(?:\.|%2e){1,2}(?:/|$)", re.IGNORECASE)
 SIGNED: Final = ("webhook-id", "webhook-timestamp", "webhook-signature")
-"""Headers that a signature brings."""
+"""The headers that signing adds to a request."""
 
 
 def read_codes(reader: Reader, key: str, usual: tuple[int | str, ...]) -> tuple[int | str, ...]:
-    """Status codes as they are written; the usual ones where none is."""
+    """Read a list of HTTP status codes and ranges as written; `usual` is the default."""
     value = reader.take(key)
     if value is None or value == []:
         return usual
     codes = [value] if isinstance(value, str | int) else value
     result: list[int | str] = []
-    hint = 'codes from 100 to 599 or ranges, e.g. [200, "202-204"]'
+    hint = 'use codes from 100 to 599 or ranges, e.g. [200, "202-204"]'
     if not isinstance(codes, list | tuple):
         reader.fault(key, f"{shown(value)} is not a list", hint)
         return usual
     if len(codes) > CODES_MAX:
         reader.fault(key, f"has {len(codes)} entries", f"at most {CODES_MAX}")
         return usual
-    for given in codes:
-        code = int(given) if isinstance(given, str) and given.isdecimal() else given
+    for entry in codes:
+        code = int(entry) if isinstance(entry, str) and entry.isdecimal() else entry
         if _is_code(code):
             result.append(code)
         else:
@@ -47,15 +47,15 @@ def read_codes(reader: Reader, key: str, usual: tuple[int | str, ...]) -> tuple[
 
 def _is_code(code: object) -> bool:
     if isinstance(code, str):
-        found = _CODES.match(code)
-        return found is not None and found[1] <= found[2]
+        match = _CODES.match(code)
+        return match is not None and match[1] <= match[2]
     return isinstance(code, int) and not isinstance(code, bool) and 100 <= code <= 599
 
 
 def shown_codes(
     codes: Sequence[int | str], usual: tuple[int | str, ...] = SUCCESS_CODES
 ) -> list[int | str]:
-    """Codes as the public sees them: none for the default, a number for a single one.
+    """Format status codes for the API: empty for the default, and "204-204" as 204.
 
     >>> shown_codes(("200-299",)), shown_codes((200, "204-204", "301-302"))
     ([], [200, 204, '301-302'])
@@ -67,7 +67,7 @@ def shown_codes(
 
 
 def read_connection(reader: Reader, namespace: str) -> str:
-    """The connection that a webhook names, as `namespace/name`; empty where it names none."""
+    """Read a webhook's connection as `namespace/name`; return "" if it has none."""
     name = reader.text("connection", most=257)
     if not name:
         return ""
@@ -78,26 +78,28 @@ def read_connection(reader: Reader, namespace: str) -> str:
 
 
 def path_fault(url: str) -> str:
-    """Why a text is no path at a connection's URL; empty where it is one."""
+    """Return why a text is not a valid path under a connection's URL, or "" if it is."""
     if url and not url.startswith(("/", "?")):
-        return f"{shown(url)} is not a path, and the connection says the host"
+        return f"{shown(url)} is not a path; the connection already provides the host"
     if _UPWARDS.search(url.partition("?")[0]):
         return f"{shown(url)} leads out of the connection's URL"
     return ""
 
 
 def read_signing_keys(reader: Reader, headers: Mapping[str, str]) -> tuple[str, ...]:
-    """The names of the secrets by which a request is signed."""
+    """Read the references to the secrets that sign a webhook's requests."""
     value = reader.take("signing_keys")
     keys = [value] if isinstance(value, str) else value or []
-    hint = "names of secrets, such as [${secret:orders-hook}]"
+    hint = "use secret references, such as [${secret:orders-hook}]"
     if not isinstance(keys, list) or not all(map(refers, keys)):
-        reader.fault("signing_keys", "is not a list of names of secrets", hint)
+        reader.fault("signing_keys", "is not a list of secret references", hint)
         return ()
     if len(keys) > SIGNING_KEYS_MAX:
         reader.fault("signing_keys", f"has {len(keys)} entries", f"at most {SIGNING_KEYS_MAX}")
         return ()
     for name in headers:
         if keys and name.lower() in SIGNED:
-            reader.fault(f"headers.{name}", "is written by its signature", "leave it out")
+            reader.fault(
+                f"headers.{name}", "is set automatically when the request is signed", "leave it out"
+            )
     return tuple(keys)

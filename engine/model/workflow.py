@@ -1,9 +1,9 @@
-"""A workflow as the machine follows it: what comes before and after each step, and when it begins.
+"""The graph of a workflow as the state machine runs it: the order and conditions of its steps.
 
-Its steps are known by the ids of nodes. Those that do something are runs of jobs: of others, or of
-the step's own, whose id is the workflow's with the node's behind it. Such a job has the workflow's
-tags (`step_spec`) and also goes by its name (`owner_name`), so whatever selects a workflow selects
-its steps.
+Steps are identified by node ID. A step that does work is a run of a job: either another job, or an
+inline job whose ID is the workflow's ID followed by the node's. An inline job inherits the
+workflow's tags (`step_spec`) and also matches its name (`owner_name`), so whatever selects a
+workflow also selects its steps.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ _DYNAMIC_REFERENCE: Final = re.compile(
     r"(?<![\w.])steps\b(?!\s*(?:\.\s*\w+\b(?!\s*\()|\[\s*''\s*\]"
     r"|\[[^\[\]]*\]\s*\.\s*(?:status|error)\b))"
 )
-"""A use of `steps` that may read any output, in an expression whose strings are emptied."""
+"""Matches a use of `steps` that may read any output, after string literals are emptied."""
 
 
 class StepStatus(StrEnum):
-    """Where a step of a run stands; the last four are final."""
+    """The status of a workflow step. All except `ready`, `running` and `waiting` are final."""
 
     READY = "ready"
     RUNNING = "running"
@@ -44,10 +44,11 @@ class StepStatus(StrEnum):
 
 
 class Step(Record, frozen=True, kw_only=True):
-    """How far a step is. One that was skipped since others failed has an `error` that says so.
+    """The state of one step in a workflow run.
 
-    `output` is what came of it, JSON or any text; it is kept where another step reads it. `due_us`
-    is when one that waits goes on by itself.
+    A step that was skipped because others failed has an `error` that says so. `output` is its
+    result, as JSON or plain text, and is stored only if another step reads it. `due_us` is when a
+    waiting step continues automatically.
     """
 
     status: StepStatus
@@ -60,22 +61,22 @@ class Step(Record, frozen=True, kw_only=True):
 
 
 class Beside(NamedTuple):
-    """A step before or after another one, and how the earlier one has to end."""
+    """A neighboring step in a workflow, and the outcome that the edge between them requires."""
 
     node: str
     when: str
 
 
 class Graph:
-    """What follows what, of one version of a workflow.
+    """The step graph of one version of a workflow.
 
     Attributes:
-        nodes: the steps by their ids.
-        before: whom each follows.
-        after: who follows each.
-        read: the steps whose output others read.
+        nodes: the steps, by ID.
+        before: the predecessors of each step.
+        after: the successors of each step.
+        read: the steps whose output other steps read.
         dynamic_readers: the steps that compute which output they read, as in `steps[item]`.
-        undoing: by a step, the one that undoes it.
+        undoing: the compensating step for each step that has one.
         cleanup: the steps that still run after a cancel or timeout, given a `cleanup_timeout`.
     """
 
@@ -113,7 +114,7 @@ class Graph:
 
     @property
     def first(self) -> list[str]:
-        """The steps that follow none."""
+        """The steps at which the workflow starts, which have no predecessor."""
         return [
             name
             for name, node in self.nodes.items()
@@ -121,23 +122,29 @@ class Graph:
         ]
 
     def handles_failure(self, node: str) -> bool:
-        """Whether an edge says what happens if a step fails."""
+        """Return whether a step has an outgoing `failure` edge."""
         return any(after.when == "failure" for after in self.after.get(node, ()))
 
     def behind(self, nodes: Iterable[str]) -> set[str]:
-        """Some steps, and all that follow them."""
-        found, waiting = set[str](), list(nodes)
+        """Return the given steps and all steps downstream of them."""
+        reached, waiting = set[str](), list(nodes)
         while waiting:
-            if (node := waiting.pop()) not in found:
-                found.add(node)
+            if (node := waiting.pop()) not in reached:
+                reached.add(node)
                 waiting += [after.node for after in self.after.get(node, ())]
-        return found
+        return reached
 
 
 def _read(nodes: Mapping[str, Node]) -> frozenset[str]:
-    """The steps that some expression names: by their ids, wherever in it these stand."""
-    said = "\n".join(one for node in nodes.values() for one in expressions_of(node))
-    return frozenset(name for name in nodes if name in said) if "steps" in said else frozenset()
+    """Return the steps whose ID appears anywhere in an expression of the workflow."""
+    expressions = "\n".join(
+        expression for node in nodes.values() for expression in expressions_of(node)
+    )
+    return (
+        frozenset(name for name in nodes if name in expressions)
+        if "steps" in expressions
+        else frozenset()
+    )
 
 
 def _is_dynamic(node: Node) -> bool:
@@ -148,13 +155,13 @@ _graphs: dict[JobId, tuple[Target, Graph]] = {}
 
 
 def graph_of(job: Job) -> Graph:
-    """The graph of a workflow, as its version has it."""
+    """Return the cached step graph of a workflow's version."""
     target = job.spec.target
     assert target is not None
     key = f"{job.id}.{job.version}"
-    known = _graphs.get(key)
-    if known is not None and known[0] is target:
-        return known[1]
+    cached = _graphs.get(key)
+    if cached is not None and cached[0] is target:
+        return cached[1]
     options = options_of(target)
     assert isinstance(options, WorkflowSteps)
     if len(_graphs) >= GRAPHS_KEPT:
@@ -164,14 +171,14 @@ def graph_of(job: Job) -> Graph:
 
 
 def jobs_run_by(spec: JobSpec) -> frozenset[str]:
-    """The jobs that a workflow's steps run, each as `namespace/name`."""
+    """Return the jobs that a workflow's steps run, each as `namespace/name`."""
     if not spec.is_workflow or spec.target is None:
         return frozenset()
     return frozenset(job_run_by(spec, name) for name in spec.target.options["nodes"]) - {""}
 
 
 def job_run_by(workflow: JobSpec, step: str) -> str:
-    """The job that a step runs, as `namespace/name`. Empty unless the step runs another job."""
+    """Return the other job that a step runs, as `namespace/name`; "" if it runs none."""
     assert workflow.target is not None
     node = workflow.target.options["nodes"][step]
     if node["type"] not in ("job", "sub_workflow"):
@@ -181,25 +188,25 @@ def job_run_by(workflow: JobSpec, step: str) -> str:
 
 
 def semaphores_of(spec: JobSpec) -> list[str]:
-    """The semaphores that a job or any of its own steps needs, each as `namespace/name`."""
+    """Return the semaphores that a job or its inline steps need, each as `namespace/name`."""
     return [name for request in (spec, *spec.steps.values()) for name in request.semaphores]
 
 
 def is_own(node: Node) -> bool:
-    """Whether a step's request is its own, and not that of another job."""
+    """Return whether a step defines its own request, rather than having a built-in type."""
     return node.type not in CONFIGS
 
 
 def passes(node: Node) -> bool:
-    """Whether a step ends as it begins."""
+    """Return whether a workflow step finishes as soon as it starts."""
     return node.type in PASSED and not node.each
 
 
-# ---- the jobs of steps --------------------------------------------------------------------------
+# Jobs of inline steps
 
 
 def step_job_id(workflow: JobId, node: str) -> JobId:
-    """The id of the job that a step of its own is.
+    """Return the job ID of a workflow's inline step.
 
     >>> step_job_id("job_1", "load"), workflow_id("job_1.load"), workflow_id("job_1")
     ('job_1.load', 'job_1', 'job_1')
@@ -208,17 +215,17 @@ def step_job_id(workflow: JobId, node: str) -> JobId:
 
 
 def workflow_id(job_id: JobId) -> JobId:
-    """The workflow whose step a job is; itself where it is none's."""
+    """Return the ID of the workflow that owns a step's job; for other jobs, their own ID."""
     return job_id.partition(".")[0]
 
 
 def is_step(job_id: JobId) -> bool:
-    """Whether a job is a step of a workflow."""
+    """Return whether a job ID belongs to an inline step of a workflow."""
     return "." in job_id
 
 
 def owner_name(job_id: JobId, name: str) -> str:
-    """The name of the workflow that a step belongs to; for any other job, its own name.
+    """Return the name of the workflow that owns a step; for any other job, its own name.
 
     >>> owner_name("job_1.load", "etl/v1.2.load"), owner_name("job_2", "etl/v1.2")
     ('etl/v1.2', 'etl/v1.2')
@@ -227,13 +234,13 @@ def owner_name(job_id: JobId, name: str) -> str:
 
 
 def step_spec(workflow: JobSpec, node: str) -> JobSpec | None:
-    """The spec of a step, with the tags that it inherits; None if there is no such step."""
+    """Return an inline step's spec with its inherited tags; None if there is no such step."""
     spec = workflow.steps.get(node)
     return structs.replace(spec, tags=workflow.tags) if spec and workflow.tags else spec
 
 
 def step_job(workflow: Job, node: str) -> Job | None:
-    """The job that a step of this version is; None where it has no such step."""
+    """Return an inline step of this workflow version as a job; None if it does not exist."""
     spec = step_spec(workflow.spec, node)
     if spec is None:
         return None

@@ -1,6 +1,6 @@
-"""Workflows as people write them: a job's document whose steps stand at the top.
+"""Workflow documents: job documents with the workflow's steps at the top level.
 
-The requests of a workflow's own steps are read as those of jobs are, and so with the same checks.
+The requests of inline steps are parsed and validated in the same way as those of jobs.
 """
 
 from __future__ import annotations
@@ -35,56 +35,61 @@ from engine.timing.parse import MANUALLY
 
 KIND: Final = "workflow"
 FIELDS: Final = tuple(WorkflowSteps.model_fields)
-"""What stands at the top of a workflow's document, and in the options of a job."""
+"""The fields that a workflow document has at the top level, and a job has in its options."""
 SCRIPT: Final = "script"
 OF_JOBS: Final = ("timeout", "retry_policy", "guarantee", "semaphores", "on_full")
 _NO_STEPS: Final = ("report", HEARTBEAT, WORKFLOW)
-"""What a job can do, and a step cannot; it can run such a job."""
-STEPS: Final = (*CONFIGS, SCRIPT, *(one for one in TYPES if one not in _NO_STEPS))
+"""Protocols that a step cannot use directly. It can run a job that uses them."""
+STEPS: Final = (*CONFIGS, SCRIPT, *(protocol for protocol in TYPES if protocol not in _NO_STEPS))
 ReadJob: TypeAlias = Callable[[Document], JobSpec]
 
 
 def as_job(document: Mapping[str, Any]) -> Document:
-    """The job's document that a workflow's document stands for.
+    """Convert a workflow document to the equivalent job document.
 
     >>> as_job({"kind": "workflow", "name": "a", "nodes": {}})["dispatch"]
     {'type': 'workflow', 'workflow': {'nodes': {}}}
     """
-    own = {name: document[name] for name in FIELDS if name in document}
-    rest = {name: value for name, value in document.items() if name not in (*FIELDS, "kind")}
-    if not own and "dispatch" in rest:
-        return rest
-    return {"schedule": MANUALLY, **rest, "dispatch": {"type": WORKFLOW, WORKFLOW: own}}
+    workflow_fields = {name: document[name] for name in FIELDS if name in document}
+    job_fields = {name: value for name, value in document.items() if name not in (*FIELDS, "kind")}
+    if not workflow_fields and "dispatch" in job_fields:
+        return job_fields
+    return {
+        "schedule": MANUALLY,
+        **job_fields,
+        "dispatch": {"type": WORKFLOW, WORKFLOW: workflow_fields},
+    }
 
 
 def as_workflow(document: Mapping[str, Any]) -> Document:
-    """The document of a workflow, of that of its job."""
-    rest = {name: value for name, value in document.items() if name != "dispatch"}
-    return {"kind": KIND, **rest, **document["dispatch"][WORKFLOW]}
+    """Convert a workflow's job document to a workflow document."""
+    job_fields = {name: value for name, value in document.items() if name != "dispatch"}
+    return {"kind": KIND, **job_fields, **document["dispatch"][WORKFLOW]}
 
 
 @contextmanager
 def own_fields() -> Iterator[None]:
-    """Faults name the fields as they stand in a workflow's document, and not in its job's."""
+    """Rewrite the field paths of validation errors from job to workflow document form."""
     try:
         yield
     except InvalidDocument as error:
-        place = f"dispatch.{WORKFLOW}."
+        prefix = f"dispatch.{WORKFLOW}."
         raise InvalidDocument(
-            replace(one, field=one.field.replace(place, "", 1)) for one in error.problems
+            replace(problem, field=problem.field.replace(prefix, "", 1))
+            for problem in error.problems
         ) from None
 
 
 def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, JobSpec]:
-    """The requests of a workflow's own steps.
+    """Parse the requests of a workflow's inline steps.
 
     Args:
-        workflow: without its steps.
-        target: that of the workflow.
-        read: reads a job's document.
+        workflow: the workflow's spec, without its steps.
+        target: the workflow's target.
+        read: the function that parses a job document.
 
     Raises:
-        InvalidDocument: the faults of all steps, each with its field.
+        InvalidDocument: lists the problems of all steps, each with its field.
     """
     nodes = WorkflowSteps.model_validate(target.options).nodes
     steps, problems = {}, []
@@ -98,15 +103,17 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
                 request = _request(name, node, workflow, read)
                 steps[name] = structs.replace(request, name=f"{workflow.name}.{name}")
         except InvalidDocument as error:
-            place = f"nodes.{name}"
-            problems += [replace(one, field=f"{place}.{one.field}") for one in error.problems]
+            prefix = f"nodes.{name}"
+            problems += [
+                replace(problem, field=f"{prefix}.{problem.field}") for problem in error.problems
+            ]
     if problems:
         raise InvalidDocument(problems)
     return steps
 
 
 def _check_broadcast(node: Node) -> None:
-    """Check a step with `every_worker`."""
+    """Validate a step that has `every_worker` set."""
     if node.type not in (SCRIPT, COMMAND):
         problem = Problem("every_worker", "applies only to script steps", "remove it")
     elif node.each:
@@ -119,45 +126,48 @@ def _check_broadcast(node: Node) -> None:
 
 
 def _check_own(node: Node) -> None:
-    """Check a step that is the cluster's own."""
+    """Validate a step of a built-in type, which the cluster handles itself."""
     kind = CONFIGS[node.type]
     problems = [
-        Problem(field, "is for steps that send something", "leave it out")
+        Problem(field, "applies only to steps that send a request", "leave it out")
         for field in OF_JOBS
         if getattr(node, field)
     ]
     try:
         kind.model_validate(node.config)
     except ValidationError as error:
-        problems += [problem_of(fault, kind, "config") for fault in error.errors()]
+        problems += [problem_of(detail, kind, "config") for detail in error.errors()]
     if problems:
         raise InvalidDocument(problems)
 
 
 def _request(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
-    """The job that a step is by itself. It inherits `at_most_once` unless it sets a guarantee."""
+    """Parse an inline step as a job. It inherits `at_most_once` unless it sets a guarantee."""
     protocol = "command" if node.type == SCRIPT else node.type
     if protocol not in TYPES or protocol in _NO_STEPS:
         hint = one_of(node.type, STEPS)
-        raise InvalidDocument([Problem("type", f"{node.type!r} is no type of step", hint)])
-    given = {field: getattr(node, field) for field in OF_JOBS if getattr(node, field)}
+        raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
+    settings = {field: getattr(node, field) for field in OF_JOBS if getattr(node, field)}
     if node.semaphores:
-        given["semaphores"] = [*node.semaphores]
+        settings["semaphores"] = [*node.semaphores]
     if workflow.guarantee is Guarantee.AT_MOST_ONCE:
-        given.setdefault("guarantee", workflow.guarantee.value)
+        settings.setdefault("guarantee", workflow.guarantee.value)
     namespace = workflow.namespace
-    what = {"dispatch": {"type": protocol, protocol: node.config}}
+    dispatch = {"dispatch": {"type": protocol, protocol: node.config}}
     document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}
     try:
-        spec = read(document | given | what)
+        spec = read(document | settings | dispatch)
     except InvalidDocument as error:
-        place = f"dispatch.{protocol}"
+        prefix = f"dispatch.{protocol}"
         raise InvalidDocument(
-            replace(one, field=one.field.replace(place, "config", 1)) for one in error.problems
+            replace(problem, field=problem.field.replace(prefix, "config", 1))
+            for problem in error.problems
         ) from None
-    problems = [replace(one, field=f"config.{one.field}") for one in misplaced(spec)]
+    problems = [replace(problem, field=f"config.{problem.field}") for problem in misplaced(spec)]
     problems += [
-        Problem(f"config.{field}", "holds a secret", "keep it apart, and write ${secret:NAME}")
+        Problem(
+            f"config.{field}", "holds a secret", "store it separately, and write ${secret:NAME}"
+        )
         for field in secret_fields(spec)
     ]
     if problems:
@@ -170,14 +180,14 @@ def _without_key(options: Mapping[str, Any]) -> Document:
 
 
 def secret_fields(spec: JobSpec) -> Iterator[str]:
-    """The fields of a request that contain a literal secret. An HTTP body is not inspected."""
+    """Yield the request fields that contain a literal secret, ignoring an HTTP body."""
     if spec.target is not None:
         # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
         options = _without_key(spec.target.options)
         if spec.protocol == "sql":
             options["parameters"] = _without_key(options.get("parameters", {}))
-        shown = shown_options(options)
-        yield from (name for name, value in options.items() if shown[name] != value)
+        redacted = shown_options(options)
+        yield from (name for name, value in options.items() if redacted[name] != value)
         return
     for name, value in webhook_document(spec.webhook).items():
         if name != "body" and HIDDEN in str(value):

@@ -17,7 +17,7 @@ STEPS_SHOWN: Final = 5
 
 
 def workflow_warnings(spec: JobSpec) -> list[Problem]:
-    """The warnings for a job. A job that is not a workflow has none."""
+    """Return the warnings for a workflow. Other jobs have none."""
     steps = options_of(spec.target) if spec.is_workflow and spec.target else None
     if not isinstance(steps, WorkflowSteps):
         return []
@@ -30,17 +30,17 @@ def workflow_warnings(spec: JobSpec) -> list[Problem]:
 
 
 def _guarantee_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
-    """The steps of an `at_most_once` workflow that run another job, which has its own guarantee."""
+    """Warn if an `at_most_once` workflow runs other jobs, which have their own guarantees."""
     if spec.guarantee is not Guarantee.AT_MOST_ONCE:
         return
     if names := [name for name in graph.nodes if job_run_by(spec, name)]:
-        shown = ", ".join(names[:STEPS_SHOWN]) + (", ..." if len(names) > STEPS_SHOWN else "")
-        reason = f"at_most_once does not apply to steps that run another job or workflow: {shown}"
+        listed = ", ".join(names[:STEPS_SHOWN]) + (", ..." if len(names) > STEPS_SHOWN else "")
+        reason = f"at_most_once does not apply to steps that run another job or workflow: {listed}"
         yield Problem("guarantee", reason, "set the guarantee on those jobs and workflows")
 
 
 def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:
-    """The first step whose wait, added to the delays before it, outlasts the run."""
+    """Warn about the first step whose wait, plus earlier delays, exceeds the run's timeout."""
     before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
     delayed_us: dict[str, int] = {}
     for name in TopologicalSorter(before).static_order():
@@ -63,14 +63,14 @@ def _wait_us(node: Node) -> int:
 
 
 def _bypassed_conditions(graph: Graph) -> Iterator[Problem]:
-    """The steps behind a `true` or `false` edge that another edge starts whatever the result."""
+    """Warn about steps after a `true` or `false` edge that another edge starts regardless."""
     for condition, edges in graph.after.items():
         guarded = [edge for edge in edges if edge.when in ("true", "false")]
         joins = [edge for edge in guarded if len(graph.before[edge.node]) > 1]
         branches = graph.behind([condition]) if joins else set()
         for step, result in joins:
-            others = (edge for edge in graph.before[step] if edge.node not in branches)
-            if bypass := next((edge.node for edge in others if edge.when != "failure"), None):
+            other_edges = (edge for edge in graph.before[step] if edge.node not in branches)
+            if bypass := next((edge.node for edge in other_edges if edge.when != "failure"), None):
                 reason = (
                     f"step {step} runs after {bypass} even if the condition {condition} "
                     f"is not {result}"

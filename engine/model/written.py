@@ -1,10 +1,12 @@
-"""What of a job somebody wrote: its document without what it says by default only.
+"""Tracks which fields of a job the user set explicitly, as opposed to defaults.
 
-A job keeps values, not texts. What is not the default was written, as far as values tell; where
-they do not, `JobSpec.written` has the field's path: plain where it was written although it is the
-default, and after a `-` where a node's own settings gave the value. Jobs of releases that did not
-note it, and edits that change nothing else, are as their values tell. An HTTP job whose user stated
-no retry policy also has `NO_RETRY_POLICY` there.
+A job stores values, not its original text. A value that differs from the default counts as set by
+the user. `JobSpec.written` lists the exceptions by field path: a plain path if the user wrote the
+default value, and a path prefixed with `-` if the value came from a node's settings.
+
+For jobs stored by releases that did not record this, and for edits that change nothing else, only
+the values count. An HTTP job whose user specified no retry policy also has `NO_RETRY_POLICY` in
+that list.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ _BLANK: Final = JobSpec(
 
 
 class _Field(NamedTuple):
-    """A field that has a default: its path in documents, and in a spec."""
+    """A job field that has a default, with its document path and its spec attribute."""
 
     path: str
     parts: tuple[str, ...]
@@ -86,13 +88,13 @@ FIELDS: Final = (
     _field("region_config"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
-    *(one.attribute for one in FIELDS)
+    *(field.attribute for field in FIELDS)
 )
 ALWAYS: Final = ("name", "namespace", "schedule", "enabled")
-"""What every job says, whoever wrote it."""
+"""The fields that every job document shows, whether or not the user set them."""
 _POLICY: Final = "retry_policy"
 _READ_BACK: Final = "updated_at"
-"""A document with this was read from here, and says all of its defaults."""
+"""The field that marks a document as read back from the API, with all defaults filled in."""
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
 
 
@@ -102,36 +104,36 @@ def noted(
     stored: JobSpec | None = None,
     said: Mapping[str, Any] | None = None,
 ) -> tuple[str, ...]:
-    """What `JobSpec.written` is for a document.
+    """Compute `JobSpec.written` for a job document.
 
     Args:
-        document: of the whole job.
-        spec: what it was read as.
-        stored: of the job that it replaces.
-        said: what of the document somebody wrote, where the rest was added from what is stored.
+        document: the complete job document.
+        spec: the spec parsed from the document.
+        stored: the spec of the job being replaced.
+        said: the part of the document that the user wrote, if the rest came from the stored job.
     """
     document = _in_our_words(document)
     is_read_back = stored is not None and (said is not None or _READ_BACK in document)
-    told = _in_our_words(said) if said is not None else document
+    user_document = _in_our_words(said) if said is not None else document
     reads_text = not is_read_back or said is not None
-    found = []
+    markers = []
     lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
-    for one, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
-        differs = value is not one.default and value != one.default
-        wrote = reads_text and _says(told, one.parts)
+    for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
+        differs = value is not field.default and value != field.default
+        wrote = reads_text and _says(user_document, field.parts)
         if not wrote and is_read_back and stored is not None:
-            wrote = _wrote(stored, one, value) if value == before else differs or said is None
+            wrote = _wrote(stored, field, value) if value == before else differs or said is None
         if wrote is not differs:
-            found.append(one.path if wrote else f"-{one.path}")
-        if wrote and one.parts[0] == _POLICY:
+            markers.append(field.path if wrote else f"-{field.path}")
+        if wrote and field.parts[0] == _POLICY:
             lacks_policy = False
     if lacks_policy and spec.calls_a_url:
-        found.append(NO_RETRY_POLICY)
-    return tuple(found)
+        markers.append(NO_RETRY_POLICY)
+    return tuple(markers)
 
 
 def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> bool:
-    """Whether the only difference in what was written is that a retry policy is stated or removed.
+    """Return whether two `written` lists differ only in whether a retry policy is specified.
 
     >>> stated = ("retry_policy.max_attempts",)
     >>> toggles_retry_policy((NO_RETRY_POLICY,), stated), toggles_retry_policy((), stated)
@@ -143,7 +145,7 @@ def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> boo
 
 
 def _in_our_words(document: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The same in our words; a call that is written as `dispatch.http` stands as `webhook`."""
+    """Normalize a job document's field aliases, treating `dispatch.http` as `webhook`."""
     for name in ALSO:
         if name in document:
             document = {**document, FIELD: document.get(FIELD) or document[name]}
@@ -157,50 +159,50 @@ def _says(document: Any, parts: tuple[str, ...]) -> bool:
     for part in parts:
         if document is None:
             return False
-        document = document.get(part)  # its shape is right: it was read
+        document = document.get(part)  # the document's structure is already validated
     return document is not None
 
 
-def _wrote(spec: JobSpec, one: _Field, value: Any) -> bool:
-    """Whether somebody wrote a field of a stored job that has this value."""
-    if value is one.default or value == one.default:
-        return one.path in spec.written
-    return not spec.written or f"-{one.path}" not in spec.written
+def _wrote(spec: JobSpec, field: _Field, value: Any) -> bool:
+    """Return whether the user explicitly set a stored job's field, given its value."""
+    if value is field.default or value == field.default:
+        return field.path in spec.written
+    return not spec.written or f"-{field.path}" not in spec.written
 
 
 def as_written(spec: JobSpec, enabled: bool) -> Document:
-    """The document of a job with what somebody wrote, its secrets hidden.
+    """Return a job's document with only the fields that the user set, and secrets redacted.
 
-    The scheme and the host of its URL are in small letters, as they mean the same.
+    The URL's scheme and host are lower-cased, since they are case-insensitive.
     """
-    whole = job_document(unsaved(spec, enabled=enabled))
-    document = {name: whole[name] for name in ALWAYS}
-    for one, value in zip(FIELDS, _values(spec), strict=True):
-        if not _wrote(spec, one, value):
+    full_document = job_document(unsaved(spec, enabled=enabled))
+    document = {name: full_document[name] for name in ALWAYS}
+    for field, value in zip(FIELDS, _values(spec), strict=True):
+        if not _wrote(spec, field, value):
             continue
-        first, *rest = one.parts
-        if first not in whole:
-            continue  # it has no webhook
+        first, *rest = field.parts
+        if first not in full_document:
+            continue  # the job has no webhook
         if not rest:
-            document[first] = whole[first]
+            document[first] = full_document[first]
         else:
-            document.setdefault(first, {})[rest[0]] = whole[first][rest[0]]
+            document.setdefault(first, {})[rest[0]] = full_document[first][rest[0]]
     if spec.calls_a_url:
-        url = _ORIGIN.sub(lambda found: found[0].lower(), whole["webhook"]["url"], count=1)
+        url = _ORIGIN.sub(lambda match: match[0].lower(), full_document["webhook"]["url"], count=1)
         document["webhook"] = {"url": url, **document.get("webhook", {})}
     else:
-        document["dispatch"] = _dispatch(spec, whole["dispatch"])
+        document["dispatch"] = _dispatch(spec, full_document["dispatch"])
     return document
 
 
 def _dispatch(spec: JobSpec, dispatch: Document) -> Document:
-    """What a job does that calls no URL, without the defaults of its protocol."""
+    """Return the `dispatch` section of a non-HTTP job, without its protocol's defaults."""
     kind = dispatch["type"]
     if spec.target is not None:
-        said = {
+        explicit = {
             name: value for name, value in dispatch[kind].items() if name in spec.target.options
         }
-        return {"type": kind, kind: said}
+        return {"type": kind, kind: explicit}
     usual = report_document(ReportOrder(kind=""))
-    said = {name: value for name, value in dispatch[kind].items() if usual.get(name) != value}
-    return {"type": kind, kind: said}
+    explicit = {name: value for name, value in dispatch[kind].items() if usual.get(name) != value}
+    return {"type": kind, kind: explicit}

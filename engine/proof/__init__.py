@@ -1,1 +1,1 @@
-"""Proof that records were not changed since: the tree of their hashes, and its signed heads."""
+"""Tamper evidence for the audit log: a Merkle tree of its records, and signed tree heads."""

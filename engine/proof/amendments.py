@@ -1,4 +1,4 @@
-"""Checks the two legitimate changes to a record: an erasure, and a correction of its time.
+"""Checks the two legitimate changes to an audit record: erasure and correction of its time.
 
 Neither changes the record's hash, so each must be accounted for by a later record.
 """
@@ -18,10 +18,10 @@ HOW_TO_ACCEPT: Final = "review them, and then run chronosctl audit resolve --acc
 
 
 class Erasure(Value, frozen=True, kw_only=True):
-    """The detail of an erasure's record: the pseudonym `value`, and what the erasure changes.
+    """The detail of an erasure's audit record: the pseudonym `value`, and what was erased.
 
-    It removes the actor and address from all earlier records of `people`, and the contents from
-    `records`. Erasures below log level 4 list neither.
+    The erasure removes the actor and address from all earlier records of `people`, and the contents
+    from `records`. Erasures below log format level 4 list neither.
     """
 
     value: str
@@ -30,7 +30,7 @@ class Erasure(Value, frozen=True, kw_only=True):
 
 
 class Blank(Value, frozen=True, array_like=True):
-    """A blanked part of a record, `actor` or `contents`, and the pseudonym that it now shows."""
+    """A blanked part of an audit record, `actor` or `contents`, and its new pseudonym."""
 
     record: str
     part: str
@@ -38,9 +38,9 @@ class Blank(Value, frozen=True, array_like=True):
 
 
 class Resolution(Value, frozen=True):
-    """The detail of a resolution's record.
+    """The detail of the audit record that resolves an audit alarm.
 
-    `accepted` lists everything that the earlier erasures without a list of their own have blanked.
+    `accepted` lists everything blanked by earlier erasures that did not list their records.
     """
 
     value: str
@@ -63,13 +63,17 @@ class _Shift(NamedTuple):
 
 
 class Amendments:
-    """Takes records in log order. Those that were not amended and amend nothing may be left out.
+    """Verifies that later audit records account for each erasure and time correction.
+
+    Records must be added in log order. Those that neither were amended nor amend others may be
+    omitted.
 
     Attributes:
         erased: the number of records with an erased part.
-        unproven: what erasures without a list may have blanked, and no resolution has accepted.
+        unproven: the parts that erasures without a list may have blanked, and that no resolution
+            has accepted.
         doubtful: by person, the records whose actor such an erasure shows as someone else.
-        restarts: the records by which an administrator gave up earlier signatures.
+        restarts: the records in which an administrator abandoned earlier signatures.
     """
 
     def __init__(self) -> None:
@@ -82,7 +86,7 @@ class Amendments:
         self._shifts: dict[str, _Shift] = {}
 
     def take(self, record: AuditRecord) -> None:
-        """Take the next record."""
+        """Process the next audit record in log order."""
         has_no_actor = record.who_salt.startswith(ERASED)
         has_no_contents = record.what_salt.startswith(ERASED)
         self.erased += has_no_actor or has_no_contents
@@ -104,7 +108,7 @@ class Amendments:
                 self._faults[f"the details of record {record.id} are invalid"] = None
 
     def faults(self, named_people: Collection[str]) -> list[str]:
-        """What is wrong whatever records follow.
+        """Return the errors that no later audit record can explain.
 
         Args:
             named_people: the `person` of each record whose actor is intact. An erasure without a
@@ -119,8 +123,10 @@ class Amendments:
         return list(self._faults | dict.fromkeys(forged))
 
     def unexplained(self) -> Iterator[str]:
-        """The changes that no record so far accounts for."""
-        for record in dict.fromkeys(one.record for ones in self._blanks.values() for one in ones):
+        """Yield a message for each change that no audit record so far accounts for."""
+        for record in dict.fromkeys(
+            blank.record for blanks in self._blanks.values() for blank in blanks
+        ):
             yield _not_erased(record)
         for record in self._shifts:
             yield f"the time of record {record} was changed"
@@ -173,7 +179,7 @@ def _not_erased(record: str) -> str:
 
 
 def restart_faults(restarts: Sequence[str]) -> list[str]:
-    """What a restart of signing means for the records before it."""
+    """Return an error for each signing restart, which leaves earlier records unproven."""
     return [
         f"signing was restarted by record {record}, because earlier records were changed or lost"
         for record in restarts

@@ -1,7 +1,8 @@
-"""Verifies an export of the audit log without the cluster.
+"""Verifies an export of the audit log without access to the cluster.
 
-The export comes in blocks, each with the hashes that its records had when they were written. These
-show which record differs. If they were changed as well, the next signed head no longer matches.
+The export consists of blocks, each with the hashes that its records had when they were written.
+These show which record differs. If the hashes were changed as well, the next signed tree head no
+longer matches.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ ANONYMOUS_NAMED_MAX: Final = 20
 
 
 class Preface(Value, frozen=True, kw_only=True):
-    """The first line of an export. The first `after` records are left out.
+    """The first line of an audit export, which omits the first `after` records.
 
     `strays` counts the rows that have no position in the log, and so are in no block.
     """
@@ -44,9 +45,9 @@ class Preface(Value, frozen=True, kw_only=True):
 
 
 class Block(Value, frozen=True, kw_only=True):
-    """A further line: records from number `first` on, and all their hashes in base64.
+    """A later line of an audit export: records from number `first`, with hashes in base64.
 
-    A record that is not for whoever exported it is None; its hash stands for it.
+    A record that the exporting user may not see is None, and is represented only by its hash.
     """
 
     first: int
@@ -55,30 +56,33 @@ class Block(Value, frozen=True, kw_only=True):
 
 
 class Remembered(Value, frozen=True, kw_only=True):
-    """What was checked before: the tree of the first `size` records, a full number of blocks."""
+    """The Merkle tree of the first `size` audit records, which were verified earlier.
+
+    `size` is a whole number of blocks.
+    """
 
     size: int
     parts: tuple[str, ...]
 
     @property
     def frontier(self) -> Frontier:
-        """The tree, to go on with."""
+        """The verified part of the Merkle tree, ready to be extended."""
         return Frontier(self.size, map(bytes.fromhex, self.parts))
 
 
 class Checker:
-    """Takes the lines of an export, one after the other.
+    """Verifies an audit log export line by line.
 
     Attributes:
-        faults: everything that is wrong.
+        faults: the errors found.
         unverified: what the export can neither prove nor disprove; set by `end`.
-        signed: how many records the last good head covers.
-        frontier: the tree of all records so far.
+        signed: the number of records that the last valid tree head covers.
+        frontier: the Merkle tree of all records so far.
 
     Args:
-        known: what was checked before, from which on the export goes.
-        keys: fingerprints of keys that may sign; any if none is given.
-        earlier: what was checked before, where the export has it once more.
+        known: an earlier verification, if the export continues after it.
+        keys: the fingerprints of the trusted signing keys; if empty, any key is accepted.
+        earlier: an earlier verification, if the export contains those records again.
     """
 
     def __init__(
@@ -109,10 +113,10 @@ class Checker:
         self._named_people: set[str] = set()
 
     def take(self, line: bytes) -> None:
-        """The next line.
+        """Verify the next line of the audit export.
 
         Raises:
-            ValueError: it is none of an export.
+            ValueError: the line is not part of an audit export.
         """
         if not self._has_preface:
             self._begin(_PREFACES.decode(line))
@@ -120,7 +124,7 @@ class Checker:
         self._check(_BLOCKS.decode(line))
 
     def end(self) -> None:
-        """Add the findings that need the whole export.
+        """Finish verification with the checks that need the whole export.
 
         Raises:
             ValueError: the export is empty.
@@ -152,18 +156,19 @@ class Checker:
         if skipped:
             yield f"records 1 to {skipped} were verified earlier and were not read again"
         if (first := max(self.signed, skipped) + 1) <= size:
-            why = "no signature matches" if self._is_broken else "no signature yet covers"
-            yield f"{why} {record_range(first, size)}, so changes there may go unnoticed"
+            reason = "no signature matches" if self._is_broken else "no signature yet covers"
+            yield f"{reason} {record_range(first, size)}, so changes there may go unnoticed"
         if self._hidden:
             yield f"the exporter may see only the hashes of {count_records(self._hidden)} (hidden)"
             for text in self._amendments.unexplained():
                 yield f"{text}, unless a hidden record accounts for it"
         if self._anonymous:
-            more = self._anonymous - len(self._first_anonymous)
+            remaining = self._anonymous - len(self._first_anonymous)
             yield (
                 "the proof does not cover the actor and address of "
                 f"{count_records(self._anonymous)} from an earlier release: "
-                f"{', '.join(self._first_anonymous)}" + (f" and {more:,} more" if more else "")
+                f"{', '.join(self._first_anonymous)}"
+                + (f" and {remaining:,} more" if remaining else "")
             )
         if records := dict.fromkeys(blank.record for blank in self._amendments.unproven):
             yield (
@@ -171,13 +176,13 @@ class Checker:
                 f"that it blanked these: {', '.join(records)}; {HOW_TO_ACCEPT}"
             )
 
-    # ---- heads -------------------------------------------------------------------------------
+    # Tree heads
 
     def _begin(self, preface: Preface) -> None:
         if preface.format != FORMAT:
-            raise ValueError(f"it says {preface.format[:60]!r}, not {FORMAT!r}")
+            raise ValueError(f"its format is {preface.format[:60]!r}, not {FORMAT!r}")
         if preface.after != self.frontier.size:
-            raise ValueError(f"it begins behind {preface.after} records, not {self.frontier.size}")
+            raise ValueError(f"it begins after {preface.after} records, not {self.frontier.size}")
         self._has_preface = True
         self.faults += stray_faults(preface.strays)
         self._heads = iter(sorted(preface.heads, key=lambda head: head.size))
@@ -185,25 +190,28 @@ class Checker:
         self._meet_heads()
 
     def _next_head(self) -> None:
-        """Have the next head whose signature is good."""
+        """Advance to the next tree head that has a valid signature."""
         self._head = None
         for head in self._heads:
             if head.size < self.frontier.size:
                 continue
             if not head.is_good:
                 self._fault(
-                    f"the signature of the head over {count_records(head.size)} is not good"
+                    f"the signature of the tree head for {count_records(head.size)} is invalid"
                 )
                 continue
             if head.key not in self.keys:
-                self.keys[head.key] = found = fingerprint(head.key)
-                if self._trusted and found not in self._trusted:
-                    self._fault(f"the key {found} signed, which is none of those given")
+                self.keys[head.key] = key_fingerprint = fingerprint(head.key)
+                if self._trusted and key_fingerprint not in self._trusted:
+                    self._fault(
+                        f"the log was signed by the key {key_fingerprint}, which is not one of the "
+                        "given keys"
+                    )
             self._head = head
             return
 
     def _meet_heads(self) -> None:
-        """Compare the tree with all heads of its size."""
+        """Compare the tree's root with every signed head of the current size."""
         while self._head is not None and self._head.size == self.frontier.size:
             head = self._head
             self.heads += 1
@@ -212,14 +220,14 @@ class Checker:
                 if not self.faults:
                     self.remembered = self._boundary
             elif not self._is_broken:
-                self._is_broken = True  # no later one can agree
+                self._is_broken = True  # no later head can match either
                 self._fault(
                     f"the signature does not match {record_range(self.signed + 1, head.size)}: "
                     "the stored hashes were changed too"
                 )
             self._next_head()
 
-    # ---- records -----------------------------------------------------------------------------
+    # Records
 
     def _check(self, block: Block) -> None:
         if block.first != self.frontier.size:
@@ -242,7 +250,7 @@ class Checker:
         self._grow(written)
 
     def _grow(self, leaves: Sequence[bytes]) -> None:
-        """Put hashes into the tree; the heads that stand among them are met on the way."""
+        """Add leaf hashes to the tree, verifying each signed head as it is reached."""
         frontier, head = self.frontier, self._head
         is_whole = len(leaves) == BLOCK and frontier.size % BLOCK == 0
         if is_whole and (head is None or head.size >= frontier.size + BLOCK):
@@ -269,11 +277,11 @@ class Checker:
 def differences(
     records: Sequence[AuditRecord | None], written: Sequence[bytes], first: int
 ) -> Iterator[str]:
-    """Name each record of a block that was changed, moved, added or removed.
+    """Yield a message for each record in a block that was changed, moved, added or removed.
 
     Args:
-        records: as they are now; None for one that is hidden.
-        written: their hashes when they were written.
+        records: the records as they are now; None for a hidden one.
+        written: their hashes at the time they were written.
         first: the number of records before the block.
     """
     if None in records and len(records) != len(written):
@@ -283,36 +291,43 @@ def differences(
             "verify as an administrator of all namespaces to see which differ"
         )
         return
-    leaves = [written[at] if one is None else leaf_of(one) for at, one in enumerate(records)]
+    leaves = [
+        written[index] if record is None else leaf_of(record)
+        for index, record in enumerate(records)
+    ]
     if leaves == written:
         return
-    known, present = set(written), set(leaves)
+    original, present = set(written), set(leaves)
     matcher = SequenceMatcher(None, written, leaves, autojunk=False)
     for tag, old_start, old_end, start, end in matcher.get_opcodes():
         if tag == "equal":
             continue
-        gone = [at for at in range(old_start, old_end) if written[at] not in present]
-        new = sum(leaf not in known for leaf in leaves[start:end])
-        what = "added" if not gone else "changed" if new <= len(gone) else "changed or added"
-        for at in range(start, end):
-            how = "is out of order or repeated" if leaves[at] in known else f"was {what}"
-            yield f"{_name(records[at])} {how}"
+        removed = [index for index in range(old_start, old_end) if written[index] not in present]
+        new = sum(leaf not in original for leaf in leaves[start:end])
+        change = (
+            "added" if not removed else "changed" if new <= len(removed) else "changed or added"
+        )
+        for index in range(start, end):
+            description = (
+                "is out of order or repeated" if leaves[index] in original else f"was {change}"
+            )
+            yield f"{_name(records[index])} {description}"
         # Only the hash of a removed record is left, so it is named by its number and a neighbor.
         near = f", after {_name(records[end - 1])}" if end else ""
-        for at in gone[new:]:
-            yield f"record number {first + at + 1} was removed{near}"
+        for index in removed[new:]:
+            yield f"record number {first + index + 1} was removed{near}"
 
 
 def stray_faults(count: int) -> list[str]:
-    """The fault for rows that have no position in the log, if there are any."""
+    """Return an error if any audit rows have no position in the log."""
     return [f"found {count_records(count)} without a position in the log"] if count else []
 
 
 def check(lines: Iterable[bytes], checker: Checker) -> Checker:
-    """Check all lines of an export.
+    """Verify all lines of an audit export, and return the checker with its results.
 
     Raises:
-        ValueError: a line is none of an export.
+        ValueError: a line is not part of an audit export.
     """
     for line in lines:
         if line.strip():

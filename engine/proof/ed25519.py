@@ -1,7 +1,7 @@
-"""Whether an Ed25519 signature is good, after RFC 8032, without a library.
+"""Verifies Ed25519 signatures (RFC 8032) in pure Python.
 
-`chronosctl` installs without one that could. Only public values pass here, so that time taken tells
-nothing; whoever signs uses `cryptography`.
+`chronosctl` is installed without a cryptography library. This code handles only public values, so
+its timing reveals nothing; signing uses `cryptography`.
 """
 
 from __future__ import annotations
@@ -13,36 +13,38 @@ _P: Final = 2**255 - 19
 _ORDER: Final = 2**252 + 27742317777372353535851937790883648493
 _D: Final = -121665 * pow(121666, -1, _P) % _P
 _ROOT: Final = pow(2, (_P - 1) // 4, _P)
-"""A square root of -1."""
+"""A square root of -1 modulo the field prime."""
 Point: TypeAlias = tuple[int, int, int, int]
-"""Of the curve -x² + y² = 1 + dx²y²: X, Y, Z and T, with x = X/Z, y = Y/Z and xy = T/Z."""
+"""A point (X, Y, Z, T) on the curve -x² + y² = 1 + dx²y², with x = X/Z, y = Y/Z, xy = T/Z."""
 _NEUTRAL: Final[Point] = (0, 1, 1, 0)
 
 
 def is_signed(public: bytes, message: bytes, signature: bytes) -> bool:
-    """Whether who has the private key of `public` signed this message."""
+    """Return whether a message's Ed25519 signature is valid for the public key."""
     key = _point(public)
     if key is None or len(signature) != 64:
         return False
-    given, factor = signature[:32], int.from_bytes(signature[32:], "little")
+    commitment, factor = signature[:32], int.from_bytes(signature[32:], "little")
     if factor >= _ORDER:
         return False
-    hashed = int.from_bytes(sha512(given + public + message).digest(), "little") % _ORDER
-    # The signature is good where its first half is the point that follows from the second.
+    hashed = int.from_bytes(sha512(commitment + public + message).digest(), "little") % _ORDER
+    # The signature is valid if its first half encodes the point computed from its second half.
     opposite = (-key[0] % _P, key[1], key[2], -key[3] % _P)
-    return _bytes(_sum_of(factor, _BASE, hashed, opposite)) == given
+    return _bytes(_sum_of(factor, _BASE, hashed, opposite)) == commitment
 
 
-def _sum_of(first: int, one: Point, second: int, other: Point) -> Point:
-    """So many times one point and so many times another."""
-    both = _add(one, other)
-    found = _NEUTRAL
-    for place in reversed(range(max(first.bit_length(), second.bit_length()))):
-        found = _add(found, found)
-        bits = (first >> place & 1, second >> place & 1)
+def _sum_of(first: int, first_point: Point, second: int, second_point: Point) -> Point:
+    """Return the sum of two curve points, each multiplied by its scalar."""
+    both = _add(first_point, second_point)
+    total = _NEUTRAL
+    for bit in reversed(range(max(first.bit_length(), second.bit_length()))):
+        total = _add(total, total)
+        bits = (first >> bit & 1, second >> bit & 1)
         if bits != (0, 0):
-            found = _add(found, both if bits == (1, 1) else one if bits[0] else other)
-    return found
+            total = _add(
+                total, both if bits == (1, 1) else first_point if bits[0] else second_point
+            )
+    return total
 
 
 def _add(left: Point, right: Point) -> Point:
@@ -57,7 +59,7 @@ def _add(left: Point, right: Point) -> Point:
 
 
 def _point(data: bytes) -> Point | None:
-    """The point that 32 bytes stand for; None where they stand for none."""
+    """Decode 32 bytes as a curve point; return None if they do not encode one."""
     if len(data) != 32:
         return None
     number = int.from_bytes(data, "little")
@@ -83,9 +85,9 @@ def _bytes(point: Point) -> bytes:
 
 
 def _base() -> Point:
-    found = _point((4 * pow(5, -1, _P) % _P).to_bytes(32, "little"))
-    assert found is not None
-    return found
+    point = _point((4 * pow(5, -1, _P) % _P).to_bytes(32, "little"))
+    assert point is not None
+    return point
 
 
 _BASE: Final = _base()

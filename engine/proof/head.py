@@ -1,4 +1,4 @@
-"""What is signed of the tree: its size and root at a moment, as RFC 6962 lays it out."""
+"""Signed tree heads of the audit log: the tree's size and root at a time, as in RFC 6962."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from engine.proof.ed25519 import is_signed
 
 
 class AuditHead(Value, frozen=True, kw_only=True):
-    """The root over the first `size` records; `key` is public, and all texts are hexadecimal."""
+    """A signed Merkle root of the first `size` audit records.
+
+    `key` is the public key. All strings are hexadecimal.
+    """
 
     size: int
     root: str
@@ -25,7 +28,7 @@ class AuditHead(Value, frozen=True, kw_only=True):
 
     @property
     def is_good(self) -> bool:
-        """Whether the signature is that of the key."""
+        """Whether the tree head's signature is valid for its key."""
         try:
             key, signature = bytes.fromhex(self.key), bytes.fromhex(self.signature)
             return is_signed(key, self.message, signature)
@@ -34,6 +37,6 @@ class AuditHead(Value, frozen=True, kw_only=True):
 
 
 def fingerprint(key: str) -> str:
-    """By what people compare a public key."""
+    """Return the short fingerprint by which users compare public keys."""
     digest = sha256(bytes.fromhex(key)).hexdigest()[:32]
-    return ":".join(digest[place : place + 4] for place in range(0, 32, 4))
+    return ":".join(digest[offset : offset + 4] for offset in range(0, 32, 4))

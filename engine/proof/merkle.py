@@ -1,6 +1,7 @@
-"""The hash tree of RFC 6962, which only grows, and its proofs.
+"""The append-only Merkle tree of RFC 6962, with inclusion and consistency proofs.
 
-`Subtree` gives the hash of the leaves [first, last), for parts that the RFC's splitting meets.
+A `Subtree` function returns the hash of the leaves [first, last), for the ranges into which the RFC
+splits the tree.
 """
 
 from __future__ import annotations
@@ -11,21 +12,23 @@ from typing import Final, TypeAlias
 
 Subtree: TypeAlias = Callable[[int, int], bytes]
 EMPTY: Final = sha256(b"").digest()
-"""The root of a tree without leaves."""
+"""The root hash of a Merkle tree without leaves."""
 
 
 def leaf_hash(data: bytes) -> bytes:
-    """The hash of a leaf."""
+    """Return the Merkle tree hash of a leaf's data."""
     return sha256(b"\x00" + data).digest()
 
 
 def node_hash(left: bytes, right: bytes) -> bytes:
-    """The hash of what stands above two others."""
+    """Return the hash of an inner Merkle tree node from the hashes of its children."""
     return sha256(b"\x01" + left + right).digest()
 
 
 def split(size: int) -> int:
-    """How many of so many leaves, at least two, stand on the left: the largest power of two below.
+    """Return the size of a tree's left subtree: the largest power of two below `size`.
+
+    `size` must be at least 2.
 
     >>> [split(size) for size in (2, 3, 4, 5, 8, 9)]
     [1, 2, 2, 4, 4, 8]
@@ -34,15 +37,15 @@ def split(size: int) -> int:
 
 
 class Frontier:
-    """A tree as the roots of its full parts, from the left: enough to go on growing it."""
+    """A Merkle tree reduced to the roots of its complete subtrees, enough to append to it."""
 
     def __init__(self, size: int = 0, parts: Iterable[bytes] = ()):
         self.size = size
         self.parts = list(parts)
 
     def add(self, part: bytes, leaves: int = 1) -> None:
-        """Put on the right a full part of so many leaves, a power of two that divides the size."""
-        assert self.size % leaves == 0, "a part stands where one of its length begins"
+        """Append a complete subtree; `leaves` must be a power of two that divides the size."""
+        assert self.size % leaves == 0, "a subtree must start at a multiple of its size"
         parts = self.parts
         self.size += leaves
         above = self.size // leaves
@@ -53,26 +56,26 @@ class Frontier:
 
     @property
     def root(self) -> bytes:
-        """The root of the tree so far."""
+        """The root hash of the Merkle tree so far."""
         if not self.parts:
             return EMPTY
-        *rest, found = self.parts
-        for part in reversed(rest):
-            found = node_hash(part, found)
-        return found
+        *earlier, digest = self.parts
+        for part in reversed(earlier):
+            digest = node_hash(part, digest)
+        return digest
 
 
 def root_of(leaves: Iterable[bytes]) -> bytes:
-    """The root over the hashes of leaves, all at hand; see `Frontier` for those that come."""
+    """Return the Merkle root of a complete list of leaf hashes; `Frontier` is incremental."""
     level = list(leaves)
     while len(level) > 1:
-        alone = level[len(level) // 2 * 2 :]  # the last of an odd number rises as it is
+        alone = level[len(level) // 2 * 2 :]  # an unpaired last node moves up unchanged
         level = [*map(node_hash, level[::2], level[1::2]), *alone]
     return level[0] if level else EMPTY
 
 
 def inclusion(number: int, size: int, subtree: Subtree) -> list[bytes]:
-    """The proof that a leaf stands at a place, counted from 0, of the tree of the first `size`."""
+    """Return the proof that leaf `number` (from 0) is in the tree of the first `size` leaves."""
     path, first, last = [], 0, size
     while last - first > 1:
         middle = first + split(last - first)
@@ -86,7 +89,7 @@ def inclusion(number: int, size: int, subtree: Subtree) -> list[bytes]:
 
 
 def consistency(before: int, size: int, subtree: Subtree) -> list[bytes]:
-    """The proof that the tree of the first `size` leaves begins with that of the first `before`."""
+    """Return the proof that the tree of `size` leaves extends that of the first `before`."""
     if before in (0, size):
         return []
     path, first, last = [], 0, size
@@ -104,7 +107,7 @@ def consistency(before: int, size: int, subtree: Subtree) -> list[bytes]:
 
 
 def is_included(leaf: bytes, number: int, size: int, path: Sequence[bytes], root: bytes) -> bool:
-    """Whether a proof of inclusion holds for a root."""
+    """Verify a Merkle inclusion proof against a root hash."""
     if not 0 <= number < size:
         return False
     turns, first, last = [], 0, size
@@ -114,16 +117,16 @@ def is_included(leaf: bytes, number: int, size: int, path: Sequence[bytes], root
         first, last = (middle, last) if number >= middle else (first, middle)
     if len(turns) != len(path):
         return False
-    found = leaf
+    digest = leaf
     for part, is_right in zip(path, reversed(turns), strict=True):
-        found = node_hash(part, found) if is_right else node_hash(found, part)
-    return found == root
+        digest = node_hash(part, digest) if is_right else node_hash(digest, part)
+    return digest == root
 
 
 def is_consistent(
     before: int, size: int, path: Sequence[bytes], old_root: bytes, root: bytes
 ) -> bool:
-    """Whether a proof of consistency holds for the roots of both trees."""
+    """Verify a Merkle consistency proof against the old and new root hashes."""
     if not 0 <= before <= size:
         return False
     if before == size:
@@ -135,11 +138,11 @@ def is_consistent(
         middle = first + split(last - first)
         turns.append(before > middle)
         first, last = (middle, last) if before > middle else (first, middle)
-    rest = list(path)
-    if len(rest) != len(turns) + bool(first):
+    remaining = list(path)
+    if len(remaining) != len(turns) + bool(first):
         return False
-    old = new = rest.pop(0) if first else old_root
-    for part, is_right in zip(rest, reversed(turns), strict=True):
+    old = new = remaining.pop(0) if first else old_root
+    for part, is_right in zip(remaining, reversed(turns), strict=True):
         if is_right:
             old, new = node_hash(part, old), node_hash(part, new)
         else:

@@ -1,8 +1,8 @@
-"""A record of the audit as the tree has it: bytes that are equal on every node.
+"""The canonical encoding of audit records as Merkle tree leaves, identical on every node.
 
-What tells of people stands beside the record. In the record itself are hashes of it, made with
-random salts: once a salt is gone, nobody can find out what was hashed, and the record still holds.
-`engine/history/audit_leaves.py` computes the same inside the database.
+Personal data is stored beside the record, and the leaf contains only hashes of it made with random
+salts. Once a salt is erased, the data cannot be recovered from its hash, but the record still
+verifies. The history database computes the same hashes in SQL.
 """
 
 from __future__ import annotations
@@ -16,25 +16,26 @@ from engine.proof.merkle import leaf_hash
 
 VERSION: Final = "chronos audit 1"
 ERASED: Final = "="
-"""Begins what stands in the place of a salt that was erased: the hash that was made with it."""
+"""The prefix that marks an erased salt. It is followed by the hash made with that salt."""
 ERASURE: Final = "erase_person"
 TIME_SET: Final = "set_time_back"
 SIGNING: Final = "sign_audit"
 RESOLUTION: Final = "resolve_audit_alarm"
 REDACTED_COPY: Final = "add_redacted_copy"
-"""Holds the contents of the blanked record `copy_of`, without the person who was erased."""
+"""The action of a record that copies the blanked record `copy_of`, without the erased person."""
 RESTARTED: Final = "signing restarted"
-"""The result of a resolution that gives up the earlier signatures."""
+"""The result of an audit alarm resolution that abandons the earlier signatures."""
 BLOCK: Final = 256
-"""Records in a full block of the tree; a power of two."""
+"""The number of audit records in a full block of the tree; a power of two."""
 HASH_BYTES: Final = 32
 
 
 class AuditRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """One record, in the order of an export; see the table `audit` of the schema.
+    """One audit record, with the fields of the `audit` table in export order.
 
-    `logged_us` is the time that the log had; `recorded_us` is another where that was set right.
-    Without `who_salt`, as before the tree was, nothing binds the record to `actor` and `address`.
+    `logged_us` is the log's time, and `recorded_us` differs from it if that time was corrected.
+    Records that predate the Merkle tree have no `who_salt`, so nothing binds them to `actor` and
+    `address`.
     """
 
     index: int
@@ -56,24 +57,24 @@ class AuditRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def id(self) -> str:
-        """Its place in the log, by which it is known."""
+        """The audit record's ID, which is its position in the log."""
         return f"{self.index}-{self.position}"
 
 
 def leaf_of(record: AuditRecord) -> bytes:
-    """The hash with which a record stands in the tree."""
-    who = _bound(record.who_salt, record.actor, record.address) if record.who_salt else ""
-    what = _bound(record.what_salt, record.target, record.detail, record.changes)
+    """Return an audit record's leaf hash in the Merkle tree."""
+    actor_hash = _bound(record.who_salt, record.actor, record.address) if record.who_salt else ""
+    contents_hash = _bound(record.what_salt, record.target, record.detail, record.changes)
     parts = (
         *(VERSION, str(record.index), str(record.position), str(record.logged_us)),
         *(record.action, record.outcome, record.namespace, str(record.times)),
-        *(record.person, who, what),
+        *(record.person, actor_hash, contents_hash),
     )
     return leaf_hash(framed(*parts))
 
 
 def count_records(count: int) -> str:
-    """A number of records in words.
+    """Format a number of records for a message.
 
     >>> count_records(1), count_records(2000)
     ('1 record', '2,000 records')
@@ -82,7 +83,7 @@ def count_records(count: int) -> str:
 
 
 def record_range(first: int, last: int) -> str:
-    """Records by their numbers, which start at 1.
+    """Format a range of record numbers, which start at 1, for a message.
 
     >>> record_range(3, 3), record_range(3, 5)
     ('record number 3', 'records 3 to 5')
@@ -91,19 +92,19 @@ def record_range(first: int, last: int) -> str:
 
 
 def split_hashes(data: bytes) -> list[bytes]:
-    """The hashes of a block, which are stored back to back."""
-    return [data[at : at + HASH_BYTES] for at in range(0, len(data), HASH_BYTES)]
+    """Split a block's concatenated hashes into a list."""
+    return [data[offset : offset + HASH_BYTES] for offset in range(0, len(data), HASH_BYTES)]
 
 
 def _bound(salt: str, *parts: str) -> str:
-    """The hash of what may be erased."""
+    """Return the salted hash of erasable fields, or the stored hash if they were erased."""
     if salt.startswith(ERASED):
         return salt[1:]
     return sha256(framed(salt, *parts)).hexdigest()
 
 
 def framed(*parts: str) -> bytes:
-    r"""Texts, each behind its length in bytes, so that no two lists of them are equal.
+    r"""Encode strings with length prefixes, so that different lists never encode the same.
 
     >>> framed("ann", "ü")
     b'3:ann2:\xc3\xbc'

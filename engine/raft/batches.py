@@ -16,7 +16,7 @@ class NotRecorded(Exception):
 
 
 class RejectedItem(NamedTuple):
-    """An item that the log does not accept even in a command of its own."""
+    """An item of a batch that the log rejects even when it is proposed alone."""
 
     item: Any
     error: Exception
@@ -58,12 +58,12 @@ async def propose_batch(
 
 
 async def _propose(store: Store, command: Command, actor: str) -> Result | Exception:
-    """The result of a proposal, or the error that the command's content caused."""
+    """Propose a command and return the result, or the error that its content caused."""
     try:
         result = await store.propose(command, actor=actor)
     except ChronosError:
         raise
-    except Exception as error:  # it cannot be encoded
+    except Exception as error:  # the command cannot be encoded
         return error
     if isinstance(result, Rejected) and result.code in ("STORE_ERROR", "VALIDATION_ERROR"):
         return NotRecorded(result.message)

@@ -1,15 +1,16 @@
-"""The time that a cluster goes by: the clock on which most of its nodes agree.
+"""Cluster time: the clock on which a majority of the nodes agree.
 
-Each message between nodes carries a stamp of the sender's clock. From the round trips a node knows
-how far the clocks of the others are from its own, and judges:
+Every message between nodes carries a timestamp from the sender's clock. A node estimates the
+offsets of its peers' clocks from the round trips, and applies the first of these rules that fits:
 
-1. Where the clocks of a majority agree within half a second, their time is the cluster's.
-2. Else a node goes by its leader, and a node that does not know better by one that does.
-3. Else it goes on from the time that it has, by its monotonic clock, until a majority is found; or
-   by its own clock, where nobody ever confirmed any.
+- If a majority of clocks agree within half a second, their time is the cluster time.
+- Otherwise the node follows its leader. A node whose time was never confirmed also follows a peer
+  whose time was.
+- Otherwise it advances its current time with its monotonic clock until a majority agrees. If no
+  time was ever confirmed, it uses its own clock.
 
-A node whose clock agrees goes by its own clock. One whose clock was set, or is wrong, keeps to the
-cluster's time all the same, is off, and may not lead. One node alone goes by its own clock.
+A node whose clock agrees uses its own clock. A node whose clock was reset or is wrong still follows
+the cluster time, but is marked as off and may not lead. A single node uses its own clock.
 """
 
 from __future__ import annotations
@@ -26,24 +27,25 @@ from engine.raft.other_clock import OtherClock
 log = logging.getLogger(__name__)
 
 OFFSET_US_MAX: Final = 500_000
-"""Clocks that differ by more do not agree."""
+"""The largest difference at which two clocks still agree."""
 BACK_US_MAX: Final = 400_000
-"""A clock that was off agrees again below this, so that it does not go to and fro."""
+"""The offset below which a wrong clock agrees again; the lower limit prevents flapping."""
 ERROR_US_MAX: Final = 250_000
-"""What is known less well is not known."""
+"""The largest uncertainty at which a clock estimate is still used."""
 READ_US_MAX: Final = 20_000
-"""Two clocks that were not read within this were not read together."""
+"""The longest gap between two clock readings that still count as simultaneous."""
 
 
 def agree(offset_us: int) -> bool:
-    """Whether clocks that differ by so much agree."""
+    """Return whether two clocks with this offset are close enough to agree."""
     return abs(offset_us) <= OFFSET_US_MAX
 
 
 class Stamp(NamedTuple):
-    """What a message says of its sender's clocks; microseconds.
+    """The sender's clock readings in a Raft message, in microseconds.
 
-    `echo_us` is the receiver's own `sent_us` that was heard last, `held_us` ago; 0 where none was.
+    `echo_us` is the last `sent_us` that the sender got from the receiver, `held_us` ago; 0 if there
+    was none.
     """
 
     wall_us: Instant
@@ -56,7 +58,7 @@ class Stamp(NamedTuple):
 
 @dataclass
 class _Peer:
-    """A peer's own clock, the cluster's time as it has it, and what of ours it should hear back."""
+    """Estimates of a peer's wall clock and cluster time, and the timestamp to echo to it."""
 
     wall: OtherClock = field(default_factory=OtherClock)
     time: OtherClock = field(default_factory=OtherClock)
@@ -66,7 +68,7 @@ class _Peer:
 
 
 class _Reference(NamedTuple):
-    """A time's lead over our monotonic clock, its error, and whether anybody confirmed it."""
+    """A reference time's lead over our monotonic clock, its error, and if it is confirmed."""
 
     lead_us: int
     error_us: int
@@ -74,12 +76,14 @@ class _Reference(NamedTuple):
 
 
 class ClusterTime:
-    """A clock that shows the cluster's time; `now_us` in any thread, the rest in the tick thread.
+    """A clock that shows the cluster time.
+
+    `now_us` may be called from any thread; everything else only from the Raft tick thread.
 
     Args:
-        clock: of this machine.
+        clock: this machine's clock.
         address: this node's Raft address.
-        peers: those of the others.
+        peers: the Raft addresses of the other nodes.
     """
 
     def __init__(self, clock: Clock, address: str, peers: Collection[str] = ()):
@@ -89,86 +93,89 @@ class ClusterTime:
         self._majority = (len(self._peers) + 1) // 2 + 1
         self._lead_us = self._own_us = clock.now_us() - clock.monotonic_us()
         self._set_us = 0
-        """When this node's clock was set last; no older word of another clock agrees with it."""
+        """When this node's clock last jumped. Earlier readings of other clocks are ignored."""
         self._offset_us = 0
         self._is_disputed = False
         self.is_known = not self._peers
-        """Whether this node knows how far its clock is from the others'."""
+        """Whether this node knows the offset between its clock and those of its peers."""
         self.is_confirmed = False
-        """Whether the clocks of a majority agreed with its time since it started."""
+        """Whether a majority of clocks have agreed with this node's time since it started."""
         self.is_off = False
-        """Whether its clock is more than half a second away from the cluster's time."""
+        """Whether this node's clock is more than half a second from the cluster time."""
 
-    # ---- a clock --------------------------------------------------------------------------------
+    # Clock interface
 
     def now_us(self) -> Instant:
-        """The cluster's time, microseconds since the epoch, UTC.
+        """Return the cluster time, in microseconds since the epoch, UTC.
 
-        A clock that was set a moment ago is not followed before the others agree with it.
+        A sudden jump of the local clock is not followed until the other nodes agree with it.
         """
-        wall, kept = self._clock.now_us(), self._clock.monotonic_us() + self._lead_us
-        return wall if not self.is_off and agree(wall - kept) else kept
+        wall, tracked = self._clock.now_us(), self._clock.monotonic_us() + self._lead_us
+        return wall if not self.is_off and agree(wall - tracked) else tracked
 
     def monotonic_us(self) -> int:
-        """Microseconds of the machine's monotonic clock."""
+        """Return the machine's monotonic clock, in microseconds."""
         return self._clock.monotonic_us()
 
-    # ---- what nodes tell each other -------------------------------------------------------------
+    # Exchanging timestamps
 
     def stamp(self, peer: str) -> Stamp:
-        """For a message that is sent to `peer` now."""
-        known = self._peers[peer]
-        sent = self._clock.monotonic_us()  # first: what follows was shown after it
-        held = sent - known.heard_us if known.sent_us else 0
+        """Return the clock readings to attach to a message that is sent to `peer` now."""
+        peer_state = self._peers[peer]
+        sent = self._clock.monotonic_us()  # read first, so that the other readings are later
+        held_us = sent - peer_state.heard_us if peer_state.sent_us else 0
         wall, now = self._clock.now_us(), self.now_us()
-        return Stamp(wall, now, self.is_confirmed, sent, known.sent_us, held)
+        return Stamp(wall, now, self.is_confirmed, sent, peer_state.sent_us, held_us)
 
     def hear(self, peer: str, stamp: Stamp) -> None:
-        """Take the stamp of a message that has just arrived."""
-        now, known = self._clock.monotonic_us(), self._peers[peer]
-        known.sent_us, known.heard_us = stamp.sent_us, now
-        known.is_confirmed = stamp.is_confirmed
+        """Record the clock readings in a message that has just arrived from `peer`."""
+        now, peer_state = self._clock.monotonic_us(), self._peers[peer]
+        peer_state.sent_us, peer_state.heard_us = stamp.sent_us, now
+        peer_state.is_confirmed = stamp.is_confirmed
         round_us = now - stamp.echo_us - stamp.held_us
         if stamp.echo_us and round_us >= 0:
-            known.wall.take(stamp.wall_us, round_us=round_us, now_us=now)
-            known.time.take(stamp.time_us, round_us=round_us, now_us=now)
+            peer_state.wall.take(stamp.wall_us, round_us=round_us, now_us=now)
+            peer_state.time.take(stamp.time_us, round_us=round_us, now_us=now)
 
     def do_without(self) -> None:
-        """The leader is of a build that stamps nothing: this node goes by its own clock."""
+        """Fall back to this node's clock, because the leader's version sends no timestamps."""
         self.is_known = True
 
-    # ---- the judgement --------------------------------------------------------------------------
+    # Determining the cluster time
 
     def look(self, leader: str | None) -> None:
-        """Judge anew by what is known now; `leader` is an address."""
+        """Recompute the cluster time from current estimates; `leader` is a Raft address."""
         before, wall = self._clock.monotonic_us(), self._clock.now_us()
         now = self._clock.monotonic_us()
         if now - before > READ_US_MAX:
             return
-        own = wall - now
-        if not agree(own - self._own_us):
+        own_lead = wall - now
+        if not agree(own_lead - self._own_us):
             self._set_us = now
-        self._own_us = own
-        found = self._reference(own, now, leader)
-        self.is_known |= found is not None or leader == self._address
-        if found is None:
-            lead = self._lead_us if self.is_confirmed else own
-            found = _Reference(lead, error_us=0, is_confirmed=False)
-        self.is_confirmed |= found.is_confirmed
-        apart = own - found.lead_us
-        self._turn(abs(apart) > self._bound_us + found.error_us, apart)
+        self._own_us = own_lead
+        reference = self._reference(own_lead, now, leader)
+        self.is_known |= reference is not None or leader == self._address
+        if reference is None:
+            lead = self._lead_us if self.is_confirmed else own_lead
+            reference = _Reference(lead, error_us=0, is_confirmed=False)
+        self.is_confirmed |= reference.is_confirmed
+        apart = own_lead - reference.lead_us
+        self._turn(abs(apart) > self._bound_us + reference.error_us, apart)
         if self.is_off:
-            low, high = found.lead_us - found.error_us, found.lead_us + found.error_us
+            low, high = (
+                reference.lead_us - reference.error_us,
+                reference.lead_us + reference.error_us,
+            )
             self._follow(min(max(self._lead_us, low), high))
         else:
-            self._follow(own)
-        self._offset_us = own - self._lead_us
+            self._follow(own_lead)
+        self._offset_us = own_lead - self._lead_us
         self._is_disputed = not self.is_confirmed and any(
-            not agree(lead - own) for lead, _ in self._walls(now)
+            not agree(lead - own_lead) for lead, _ in self._walls(now)
         )
 
-    def _reference(self, own: int, now: int, leader: str | None) -> _Reference | None:
-        agreed = self._agreed(sorted([(own, 0), *self._walls(now)]))
+    def _reference(self, own_lead: int, now: int, leader: str | None) -> _Reference | None:
+        agreed = self._agreed(sorted([(own_lead, 0), *self._walls(now)]))
         if agreed is not None:
             return _Reference(*agreed, is_confirmed=True)
         for peer in self._teachers(leader):
@@ -178,7 +185,7 @@ class ClusterTime:
         return None
 
     def _teachers(self, leader: str | None) -> list[_Peer]:
-        """The peers by whose time this node goes where no majority agrees, the best first."""
+        """Return the peers whose time to follow if no majority agrees, best first."""
         head = self._peers.get(leader) if leader else None
         if self.is_confirmed:
             return [head] if head is not None and head.is_confirmed else []
@@ -186,23 +193,23 @@ class ClusterTime:
         return confirmed if head is None else [*confirmed, head]
 
     def _walls(self, now: int) -> list[tuple[int, int]]:
-        """The clocks of the peers, as far as they are known well enough."""
+        """Return the lead and error of each peer's clock that is known precisely enough."""
         leads = (peer.wall.lead(now, self._set_us) for peer in self._peers.values())
         return [lead for lead in leads if lead is not None and lead[1] <= ERROR_US_MAX]
 
     def _agreed(self, leads: list[tuple[int, int]]) -> tuple[int, int] | None:
-        """The middle one, if a majority of the cluster agrees; that is one of them then."""
+        """Return the median clock if a majority agrees; it is then part of that majority."""
         last = self._majority - 1
         if any(
-            leads[place + last][0] - leads[place][0] <= self._bound_us
-            for place in range(len(leads) - last)
+            leads[index + last][0] - leads[index][0] <= self._bound_us
+            for index in range(len(leads) - last)
         ):
             return leads[len(leads) // 2]
         return None
 
     @property
     def _bound_us(self) -> int:
-        """How far clocks may be apart that agree, as this node judges now."""
+        """The current limit on the difference between clocks that agree."""
         return BACK_US_MAX if self.is_off else OFFSET_US_MAX
 
     def _turn(self, is_off: bool, offset_us: int) -> None:
@@ -215,23 +222,23 @@ class ClusterTime:
     def _follow(self, lead_us: int) -> None:
         leap_us = lead_us - self._lead_us
         if not agree(leap_us):
-            log.error("the time that this node goes by was set by %+.3f s", leap_us / 1e6)
+            log.error("this node's cluster time jumped by %+.3f s", leap_us / 1e6)
         self._lead_us = lead_us
 
-    # ---- what it means --------------------------------------------------------------------------
+    # Clock health
 
     @property
     def is_fit(self) -> bool:
-        """Whether this node's clock speaks for its leading, as far as it knows."""
+        """Whether this node's clock is accurate enough for it to lead, as far as it knows."""
         return not self.is_off and not self._is_disputed
 
     def agrees(self, peer: str) -> bool:
-        """Whether the clock of a peer is known, and near the cluster's time."""
+        """Return whether a peer's clock is known and close to the cluster time."""
         offset = self.offset_us(peer)
         return offset is not None and agree(offset)
 
     def offset_us(self, peer: str) -> int | None:
-        """How far a node's clock is ahead of the cluster's time, microseconds; None: unknown."""
+        """Return how many microseconds a node's clock is ahead of cluster time; None if unknown."""
         if peer == self._address:
             return self._offset_us
         lead = self._peers[peer].wall.lead(self._clock.monotonic_us())

@@ -1,8 +1,9 @@
-"""Leadership as the cluster agreed on it: a committed claim whose index is the epoch.
+"""Leadership as agreed by the cluster: a committed claim whose log index is the epoch.
 
-Raft's own leader is a belief of one node. Here a node that Raft elects proposes a claim; when the
-claim is applied, everything before it is applied too, and its index fences every scheduling command
-of earlier owners. Work runs between that moment and the loss of the role.
+Raft's leader role is only one node's local view. A node that Raft elects therefore proposes a
+claim. Once the claim is applied, so is everything before it, and its index fences off the
+scheduling commands of earlier leaders. The leader's work runs from that moment until the role is
+lost.
 """
 
 from __future__ import annotations
@@ -25,10 +26,10 @@ Work = Callable[[int], Awaitable[None]]
 
 
 class Leadership:
-    """Runs `work(epoch)` while this node owns scheduling, and cancels it on loss.
+    """Runs `work(epoch)` while this node leads scheduling, and cancels it when that ends.
 
     Args:
-        node: this node's id.
+        node: this node's ID.
         work: a coroutine function that runs until cancelled.
     """
 
@@ -41,10 +42,10 @@ class Leadership:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._leading = False
         self.epoch = 0
-        """The epoch under which this node owns scheduling; 0 when it does not."""
+        """The epoch in which this node leads scheduling; 0 if it is not the leader."""
 
     def on_role(self, role: str) -> None:
-        """Raft's word that this node's role changed; callable from any thread."""
+        """Handle a change of this node's Raft role. May be called from any thread."""
         self._leading = role == "leader"
         if self._loop is not None:
             self._loop.call_soon_threadsafe(self._turn, self._leading)
@@ -59,9 +60,9 @@ class Leadership:
             self._lost.set()
 
     async def run(self) -> None:
-        """Claim, work, lose, and wait for the next time, until cancelled."""
+        """Claim leadership and run the work each time this node is elected, until cancelled."""
         self._loop = asyncio.get_running_loop()
-        if self._leading:  # Raft elected this node before the loop was there to hear it
+        if self._leading:  # Raft elected this node before the event loop was running
             self._turn(leading=True)
         while True:
             await self._wanted.wait()
@@ -76,14 +77,14 @@ class Leadership:
         try:
             result = await self._store.propose(command, actor=self._node, request_id=command.nonce)
         except ChronosError as error:
-            log.warning("leadership claim not answered", error=str(error))
+            log.warning("leadership claim got no response", error=str(error))
             return 0
         if not accepted(result) or not isinstance(result, Accepted):
             return 0
         return int(result.value)
 
     async def _hold(self, epoch: int) -> None:
-        """Work until leadership is lost; raises what the work raises."""
+        """Run the leader's work until leadership is lost, propagating its exceptions."""
         if not self._wanted.is_set() or self._store.view.epoch != epoch:
             return
         self.epoch = epoch
@@ -97,6 +98,6 @@ class Leadership:
             lost.cancel()
             work.cancel()
             [outcome] = await asyncio.gather(work, return_exceptions=True)
-        log.info("leadership laid down", epoch=epoch)
+        log.info("leadership released", epoch=epoch)
         if isinstance(outcome, Exception):
             raise outcome

@@ -1,4 +1,4 @@
-"""The time of the log: it never turns back, and never stands still."""
+"""Log time: the clock for Raft log entries, which never goes back and never stops."""
 
 from __future__ import annotations
 
@@ -8,39 +8,39 @@ from engine.core.clock import Clock
 from engine.core.ids import Instant
 
 SLOWER = 2
-"""The log's time goes at half the pace while it is ahead of the clock, which so catches up."""
+"""Log time runs this many times slower while it is ahead, so that the clock can catch up."""
 
 
 class LogTime:
-    """The clock by which entries are stamped and waits are measured.
+    """The clock used to timestamp log entries and to measure waits.
 
-    After a clock was set back the log is ahead of it: what was decided stays decided. Its time then
-    goes on by the monotonic clock, so that retries, manual runs and durations need not wait until
-    the clock is there again.
+    After the clock is set back, the log is ahead of it, and earlier decisions remain valid. Log
+    time then advances with the monotonic clock, so that retries, manual runs and durations need not
+    wait for the clock to catch up.
 
     Args:
-        clock: the cluster's time.
-        reached: the largest time of any entry applied here.
+        clock: the cluster time.
+        reached: returns the latest timestamp of any entry applied on this node.
     """
 
     def __init__(self, clock: Clock, reached: Callable[[], Instant]):
         self._clock = clock
         self._reached = reached
         self._ahead: tuple[Instant, int] = (0, 0)
-        """The time that the log had reached when it was seen to be ahead, and when that was."""
+        """The log's time when it was found to be ahead, and the monotonic time of that moment."""
 
     def now_us(self) -> Instant:
-        """The time of an entry that is proposed now, microseconds since the epoch, UTC."""
+        """Return the timestamp for an entry proposed now, in microseconds since the epoch, UTC."""
         now, reached = self._clock.now_us(), self._reached()
         if now >= reached:
             return now
         monotonic = self._clock.monotonic_us()
-        at, since = self._ahead
-        if at != reached:
+        last_reached, since = self._ahead
+        if last_reached != reached:
             since = monotonic
             self._ahead = (reached, since)
         return reached + (monotonic - since) // SLOWER
 
     def monotonic_us(self) -> int:
-        """Microseconds of the machine's monotonic clock."""
+        """Return the machine's monotonic clock, in microseconds."""
         return self._clock.monotonic_us()

@@ -1,21 +1,22 @@
-"""What another node's clock shows, told by this node's monotonic clock, and how sure that is."""
+"""Estimates a peer's clock relative to this node's monotonic clock, with an error bound."""
 
 from __future__ import annotations
 
 from engine.core.ids import Instant
 
 DRIFT = 1_000
-"""Two clocks drift apart by a thousandth of the time that passes, at the most."""
+"""Two clocks are assumed to drift apart by at most one part in this many."""
 FRESH_US = 5_000_000
-"""What was not heard again for so long is not known any more."""
+"""How long an estimate of a peer's clock stays valid without a new sample."""
 
 
 class OtherClock:
-    """An interval in which the clock's lead over our monotonic clock lies, from round trips.
+    """An estimate, from round trips, of a peer clock's lead over our monotonic clock.
 
-    What a peer shows was read between the sending of our question and the arrival of its answer;
-    the shorter that took, the more is known. So the best round trip is kept, its error growing as
-    it gets older, until a better one comes or one that contradicts it: the clock was set.
+    The peer read its clock between our request and the arrival of its response, so a shorter round
+    trip gives a tighter bound. The best sample is retained, and its error grows with age. It is
+    replaced by a better sample, or by one that contradicts it, which means that the clock was
+    reset.
     """
 
     def __init__(self) -> None:
@@ -25,12 +26,12 @@ class OtherClock:
         self._is_known = False
 
     def take(self, shown_us: Instant, *, round_us: int, now_us: int) -> None:
-        """One round trip.
+        """Update the estimate of the peer's clock with one round trip.
 
         Args:
-            shown_us: what the clock showed, wall time.
-            round_us: how long the question and its answer were under way.
-            now_us: our monotonic clock at the arrival.
+            shown_us: the wall time that the peer's clock showed.
+            round_us: the time that the request and its response spent in transit.
+            now_us: our monotonic clock when the response arrived.
         """
         error = round_us // 2
         lead = shown_us - (now_us - error)
@@ -41,9 +42,9 @@ class OtherClock:
         self._heard_us = now_us
 
     def lead(self, now_us: int, since_us: int = 0) -> tuple[int, int] | None:
-        """Its lead over our monotonic clock and the error of that, microseconds; None: unknown.
+        """Return the peer clock's lead over our monotonic clock and its error, in microseconds.
 
-        What was heard before `since_us` does not count.
+        Return None if the lead is unknown. Samples received before `since_us` do not count.
         """
         if not self._is_known or self._heard_us < max(since_us, now_us - FRESH_US):
             return None

@@ -1,11 +1,11 @@
-"""This node's copy of the state: applies the log, tells its subscribers, snapshots and restores.
+"""This node's copy of the state: applies the log, notifies subscribers and handles snapshots.
 
-All of `apply`, `snapshot` and `restore` run in the tick thread (`snapshot` in its forked child), so
-they need no lock against each other; `lock` keeps readers of other threads off a half-applied
-entry.
+`apply`, `snapshot` and `restore` all run in the tick thread (`snapshot` in its forked child), so
+they need no lock against each other. `lock` keeps readers in other threads from seeing a
+half-applied entry.
 
-A snapshot holds the state and the facts that this node's history had not yet made durable when it
-was taken, so that a restart never leaves a hole between the snapshot and the history.
+A snapshot holds the state, plus the events that this node's history had not yet stored durably. A
+restart therefore never leaves a gap between the snapshot and the history.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class _Pending(msgspec.Struct, array_like=True):
 
 
 class _Snapshot(msgspec.Struct):
-    """The first line. In format 1 there is no other, and the state stands in it."""
+    """The first line of a snapshot. In format 1 it is the only line, and contains the state."""
 
     format: int
     through: int
@@ -78,18 +78,20 @@ _snapshots = msgspec.json.Decoder(_Snapshot)
 
 
 class Replica:
-    """The machine behind the log of one node.
+    """The state machine that one node's Raft log drives.
 
     Args:
-        watermark: the last index that this node's history holds durably; asked in the tick thread.
-        on_gap: told when a snapshot from a peer skips entries that this node's history lacks:
-            (last index held, last index missing). Called in the tick thread.
-        on_restore: told through which index a snapshot stands for entries that subscribers do not
-            hear of, but for the facts that it carries. Called in the tick thread.
-        members: the Raft addresses of the cluster; as `View.level`.
+        watermark: returns the last index that this node's history has stored durably. Called in the
+            tick thread.
+        on_gap: called in the tick thread with (last index stored, last index missing) when a peer's
+            snapshot skips entries that this node's history lacks.
+        on_restore: called in the tick thread with the last index that a restored snapshot covers.
+            Subscribers do not receive those entries, apart from the events that the snapshot
+            carries.
+        members: the Raft addresses of the cluster, as for `View.level`.
 
     Attributes:
-        tail: the latest entries as they stand in the log.
+        tail: the latest log entries in their raw form.
     """
 
     def __init__(
@@ -115,7 +117,7 @@ class Replica:
 
     @property
     def level(self) -> int:
-        """Up to which level all members understand the log."""
+        """The highest log format level that all cluster members understand."""
         return self.view.level(self._members)
 
     def subscribe(self, sink: Sink, *, contain_errors: bool = False) -> None:
@@ -129,10 +131,10 @@ class Replica:
             self._contained.append(sink)
 
     def apply(self, index: int, raw: bytes) -> Result:
-        """Apply one log entry.
+        """Apply one log entry to the state and return its result.
 
         Raises:
-            Incompatible: the entry is of a kind or version unknown to this build.
+            Incompatible: the entry's kind or version is unknown to this release.
         """
         try:
             entry = decode(raw)
@@ -152,15 +154,16 @@ class Replica:
         return committed.result
 
     def snapshot(self) -> Iterator[bytes]:
-        """State and pending facts, in lines that every node of the cluster can read.
+        """Yield the state and pending events as lines that every node in the cluster can read.
 
-        Takes no lock: in the forked child nobody else runs.
+        This takes no lock, because no other thread runs in the forked child.
         """
         watermark = self._watermark()
         pending = [
             _to_wire(committed) for committed in self._pending if committed.index > watermark
         ]
-        # While a hole is being filled the watermark stands in it: whoever restores needs its end.
+        # While a gap is being filled, the watermark is inside it; a restoring node needs the gap's
+        # end.
         through = max(watermark, self._hole_end)
         level = self.level
         lines = encode_state(self._state, level)
@@ -172,12 +175,12 @@ class Replica:
         yield from lines
 
     def state_bytes(self) -> bytes:
-        """The canonical state, to compare nodes at equal indexes."""
+        """Return the canonical state, for comparing nodes at the same log index."""
         with self.lock:
             return b"".join(encode_state(self._state))
 
     def state_hash(self) -> str:
-        """A digest of the same, for a large state."""
+        """Return a digest of the canonical state, for comparing large states."""
         digest = blake2b(digest_size=16)
         with self.lock:
             for line in encode_state(self._state):
@@ -185,30 +188,30 @@ class Replica:
         return digest.hexdigest()
 
     def restore(self, lines: Iterable[bytes], index: int) -> None:
-        """Replace the state by a snapshot's, and publish the facts that it carries.
+        """Replace the state with a snapshot's, and publish the events that the snapshot carries.
 
         Raises:
-            Incompatible: the snapshot is of another format; upgrade this node.
+            Incompatible: the snapshot's format is unknown, so this node must be upgraded.
         """
-        rest = iter(lines)
-        snapshot = _snapshots.decode(next(rest))
+        remaining = iter(lines)
+        snapshot = _snapshots.decode(next(remaining))
         if snapshot.format not in (1, FORMAT):
-            raise Incompatible(f"snapshot format {snapshot.format} is unknown here")
+            raise Incompatible(f"snapshot format {snapshot.format} is unknown to this node")
         within = [] if snapshot.state is msgspec.UNSET else [bytes(snapshot.state)]
-        state = decode_state(chain(within, rest))
+        state = decode_state(chain(within, remaining))
         with self.lock:
             self._state = state
             self.view.replace_state(state)
         self.tail.begin(index)
         self._on_restore(index)
-        held = self._watermark()
+        last_stored = self._watermark()
         if self._pending:
-            held = max(held, self._pending[-1].index)
-        if snapshot.through > held:
+            last_stored = max(last_stored, self._pending[-1].index)
+        if snapshot.through > last_stored:
             self._hole_end = snapshot.through
-            self._on_gap(held, snapshot.through)
+            self._on_gap(last_stored, snapshot.through)
         for pending in snapshot.pending:
-            if pending.index > held:
+            if pending.index > last_stored:
                 committed = _from_wire(pending)
                 self._remember(committed)
                 self._publish(committed)

@@ -1,4 +1,4 @@
-"""The one object every room talks to: propose a command, look at the state, hear what happened."""
+"""The interface to the replicated log: propose commands, read state and subscribe to changes."""
 
 from __future__ import annotations
 
@@ -22,41 +22,41 @@ RETRY_S = 0.05
 
 
 class Store(Protocol):
-    """What doors, scheduler and dispatcher know of the replicated log."""
+    """The replicated log as seen by the API, the scheduler and the dispatcher."""
 
     @property
     def view(self) -> View:
-        """The present, read-only, as this node knows it."""
+        """A read-only view of this node's current state."""
         ...
 
     async def propose(self, command: Command, *, actor: str, request_id: str = "") -> Result:
-        """Have the command agreed on and applied here; the machine's answer.
+        """Commit a command, wait until this node has applied it, and return its result.
 
         Raises:
-            NotReady: no leader was found in time; nothing happened.
-            OutcomeUnknown: it may yet be applied; ask again with the same request id.
+            NotReady: no leader was found in time, and the command was not applied.
+            OutcomeUnknown: the command may still be applied; retry with the same request ID.
         """
         ...
 
     def subscribe(self, sink: Sink) -> None:
-        """Hear every committed entry, in order, in the tick thread."""
+        """Call `sink` with every committed entry, in order, in the tick thread."""
         ...
 
     def now_us(self) -> Instant:
-        """The time of the log: that of an entry which is proposed now; never turns back."""
+        """Return the log time that an entry proposed now would get. It never goes back."""
         ...
 
     async def ready(self) -> None:
-        """Return once this node knows the cluster's time, and can say what is due.
+        """Wait until this node knows the cluster time, and so can tell what is due.
 
         Raises:
-            NotReady: it does not know it in time.
+            NotReady: the cluster time did not become known in time.
         """
         ...
 
 
 class RaftStore:
-    """The store over Raft, on one node as on five; entries are stamped by the log's time."""
+    """The `Store` backed by Raft, for any cluster size. It timestamps entries with log time."""
 
     def __init__(self, node: RaftNode, replica: Replica, cluster_time: ClusterTime):
         self._node = node
@@ -66,27 +66,27 @@ class RaftStore:
 
     @property
     def view(self) -> View:
-        """The present, read-only, as this node knows it."""
+        """A read-only view of this node's current state."""
         return self._replica.view
 
     def subscribe(self, sink: Sink) -> None:
-        """Hear every committed entry, in order, in the tick thread."""
+        """Call `sink` with every committed entry, in order, in the tick thread."""
         self._replica.subscribe(sink)
 
     def now_us(self) -> Instant:
-        """The time of the log; see `Store.now_us`."""
+        """Return the current log time; see `Store.now_us`."""
         return self.log_time.now_us()
 
     async def ready(self) -> None:
-        """Wait for the cluster's time; see `Store.ready`."""
+        """Wait until this node knows the cluster time; see `Store.ready`."""
         await self._ready(self._deadline(PROPOSE_US_MAX))
 
     async def _ready(self, deadline: int) -> None:
         while not self._cluster_time.is_known:
             if self.log_time.monotonic_us() >= deadline:
                 raise NotReady(
-                    "this node does not know yet how far its clock is from the other nodes'; "
-                    "retry after a moment"
+                    "this node has not yet compared its clock with those of the other "
+                    "nodes; retry after a moment"
                 )
             await asyncio.sleep(RETRY_S)
 
@@ -101,13 +101,14 @@ class RaftStore:
         request_id: str = "",
         timeout_us: int = PROPOSE_US_MAX,
     ) -> Result:
-        """Propose until there is an answer; see `Store.propose`.
+        """Propose a command, retrying until there is a result; see `Store.propose`.
 
-        A proposal of unknown outcome is repeated only where its request id makes that harmless.
+        A proposal with an unknown outcome is repeated only if its request ID makes that harmless.
         """
         deadline = self._deadline(timeout_us)
         await self._ready(deadline)
-        # The clock first: where the time is set back in between, the entry is known as outdated.
+        # Read the clock first, so that the entry is seen as outdated if the time is set back
+        # meanwhile.
         clock = self.view.clock
         entry = Entry(
             at=self.now_us(),
@@ -121,35 +122,43 @@ class RaftStore:
         )
         raw = encode(entry)
         if len(raw) > COMMAND_BYTES_MAX:
-            message = f"{len(raw)} bytes are too much for one write"
-            hint = f"at most {COMMAND_BYTES_MAX} bytes: send less, or in several parts"
+            message = f"{len(raw)} bytes is too large for one write"
+            hint = (
+                f"the limit is {COMMAND_BYTES_MAX} bytes; send less, or split it into several "
+                "requests"
+            )
             return Rejected(code="VALIDATION_ERROR", message=message, field="body", hint=hint)
         while True:
             if self._node.fault:
-                raise NotReady(f"this node writes nothing: {self._node.fault}; ask another node")
+                raise NotReady(
+                    f"this node cannot accept writes: {self._node.fault}; use another node"
+                )
             result, failure = await self._once(raw)
             if failure is None:
                 if isinstance(result, BaseException) or result is None:
-                    raise OutcomeUnknown(f"the node failed while applying: {result}")
+                    raise OutcomeUnknown(f"the node failed while applying the command: {result}")
                 return result
             expired = self.log_time.monotonic_us() >= deadline
             if failure is Failure.UNKNOWN and (expired or not request_id):
-                raise OutcomeUnknown("sent, and no answer came; retry with the same request id")
+                raise OutcomeUnknown(
+                    "the command was sent, but no response came; retry with the same request id"
+                )
             if expired:
-                raise NotReady("no leader answered; retry after a moment")
+                raise NotReady("no leader responded; retry after a moment")
             await asyncio.sleep(RETRY_S)
 
     async def _once(self, raw: bytes) -> tuple[Result | None, Failure | None]:
-        answer: Future[tuple[Result | None, Failure | None]] = Future()
+        outcome: Future[tuple[Result | None, Failure | None]] = Future()
 
         def done(result: object, failure: Failure | None) -> None:
-            if not answer.cancelled():
-                answer.set_result((result, failure))  # type: ignore[arg-type]  # apply's own result
+            if not outcome.cancelled():
+                # the result of `apply`
+                outcome.set_result((result, failure))  # type: ignore[arg-type]
 
         self._node.propose(raw, done)
-        return await asyncio.wrap_future(answer)
+        return await asyncio.wrap_future(outcome)
 
 
 def accepted(result: Result) -> bool:
-    """Whether the machine took the command."""
+    """Return whether the state machine accepted a command."""
     return not isinstance(result, Rejected)

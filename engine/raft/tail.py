@@ -1,4 +1,4 @@
-"""The latest entries of the log, as they stand there, for who copies them elsewhere."""
+"""An in-memory buffer of the latest raw log entries, for services that copy them elsewhere."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ BYTES_MAX: Final = 16 << 20
 
 
 class Line(NamedTuple):
-    """An entry: its place in the log, its time, its bytes."""
+    """A raw log entry with its index and timestamp."""
 
     entry: int
     at_us: Instant
@@ -20,7 +20,10 @@ class Line(NamedTuple):
 
 
 class Tail:
-    """Filled by the tick thread, and read by others."""
+    """A size-limited buffer of recent log entries, written by the tick thread only.
+
+    Other threads may read it.
+    """
 
     def __init__(self, bytes_max: int = BYTES_MAX):
         self._bytes_max = bytes_max
@@ -30,34 +33,34 @@ class Tail:
         self._lock = threading.Lock()
 
     def begin(self, index: int) -> None:
-        """Forget all: a snapshot stands for the entries up to here."""
+        """Empty the buffer, because a snapshot now covers the entries up to `index`."""
         with self._lock:
             self._lines.clear()
             self._size, self._begins_after = 0, index
 
     def add(self, line: Line) -> None:
-        """Keep an entry, and let go of the oldest where these are too many."""
+        """Append a log entry, evicting the oldest ones if the buffer is over its size limit."""
         with self._lock:
             self._lines.append(line)
             self._size += len(line.raw)
             while self._size > self._bytes_max:
-                gone = self._lines.popleft()
-                self._size -= len(gone.raw)
-                self._begins_after = gone.entry
+                evicted = self._lines.popleft()
+                self._size -= len(evicted.raw)
+                self._begins_after = evicted.entry
 
     def at(self, index: int) -> Instant | None:
-        """The time of the last entry up to one; None where that is gone."""
+        """Return the time of the last entry at or before `index`; None if it was evicted."""
         with self._lock:
-            return next((one.at_us for one in reversed(self._lines) if one.entry <= index), None)
+            return next((line.at_us for line in reversed(self._lines) if line.entry <= index), None)
 
     def after(self, index: int) -> list[Line] | None:
-        """All entries behind one; None where the first of them are gone."""
+        """Return all log entries after `index`; None if some of them were evicted."""
         with self._lock:
             if index < self._begins_after:
                 return None
-            found = []
+            lines = []
             for line in reversed(self._lines):
                 if line.entry <= index:
                     break
-                found.append(line)
-        return found[::-1]
+                lines.append(line)
+        return lines[::-1]

@@ -1,4 +1,4 @@
-"""What comes due while this node leads, and what is planned of it; `loop.py` proposes that."""
+"""Tracks what comes due while this node leads, and plans it for the scheduler loop to propose."""
 
 from __future__ import annotations
 
@@ -38,30 +38,30 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 BATCH_MAX = 1000
-"""The most jobs in one entry: some 60 KB of log."""
+"""The most jobs in one log entry, which is then about 60 KB."""
 
 FIRST_MAX = 200
-"""The most jobs in the first entry of a moment: its runs do not wait for those of a long one."""
+"""The most jobs in the first entry for a fire time; a small entry lets its runs start sooner."""
 
 JUDGE_US = 5_000
-"""So often some jobs are judged by changed policies."""
+"""How often a batch of jobs is checked against changed policies."""
 JUDGING_US = 1_000
-"""So long at a time, however many rules there are: a fifth of a processor, for a while."""
+"""The time limit for one batch of policy checks, which caps them at a fifth of a CPU."""
 STEPS_KEPT = 20
 STEP_US_MAX = GRACE_US
-"""A clock put forward by more than this leaps over fire times, which nobody could decide."""
+"""The largest forward clock jump after which skipped fire times count as late, not missed."""
 
 WRONG_LATE_US = 60_000_000
-"""So long before a wrong time is set right fire times are late; earlier ones were missed."""
+"""Fire times within this period before a time correction are late; earlier ones are missed."""
 
 
 class Agenda:
-    """See the module. It follows the log by `take`.
+    """Tracks what is due on the leader and plans it, following the log through `take`.
 
     Args:
-        level: up to which level all members understand the log.
-        on_planned: told which jobs come due within half a second; it must not block.
-        regions: say which fire times are other regions'.
+        level: returns the log format level that all members understand.
+        on_planned: called with the jobs that come due within half a second; it must not block.
+        regions: decides which fire times belong to other regions.
     """
 
     def __init__(
@@ -87,15 +87,15 @@ class Agenda:
         self._epoch = 0
         self._since: Instant = 0
         self._suspended: dict[str, Instant] = {}
-        """Backfills and redrives that the log rejected, and when each is tried again."""
+        """The backfills and redrives that the log rejected, each with its retry time."""
         self.ahead = Ahead()
         self.faults: dict[JobId, str] = {}
-        """Jobs that could not be planned, and why: faults of ours."""
+        """The jobs that could not be planned because of an internal error, with that error."""
         self.steps: deque[tuple[Instant, int]] = deque(maxlen=STEPS_KEPT)
-        """When the time was set while this node led, and by how much, microseconds."""
+        """The clock jumps while this node led: the time and size of each, in microseconds."""
 
     def begin(self, epoch: int) -> None:
-        """This node leads from now on; `rebuild` follows once the log has what it recovers."""
+        """Start planning as leader. Call `rebuild` once the log has recovered its runs."""
         # After a restart within an epoch, what came due meanwhile is late, not missed.
         if epoch != self._epoch:
             self._since, _ = self._watch.look()
@@ -104,16 +104,16 @@ class Agenda:
         self._policies.forget()
 
     def rebuild(self) -> None:
-        """Start over from the state."""
+        """Rebuild the queues of due work from the state, discarding all plans."""
         self.ahead.drop()
         self._lines.clear()
         self._queue.rebuild()
         self.workflows.rebuild()
 
-    # ---- what happens -------------------------------------------------------------------------
+    # Following the log
 
     def take(self, committed: Committed) -> None:
-        """Note what an entry with facts made due, and what of the plans it changed."""
+        """Update the queues and plans for a committed entry that has events."""
         if self._lines:
             self._note_ends(committed)
         self._queue.take(committed)
@@ -124,7 +124,7 @@ class Agenda:
             self._plan_again()
 
     def _note_ends(self, committed: Committed) -> None:
-        """How long a run took says which of those behind it would have overlapped anyway."""
+        """Record ended runs, whose durations show which queued fire times would have overlapped."""
         for event in committed.events:
             if isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.SCHEDULE:
                 job = event.execution.job_id
@@ -132,22 +132,26 @@ class Agenda:
                     self._lines[job] = line_after(line, event.execution, self._clock.now_us())
 
     def _note_jobs(self, committed: Committed) -> None:
-        """Have new and edited jobs judged before they are due, if any policy asks for it."""
+        """Queue new and edited jobs for policy checks before they are due, if policies exist."""
         if self._policies:
             for event in committed.events:
-                if type(event) is JobCreated or type(event) is JobUpdated:  # most are of runs
+                if type(event) is JobCreated or type(event) is JobUpdated:  # most are about runs
                     self._policies.note(event.job.id)
 
     def _set_right(self, event: Event) -> None:
-        """Go on by a time that was set back, once all jobs are aimed by it."""
+        """Adopt a time that was set back, once all jobs have been rescheduled for it."""
         if isinstance(event, TimeSetBack):
-            # What came due while it was wrong is late, and not missed; but for a while only.
+            # Fire times that passed while the time was wrong are late rather than missed, up to a
+            # limit.
             self._since = min(self._since, event.to_us - WRONG_LATE_US)
         if isinstance(event, TimeSetBack | JobsAimed) and not self._view.unaimed(0)[0]:
             self.rebuild()
 
     def look_at_clock(self) -> Instant:
-        """The time; where the clock was put forward, what it leapt over was missed, not late."""
+        """Return the current time, and handle any clock jump since the last call.
+
+        Fire times that a forward jump skipped count as missed, not late.
+        """
         now, step_us = self._watch.look()
         if self._regions.is_changed():
             self._plan_again()
@@ -155,56 +159,58 @@ class Agenda:
         if abs(step_us) > STEP_US_MAX:
             self._plan_again()
             self.steps.append((now, step_us))
-            log.error("the time was set while this node led", seconds=step_us / 1e6)
+            log.error("clock jumped while this node was leader", seconds=step_us / 1e6)
         if step_us > STEP_US_MAX:
             self._since = now
         return now
 
     def _plan_again(self) -> None:
-        """What was planned ahead no longer holds: it is planned when it is due."""
+        """Discard the plans made in advance; their jobs are planned again when they are due."""
         view = self._view
         for jobs, _ in self.ahead.drop():
-            # Of a paused job the fire time lies before the moment at which it is looked at again.
+            # A paused job's fire time is earlier than the time at which it is checked again.
             fires = ((view.next_us(job), job) for job in jobs)
-            self._queue.put_off((at, job, at) for at, job in fires if at is not None)
+            self._queue.put_off(
+                (fire_us, job, fire_us) for fire_us, job in fires if fire_us is not None
+            )
 
-    # ---- when ---------------------------------------------------------------------------------
+    # Timing
 
     def wait_us(self, now: Instant, log_now: Instant) -> int | None:
-        """How long until something is due; 0 or less: it is."""
+        """Return the microseconds until something is due; 0 or less if it already is."""
         waits = [self._queue.wait_us(now, log_now)]
         if self.ahead.at is not None:
             waits.append(self.ahead.at - now)
-        return min((one for one in waits if one is not None), default=None)
+        return min((wait for wait in waits if wait is not None), default=None)
 
     def rest_us(self, now: Instant, most_us: int) -> int:
-        """How long there is nothing to plan; some jobs are judged first, where any wait for it."""
+        """Return how long there is nothing to plan, after doing some pending policy checks."""
         if (soon := self._queue.next_fire(now)) is not None and soon - AHEAD_US > now:
             most_us = min(most_us, soon - AHEAD_US - now)
         return min(most_us, JUDGE_US) if self._policies and self._judge_some() else most_us
 
     def _judge_some(self) -> bool:
-        """Judge some jobs before they are due; whether others wait for it."""
+        """Check some jobs against policies in advance, and return whether more are waiting."""
         end_us = self._clock.monotonic_us() + JUDGING_US
         return self._policies.judge_some(
             self._view.job, lambda: self._clock.monotonic_us() < end_us
         )
 
-    # ---- plans --------------------------------------------------------------------------------
+    # Planning
 
     def plan_ahead(self, now: Instant) -> bool:
-        """Plan some of what comes due soon; False where there is nothing to plan yet."""
-        at = self._queue.next_fire(now)
-        if at is None or not self.ahead.takes(at, now):
+        """Plan a batch of jobs that are due soon; return False if there is nothing to plan yet."""
+        fire_us = self._queue.next_fire(now)
+        if fire_us is None or not self.ahead.takes(fire_us, now):
             return False
         limit = FIRST_MAX if self.ahead.is_empty else BATCH_MAX
-        if jobs := self._queue.pop_fires(at, limit):
-            self.ahead.add(at, jobs, self._plan(at, jobs))
+        if jobs := self._queue.pop_fires(fire_us, limit):
+            self.ahead.add(fire_us, jobs, self._plan(fire_us, jobs))
             self._on_planned(jobs)
         return True
 
     def plan_due(self, now: Instant, log_now: Instant, most: int) -> Planned | None:
-        """Up to `most` jobs that are due and were not planned ahead; None where nothing is."""
+        """Plan up to `most` due jobs that were not planned ahead; None if nothing is due."""
         wait_us = self._queue.wait_us(now, log_now)
         if wait_us is None or wait_us > 0:
             return None
@@ -240,7 +246,7 @@ class Agenda:
         return planned
 
     def note(self, jobs: Iterable[JobId], planned: Plan) -> None:
-        """A plan is proposed: what it put off is looked at later, as are jobs at fault."""
+        """Record a proposed plan, so that its postponed and failed jobs are checked again later."""
         self._queue.put_off(planned.later)
         for job in self.faults.keys() & jobs:
             del self.faults[job]
@@ -267,10 +273,10 @@ class Agenda:
         return self.workflows.note(await loop.run_in_executor(executor, plan_runs))
 
     def plan_past(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
-        """What there is room for of backfills and redrives."""
+        """Plan as many backfill and redrive runs as there is capacity for."""
         view, epoch, policies = self._view, self._epoch, self._policies
-        commands, faults = plan_backfills(view, epoch=epoch, now=now, policies=policies)
-        for job, error in faults:
+        commands, errors = plan_backfills(view, epoch=epoch, now=now, policies=policies)
+        for job, error in errors:
             self._fault(job, error)
         redrives = plan_redrives(view, epoch=epoch, now=now, policies=policies)
         planned: list[BeginBackfill | BeginRedrive] = [*commands, *redrives]
@@ -279,16 +285,16 @@ class Agenda:
         self._suspended = {key: until for key, until in self._suspended.items() if until > now}
         return [command for command in planned if command.id not in self._suspended]
 
-    # ---- errors -------------------------------------------------------------------------------
+    # Errors
 
     def suspend_job(self, job: JobId, error: Exception) -> None:
-        """Plan a job again only after a pause, because the log rejected its fire time."""
+        """Postpone planning a job, because the log rejected its fire time."""
         self._fault(job, error)
         if (fire_us := self._view.next_us(job)) is not None:
             self._queue.put_off([(self._clock.now_us() + FAULT_PAUSE_US, job, fire_us)])
 
     def suspend_past(self, command: BeginBackfill | BeginRedrive, error: Exception) -> None:
-        """Continue a backfill or redrive only after a pause, because the log rejected it."""
+        """Postpone a backfill or redrive, because the log rejected its command."""
         kind = "backfill" if isinstance(command, BeginBackfill) else "redrive"
         report_item_failure(kind, command.id, error)
         self._suspended[command.id] = self._clock.now_us() + FAULT_PAUSE_US

@@ -1,8 +1,8 @@
-"""What will be proposed at a moment that is near, planned while there is time.
+"""Plans made in advance for a fire time that is about to arrive.
 
-Nothing is claimed before its moment. A plan that lost its race by then is passed over by the
-machine, for claims are compare-and-set; but which fire time *follows* a claim is the planner's
-word, and so a plan is dropped when a job, a calendar or a pause changed after it was made.
+Nothing is claimed before its time. Claims are compare-and-set, so the state machine ignores a plan
+that has lost a race by then. However, it trusts the planner about which fire time *follows* a
+claim, so a plan is discarded if a job, calendar or pause changes after it was made.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from engine.scheduler.planner import Plan
 from engine.state.messages import Committed
 
 AHEAD_US: Final = 500_000
-"""So long before its moment what comes due is planned."""
+"""How long before a fire time its runs are planned."""
 
 Planned = tuple[list[JobId], Plan]
 
 
 class Ahead:
-    """The plans for one moment, `at`; None while there are none."""
+    """The plans made in advance for one fire time, `at`, which is None if there are no plans."""
 
     def __init__(self) -> None:
         self.at: Instant | None = None
@@ -28,26 +28,30 @@ class Ahead:
         self._given_up: Instant | None = None
         self._begun: Instant | None = None
 
-    def takes(self, at: Instant, now: Instant) -> bool:
-        """Whether what is due at a moment may be planned now; one moment at a time."""
-        return now < at <= now + AHEAD_US and at != self._given_up and self.at in (None, at)
+    def takes(self, fire_us: Instant, now: Instant) -> bool:
+        """Return whether a fire time may be planned now. Only one is planned ahead at a time."""
+        return (
+            now < fire_us <= now + AHEAD_US
+            and fire_us != self._given_up
+            and self.at in (None, fire_us)
+        )
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is no plan."""
+        """Whether no plans have been made in advance."""
         return not self._plans
 
-    def add(self, at: Instant, jobs: list[JobId], plan: Plan) -> None:
-        """Keep a plan for its moment."""
-        self.at = at
+    def add(self, fire_us: Instant, jobs: list[JobId], plan: Plan) -> None:
+        """Store a plan until its fire time."""
+        self.at = fire_us
         self._plans.append((jobs, plan))
 
     def is_due(self, now: Instant) -> bool:
-        """Whether the moment has come of plans that are here."""
+        """Return whether the fire time of the stored plans has arrived."""
         return self.at is not None and self.at <= now
 
     def pop(self, now: Instant) -> list[Planned]:
-        """The plans whose moment has come: the first alone, then all others."""
+        """Remove and return the due plans: the first on its own, and then all the others."""
         if not self.is_due(now):
             return []
         if self._begun == self.at or len(self._plans) == 1:
@@ -56,12 +60,12 @@ class Ahead:
         return [self._plans.pop(0)]
 
     def drop(self) -> list[Planned]:
-        """All plans; they are forgotten here."""
+        """Remove and return all stored plans."""
         plans, self._plans, self.at = self._plans, [], None
         return plans
 
     def is_changed_by(self, committed: Committed) -> bool:
-        """Whether the plans no longer hold; their moment is not planned ahead again."""
+        """Return whether an entry invalidates the plans; if so, stop planning that time ahead."""
         if self.at is None or not any(event.RESCHEDULES for event in committed.events):
             return False
         self._given_up = self.at

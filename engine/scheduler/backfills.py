@@ -1,4 +1,4 @@
-"""What a leader proposes for the backfills that are running; pure."""
+"""Pure functions that plan the next runs of active backfills for the leader to propose."""
 
 from __future__ import annotations
 
@@ -17,27 +17,29 @@ Faults = list[tuple[JobId, Exception]]
 def plan_backfills(
     view: View, *, epoch: int, now: Instant, policies: RunPolicies | None = None
 ) -> tuple[list[BeginBackfill], Faults]:
-    """What there is room for of each running backfill, and what could not be planned.
+    """Plan as many runs of each active backfill as there is capacity for.
+
+    Return the commands to propose, and the jobs that could not be planned with their errors.
 
     Args:
-        view: the state; a paused job's backfills wait for the end of the pause.
-        epoch: the leadership under which they are begun.
-        now: microseconds UTC.
-        policies: which hold backfills as a pause does.
+        view: the current state. A paused job's backfills wait until the pause ends.
+        epoch: the leadership epoch in which the runs start.
+        now: the current time, in microseconds UTC.
+        policies: the run policies, whose denials hold back backfills as a pause does.
     """
     commands: list[BeginBackfill] = []
-    faults: Faults = []
+    errors: Faults = []
     for backfill in view.backfills():
         if backfill.state is not BackfillState.RUNNING or backfill.next_us is None:
             continue
         try:
             fires = tuple(_fires(view, backfill, now, policies))
-        except Exception as error:  # a fault of ours in one job, which must not stop the others
-            faults.append((backfill.job_id, error))
+        except Exception as error:  # an internal error in one job must not stop the others
+            errors.append((backfill.job_id, error))
             continue
         if fires:
             commands.append(BeginBackfill(epoch=epoch, id=backfill.id, fires=fires))
-    return commands, faults
+    return commands, errors
 
 
 def _fires(
@@ -46,13 +48,13 @@ def _fires(
     job = view.job(backfill.job_id)
     if job is None or view.pause_at(job, now) is not None:
         return
-    if policies and any(one.holds(now) for one in policies.denials(job, now, now)):
+    if policies and any(denial.holds(now) for denial in policies.denials(job, now, now)):
         return
-    room = backfill.parallel - backfill.open
+    capacity = backfill.parallel - backfill.open
     if job.spec.concurrency is not Concurrency.ALLOW:
-        room = min(room, 0 if view.open_executions(job.id) else 1)
+        capacity = min(capacity, 0 if view.open_executions(job.id) else 1)
     schedule, fire = backfill.fires(view.fires(job)), backfill.next_us
-    for _ in range(room):
+    for _ in range(capacity):
         if fire is None:
             return
         following = schedule.next_after(fire)

@@ -1,4 +1,4 @@
-"""Whether the time went on as the monotonic clock did, or was set."""
+"""Detects jumps of the wall clock by comparing it with the monotonic clock."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from engine.core.ids import Instant
 
 
 class ClockWatch:
-    """Looks at both clocks now and then; what one gained on the other is a step."""
+    """Measures how far the wall clock has jumped relative to the monotonic clock."""
 
     def __init__(self, clock: Clock):
         self._clock = clock
@@ -15,10 +15,10 @@ class ClockWatch:
         self._monotonic_us = clock.monotonic_us()
 
     def look(self) -> tuple[Instant, int]:
-        """The wall time, and by how much it was set since the last look; microseconds.
+        """Return the wall time and how far it has jumped since the last call, in microseconds.
 
-        Positive where it was put forward, and after all machines were suspended. A clock's own
-        drift and its slewing are some hundred microseconds a second.
+        The jump is positive if the clock was set forward, or after all machines were suspended.
+        Normal drift and slewing amount to a few hundred microseconds per second.
         """
         wall_us, monotonic_us = self._clock.now_us(), self._clock.monotonic_us()
         step_us = (wall_us - self._wall_us) - (monotonic_us - self._monotonic_us)

@@ -1,4 +1,4 @@
-"""Runs that happen elsewhere: which fire time one answers."""
+"""Matches the pings of heartbeat jobs to the fire times that they belong to."""
 
 from __future__ import annotations
 
@@ -15,30 +15,30 @@ from engine.state.messages.pings import Ping
 from engine.state.view import View
 
 EARLY_US: Final = 60 * SECOND_US
-"""Another machine's clock may be ahead by so much; at most by a quarter of the job's period."""
+"""How early a ping may be, to allow for clock skew; at most a quarter of the job's period."""
 
 
 def answering(view: View, job: Job, ping: Ping) -> Ping:
-    """The ping with the fire time that a run answers which begins by it, and what was due before.
+    """Attach to a ping the fire time of the run it starts, and skip any earlier due times.
 
-    A job with a period is expected so long after the run before, and not by the clock.
+    A job with an `@every` period is expected that long after its previous run, not at fixed times.
     """
-    first, at = view.next_us(job.id), ping.at_us
+    first, ping_us = view.next_us(job.id), ping.at_us
     if first is None:
         return ping
     schedule = view.fires(job)
     period_us = period_of(job.spec, schedule)
     if period_us is not None:
-        fire = Fire(job.id, job.generation, first, at + period_us)
-        return structs.replace(ping, fire=fire, due_us=min(first, at))
-    if first > at:
+        fire = Fire(job.id, job.generation, first, ping_us + period_us)
+        return structs.replace(ping, fire=fire, due_us=min(first, ping_us))
+    if first > ping_us:
         before = schedule.last_before(first)
         period_us = 4 * EARLY_US if before is None else first - before
-        if first - at > min(EARLY_US, period_us // 4):
+        if first - ping_us > min(EARLY_US, period_us // 4):
             return ping
         fire = Fire(job.id, job.generation, first, schedule.next_after(first))
         return structs.replace(ping, fire=fire)
-    latest = max(first, schedule.last_before(at + 1) or first)
+    latest = max(first, schedule.last_before(ping_us + 1) or first)
     skip = None
     if latest > first:
         reason = "no ping came before that of the next run"

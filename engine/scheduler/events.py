@@ -1,7 +1,7 @@
-"""What a leader starts of the runs that events asked for; beside the scheduler, and in no hurry.
+"""Leader task that starts the runs requested by events, separately from the scheduler loop.
 
-Values are computed here, since an expression may take long: neither the machine nor the loop of the
-scheduler may wait for that.
+Expressions are evaluated here because they can be slow, and neither the state machine nor the
+scheduler loop may wait for them.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 AT_ONCE_MAX: Final = 500
-"""So many runs start in one entry, those of each job in turn; or as many as are so large:"""
+"""The most runs started in one entry, with jobs taking turns. `ENTRY_BYTES` also limits them."""
 ENTRY_BYTES: Final = 2 << 20
 LOOK_US: Final = SECOND_US
-"""So often it is looked whether a job that was paused or busy has room."""
+"""How often to check whether a paused or busy job can start another run."""
 
 
 class DueBatches:
-    """The batches that wait, by their jobs and when they are due."""
+    """The waiting event batches, grouped by job and ordered by due time."""
 
     def __init__(self, view: View):
         self._view = view
@@ -51,14 +51,14 @@ class DueBatches:
         self._number = 0
 
     def rebuild(self) -> None:
-        """Start over from the state."""
+        """Rebuild the queues of event batches from the state."""
         self._known.clear()
         self._by_job.clear()
         for batch in self._view.event_batches():
             self.add(batch)
 
     def add(self, batch: EventBatch) -> None:
-        """Note a batch that is new, or has more events: those are looked at when it is due."""
+        """Queue a new or grown event batch. Its events are read only when it is due."""
         if batch.id not in self._known:
             self._known.add(batch.id)
             self._push(batch)
@@ -69,26 +69,26 @@ class DueBatches:
         heappush(self._by_job.setdefault(batch.job_id, []), entry)
 
     def has(self, job_id: JobId) -> bool:
-        """Whether a job has any."""
+        """Return whether a job has any waiting event batches."""
         return job_id in self._by_job
 
     def next_us(self, now: Instant) -> Instant | None:
-        """When to look again; None where nothing waits."""
+        """Return when to check the event batches again; None if none is waiting."""
         heads = (line[0][0] for line in self._by_job.values())
-        return min((at if at > now else now + LOOK_US for at in heads), default=None)
+        return min((due_us if due_us > now else now + LOOK_US for due_us in heads), default=None)
 
     def take(self, now: Instant) -> list[tuple[Job | None, EventBatch]]:
-        """Those that may start now, each job's first one before the second of any.
+        """Remove and return the event batches that may start now, with jobs taking turns.
 
-        What was taken and did not start after all is noted by `add` again.
+        The caller must `add` again any batch that it does not start.
         """
-        found: list[tuple[Job | None, EventBatch]] = []
+        selected: list[tuple[Job | None, EventBatch]] = []
         rooms = {
             key: self._room(key, now) for key, line in self._by_job.items() if line[0][0] <= now
         }
         size = 0
-        taken: Counter[JobId] = Counter()
-        while rooms and len(found) < AT_ONCE_MAX and size < ENTRY_BYTES:
+        counts: Counter[JobId] = Counter()
+        while rooms and len(selected) < AT_ONCE_MAX and size < ENTRY_BYTES:
             for key in tuple(rooms):
                 batch = self._pop(key, now) if rooms[key] else None
                 if batch is None:
@@ -97,14 +97,14 @@ class DueBatches:
                 rooms[key] -= 1
                 size += batch.size
                 job = self._view.job(key)
-                found.append((job and self._view.shared_out(job, taken[key]), batch))
-                taken[key] += 1
-        return found
+                selected.append((job and self._view.shared_out(job, counts[key]), batch))
+                counts[key] += 1
+        return selected
 
     def _room(self, job_id: JobId, now: Instant) -> int:
-        """How many runs of a job may start now."""
+        """Return how many runs of a job may start now."""
         job = self._view.job(job_id)
-        if job is None:  # they only leave
+        if job is None:  # the batches of a deleted job are only removed
             return AT_ONCE_MAX
         is_held = True
         with contained("job", job_id):
@@ -127,7 +127,7 @@ class DueBatches:
             batch = self._view.event_batch(identity)
             if batch is None:
                 self._known.discard(identity)
-            elif batch.due_us > now:  # more came, and it waits for longer
+            elif batch.due_us > now:  # more events arrived and postponed it
                 self._push(batch)
                 line = self._by_job[job_id]
             else:
@@ -137,11 +137,11 @@ class DueBatches:
 
 
 def ready(
-    view: View, found: Iterable[tuple[Job | None, EventBatch]], now: Instant
+    view: View, selected: Iterable[tuple[Job | None, EventBatch]], now: Instant
 ) -> tuple[ReadyBatch, ...]:
-    """The batches with what their runs send."""
+    """Prepare event batches for starting, by computing the request or inputs of each run."""
     batches = []
-    for job, batch in found:
+    for job, batch in selected:
         try:
             prepared = _ready(view, job, batch, now)
         except Exception as error:
@@ -151,7 +151,7 @@ def ready(
 
 
 def _failed(batch: ReadyBatch, error: Exception) -> ReadyBatch:
-    """The batch with a run that fails immediately because of an unexpected error."""
+    """Mark a batch so that its run fails immediately because of an unexpected error."""
     report_item_failure("run", batch.id, error)
     reason = f"the run could not be started: {describe_error(error)}"
     return batch._replace(change=None, inputs=None, error=reason)
@@ -167,9 +167,9 @@ def _ready(view: View, job: Job | None, batch: EventBatch, now: Instant) -> Read
         return ReadyBatch(batch.id, count)
     events = [orjson.loads(text) for text in batch.events]
     if job.spec.is_workflow:
-        known = {"event": events[-1], "events": events}
-        taken = graph_of(job).workflow.inputs
-        inputs = {name: value for name, value in known.items() if name in taken}
+        event_values = {"event": events[-1], "events": events}
+        declared_inputs = graph_of(job).workflow.inputs
+        inputs = {name: value for name, value in event_values.items() if name in declared_inputs}
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
         change = allowed_change(view, job, {"event": events[-1], "events": events}, now)
@@ -179,11 +179,11 @@ def _ready(view: View, job: Job | None, batch: EventBatch, now: Instant) -> Read
 
 
 class EventRuns:
-    """Starts them while this node leads.
+    """Starts the runs of due event batches while this node leads.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        epoch: the leadership of this node.
+        node: this node's ID, used as the actor of its proposals.
+        epoch: returns this node's leadership epoch.
     """
 
     def __init__(self, node: str, store: Store, epoch: Callable[[], int]):
@@ -196,7 +196,7 @@ class EventRuns:
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def take(self, committed: Committed) -> None:
-        """Hear of a committed entry; called in the tick thread, never blocks."""
+        """Handle a committed log entry. Called in the tick thread, and never blocks."""
         if self._loop is None:
             return
         news = [event.batch for event in committed.events if type(event) is EventsTaken]
@@ -208,7 +208,7 @@ class EventRuns:
             self._loop.call_soon_threadsafe(self._wake.set)
 
     async def run(self) -> None:
-        """Start what is due, until cancelled."""
+        """Start event batches as they come due, until cancelled."""
         self._loop = asyncio.get_running_loop()
         self._arrived.clear()
         self._due.rebuild()
@@ -224,30 +224,35 @@ class EventRuns:
 
     async def _rest(self) -> None:
         now = self._store.now_us()
-        at = self._due.next_us(now)
+        next_us = self._due.next_us(now)
         try:
-            async with asyncio.timeout(None if at is None else (at - now) / 1e6):
+            async with asyncio.timeout(None if next_us is None else (next_us - now) / 1e6):
                 await self._wake.wait()
         except TimeoutError:
             pass
 
     async def _start_some(self) -> bool:
-        """Start what is due now; whether any did."""
+        """Start the event batches that are due now, and return whether any started."""
         now = self._store.now_us()
-        found = self._due.take(now)
-        if not found:
+        selected = self._due.take(now)
+        if not selected:
             return False
         try:
-            batches = await asyncio.to_thread(ready, self._store.view, found, now)
+            batches = await asyncio.to_thread(ready, self._store.view, selected, now)
             if rejected := await self._propose(batches):
                 await self._propose(tuple(_failed(batch, cause) for batch, cause in rejected))
         except ChronosError as error:
-            # Each starts once: proposing again what may be applied already is harmless.
-            log.warning("runs of events not answered, planned again", error=str(error))
-        left = [one for _, batch in found if (one := self._store.view.event_batch(batch.id))]
-        for batch in left:
+            # A batch starts only once, so it is harmless to propose again what may be applied
+            # already.
+            log.warning("proposal of event runs got no response; planning again", error=str(error))
+        remaining = [
+            waiting_batch
+            for _, batch in selected
+            if (waiting_batch := self._store.view.event_batch(batch.id))
+        ]
+        for batch in remaining:
             self._due.add(batch)
-        return len(left) < len(found)
+        return len(remaining) < len(selected)
 
     async def _propose(self, batches: tuple[ReadyBatch, ...]) -> list[RejectedItem]:
         command = StartBatches(epoch=self._epoch(), batches=batches)

@@ -1,6 +1,6 @@
-"""The leader task that exchanges reports with other regions and carries out handoffs.
+"""Leader task that exchanges reports with other regions and hands jobs over between them.
 
-`engine/federation/handoff.py` describes the protocol and makes its decisions.
+The federation package describes the handoff protocol and makes its decisions.
 """
 
 from __future__ import annotations
@@ -46,15 +46,15 @@ from engine.timing.parse import is_reboot
 POLL_S: Final = 0.5
 REVIEW_S: Final = 0.1
 SLICE: Final = 200
-"""The most jobs that are reviewed without giving the scheduler a turn."""
+"""The most jobs to review before yielding to the scheduler."""
 RECHECK_US: Final = 30 * SECOND_US
 """How often all jobs are reviewed, because local secrets and workers change without an edit."""
 OVERDUE_US: Final = 120 * SECOND_US
-"""A scheduled time that no region has accounted for raises an alarm after this long."""
+"""How long a scheduled time may go unaccounted for by any region before an alarm is raised."""
 MISPLACED_US: Final = 30 * SECOND_US
-"""A job that does not run where its placement requires raises an alarm after this long."""
+"""How long a job may run outside the regions its placement requires before an alarm."""
 ABANDONED_US: Final = 20 * SECOND_US
-"""A job is taken from a region that has lacked it for this long. A deletion arrives sooner."""
+"""How long a region may lack a job before the job is moved away; a deletion arrives sooner."""
 EVENTS_MAX: Final = 100_000
 
 _JOB_EVENTS: Final = (JobCreated, JobUpdated, JobSwitched, JobDeleted)
@@ -69,13 +69,13 @@ class _Group(NamedTuple):
 
 
 class HandoffService:
-    """Reports on this region's shared jobs, follows the reports of others, and moves jobs.
+    """Reports on this region's shared jobs, follows other regions' reports, and moves jobs.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        store: the log.
-        clock: the cluster's time.
-        epoch: under which this node leads.
+        node: this node's ID, used as the actor of its proposals.
+        store: the replicated log.
+        clock: the cluster time.
+        epoch: returns this node's leadership epoch.
         fetch: requests a page of another region's reports. Raises a `ChronosError` if it fails.
         problem: returns why this region cannot run a job, or "" if it can.
 
@@ -113,7 +113,7 @@ class HandoffService:
         """Jobs whose report is out of date."""
         self._unreviewed: dict[JobId, None] = {}
         self._review_at: dict[JobId, Instant] = {}
-        """When the regions that still lack a job's latest edit cease to be confirmed."""
+        """For each job, when regions that still lack its latest edit stop counting as confirmed."""
         self._misplaced_us: dict[JobId, int] = {}
         self._abandoned_us: dict[JobId, int] = {}
         self._groups: dict[JobId, _Group] = {}
@@ -125,7 +125,7 @@ class HandoffService:
             self._events.extend([event for event in committed.events if type(event) in _EVENTS])
 
     async def run(self, peer: Peer) -> None:
-        """Take part until cancelled, or until the federation no longer uses handoffs."""
+        """Run the handoff protocol until cancelled, or until the federation stops using it."""
         view, followers = self._view, dict[str, asyncio.Task[None]]()
         situation: object = None
         checked_us = self._clock.monotonic_us()
@@ -181,10 +181,10 @@ class HandoffService:
             await asyncio.sleep(POLL_S if page.progress else 0)
 
     def outcome(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> Elsewhere:
-        """What became of scheduled times that this region does not handle, by the reports."""
+        """Return what the regions' reports say about scheduled times not handled by this region."""
         if self._federation is None:
             return Elsewhere(0, is_own=True)
-        if is_reboot(job.spec.schedule):  # the start of one cluster is not that of another
+        if is_reboot(job.spec.schedule):  # each cluster starts at its own time
             regions = handoff.assignment.regions(self._federation.members)
             if regions and self._federation.region not in regions:
                 return Elsewhere(now, f"{ASSIGNED_TO} {' and '.join(regions)}")
@@ -193,7 +193,7 @@ class HandoffService:
     # ---- this region's reports ----------------------------------------------------------------
 
     def page(self, cursor: object) -> ReportPage | None:
-        """The reports that changed after a cursor. None while the service is not running."""
+        """Return the job reports changed after a cursor; None if the service is not running."""
         if self._federation is None:
             return None
         now_us, ballot = self._clock.now_us(), self._view.register.accepted
@@ -205,9 +205,9 @@ class HandoffService:
         if self._changed or not is_last:
             return page
         due = [
-            (at, job_id)
-            for job_id, at in self._view.next_fires().items()
-            if at <= now_us
+            (fire_us, job_id)
+            for job_id, fire_us in self._view.next_fires().items()
+            if fire_us <= now_us
             and (report := self._log.get(job_id)) is not None
             and report.active_from_us is not None
         ]
@@ -242,13 +242,13 @@ class HandoffService:
         return report
 
     def _report(self, job: Job) -> JobReport | None:
-        where, replicated = self._view.whereabouts, self._view.replicated
-        placing, handoff = where.placing(job.spec), replicated.handoff(job.id)
+        whereabouts, replicated = self._view.whereabouts, self._view.replicated
+        placing, handoff = whereabouts.placing(job.spec), replicated.handoff(job.id)
         if placing is None and handoff is None:
             return None
         return JobReport(
             enabled=job.enabled,
-            edits=replicated.edits(job, where.region),
+            edits=replicated.edits(job, whereabouts.region),
             schedule=_schedule_of(job),
             placing=digest(placing),
             problem=self._problem(job),
@@ -257,30 +257,35 @@ class HandoffService:
         )
 
     def _group(self, job: Job) -> _Group:
-        """A job, together with those that dependencies link to it."""
+        """Return the group of a job and all jobs that dependencies link to it."""
         if job.id not in self._groups:
             linked = self._view.replicated.linked_by_dependencies(job)
-            name = min(f"{one.namespace}/{one.name}" for one in linked)
+            name = min(f"{linked_job.namespace}/{linked_job.name}" for linked_job in linked)
             if len(linked) == 1:
                 return _Group(name)
             regions = [
                 region
                 for region, reports in self._others.items()
-                if reports.jobs and any(_lacks(reports.jobs.get(one.id)) for one in linked)
+                if reports.jobs
+                and any(_lacks(reports.jobs.get(linked_job.id)) for linked_job in linked)
             ]
             if any(map(self._problem, linked)):
                 regions.append(self._view.whereabouts.region)
-            self._groups |= dict.fromkeys((one.id for one in linked), _Group(name, tuple(regions)))
+            self._groups |= dict.fromkeys(
+                (linked_job.id for linked_job in linked), _Group(name, tuple(regions))
+            )
         return self._groups[job.id]
 
     # ---- handoffs -----------------------------------------------------------------------------
 
     async def _review(self, federation: Federation) -> None:
-        """Review some jobs, and store the changes that they need."""
+        """Review a batch of shared jobs, and store the handoff changes that they need."""
         self._note_events()
         now_us, changes, self._groups = self._clock.now_us(), {}, {}
         if not self._unreviewed:
-            self._unreviewed = {job: None for job, at in self._review_at.items() if at <= now_us}
+            self._unreviewed = {
+                job: None for job, review_us in self._review_at.items() if review_us <= now_us
+            }
         for job_id in [*islice(self._unreviewed, SLICE)]:
             del self._unreviewed[job_id]
             with contained("job", job_id):
@@ -307,15 +312,15 @@ class HandoffService:
         abandoned_us = self._abandoned_us.pop(job_id, monotonic_us)
         if report is None or job is None:
             return None
-        where = self._view.whereabouts
+        whereabouts = self._view.whereabouts
         shared = SharedJob(
             federation=federation,
             id=job_id,
             name=self._group(job).name,
             own=report,
-            placing=where.placing(job.spec),
-            is_local=where.is_local(job),
-            is_barred=bool(where.barred(job.spec)),
+            placing=whereabouts.placing(job.spec),
+            is_local=whereabouts.is_local(job),
+            is_barred=bool(whereabouts.barred(job.spec)),
             is_abandoned=monotonic_us - abandoned_us > ABANDONED_US,
             next_us=self._view.next_us(job_id),
             now_us=self._clock.now_us(),
@@ -331,11 +336,11 @@ class HandoffService:
     # ---- alarms -------------------------------------------------------------------------------
 
     def _find_alarms(self, federation: Federation) -> Iterator[str]:
-        """The alarms name no job, because every user may read them."""
+        """Yield the current handoff alarms. They name no job, because every user may read them."""
         overdue_us = self._clock.now_us() - OVERDUE_US
         if any(
-            at < overdue_us and self._is_unaccounted(federation, job_id, at)
-            for job_id, at in self._view.next_fires().items()
+            fire_us < overdue_us and self._is_unaccounted(federation, job_id, fire_us)
+            for job_id, fire_us in self._view.next_fires().items()
         ):
             yield (
                 "scheduled runs of shared jobs are overdue, and no region has confirmed them: see "
@@ -354,14 +359,14 @@ class HandoffService:
                     "jobs: they may not be running"
                 )
 
-    def _is_unaccounted(self, federation: Federation, job_id: JobId, at: Instant) -> bool:
-        """Whether no region that is in contact runs a job that is due."""
-        own = self._log.get(job_id)
-        if own is None or (own.handoff and own.handoff.handles(at)):
+    def _is_unaccounted(self, federation: Federation, job_id: JobId, fire_us: Instant) -> bool:
+        """Return whether a due job is run by none of the regions that are in contact."""
+        own_report = self._log.get(job_id)
+        if own_report is None or (own_report.handoff and own_report.handoff.handles(fire_us)):
             return False
         reports = (federation.others[name].jobs.get(job_id) for name in federation.current)
         return not any(
-            report and report.schedule == own.schedule and report.active_from_us is not None
+            report and report.schedule == own_report.schedule and report.active_from_us is not None
             for report in reports
         )
 
@@ -371,6 +376,6 @@ def _lacks(report: JobReport | None) -> bool:
 
 
 def _schedule_of(job: Job) -> int:
-    """A digest that is equal in two regions if their copies of a job are due at the same times."""
+    """Return a digest that matches between regions if their copies of a job fire together."""
     spec = job.spec
     return digest(job.enabled, job.generation % SHARED, spec.timing, spec.calendar)

@@ -16,10 +16,10 @@ from engine.state.view import View
 
 
 def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant) -> Change | None:
-    """The job's request with these values; None if it takes none.
+    """Return a run's request overrides for these values; None if the job has no expressions.
 
     Raises:
-        Faulty: a value does not fit, or a policy forbids the resulting request.
+        Faulty: a value is not valid in its field, or a policy forbids the resulting request.
     """
     change = with_values(job.spec, values)
     if change is not None and change_has_escapes(change) and view.level() < 4:

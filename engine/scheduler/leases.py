@@ -1,4 +1,4 @@
-"""What goes on outside of the nodes: asked how far it is, and given up when overdue."""
+"""Monitors attempts that run outside the nodes: polls their status and ends overdue ones."""
 
 from __future__ import annotations
 
@@ -29,20 +29,20 @@ log = structlog.get_logger(__name__)
 LOOK_S: Final = 1.0
 BATCH_MAX: Final = 1_000
 AGAIN_US: Final = 120 * SECOND_US
-"""A question that nobody heard the answer of is asked again after so long."""
+"""How long to wait before repeating a status poll whose result never arrived."""
 GRACE_US: Final = SILENCE_US
-"""So long a new leader gives up nobody: without one, none could be heard."""
+"""How long a new leader waits before expiring leases, since none could renew without a leader."""
 AHEAD_US: Final = 5 * SECOND_US
-"""By the log's time, where it is so far ahead of the cluster's, everything would be overdue."""
+"""The furthest that log time may lead cluster time before leases would look falsely overdue."""
 
 
 class Leases:
-    """Looks while this node leads.
+    """Leader task that polls leased attempts and ends those that are overdue.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        level: up to which level all members understand the log.
-        ask: has targets asked how far these attempts are; it must not block.
+        node: this node's ID, used as the actor of its proposals.
+        level: returns the log format level that all members understand.
+        ask: starts polling the targets of these attempts for their status; it must not block.
     """
 
     def __init__(
@@ -60,11 +60,11 @@ class Leases:
         self._level = level
         self._ask = ask
         self._asked: dict[ExecutionId, tuple[Instant, int]] = {}
-        """What was due when a target was asked last, and when that was."""
+        """For each run, the due time of its last status poll and the monotonic time it was sent."""
         self._since_us = -GRACE_US
 
     async def run(self) -> None:
-        """Look again and again, until cancelled."""
+        """Check the leases periodically, until cancelled."""
         self._asked.clear()
         self._since_us = self._clock.monotonic_us()
         while True:
@@ -74,32 +74,34 @@ class Leases:
             try:
                 await self.look()
             except ChronosError as error:
-                log.warning("overdue attempts not answered, looked at again", error=str(error))
+                log.warning(
+                    "proposal to end overdue attempts got no response; retrying", error=str(error)
+                )
 
     async def look(self) -> None:
-        """Ask what is due to be asked, and end what is overdue now."""
-        view, now, at = self._store.view, self._store.now_us(), self._clock.now_us()
+        """Poll the targets that are due for a status check, and end overdue attempts."""
+        view, now, cluster_now = self._store.view, self._store.now_us(), self._clock.now_us()
         runs = view.open_executions()
         is_new = self._clock.monotonic_us() - self._since_us < GRACE_US
         unheard = tuple(
-            Ping(job_id=one.job_id, execution_id=one.id, signal=Signal.OVERDUE, at_us=at)
-            for one in runs
-            if one.is_reported and _is_unheard(view, one, at)
+            Ping(job_id=run.job_id, execution_id=run.id, signal=Signal.OVERDUE, at_us=cluster_now)
+            for run in runs
+            if run.is_reported and _is_unheard(view, run, cluster_now)
         )
         if unheard and not is_new:
             await self._propose(RecordPings(pings=unheard[:BATCH_MAX]))
-        leased = [one for one in runs if one.lease is not None]
+        leased = [run for run in runs if run.lease is not None]
         self._ask_some(leased, now)
-        if now - at > AHEAD_US:
+        if now - cluster_now > AHEAD_US:
             return
-        late = [one for one in leased if overdue(one, now)]
-        if is_new:  # unlike workers and targets, a node that is not heard terminates its commands
+        late = [run for run in leased if overdue(run, now)]
+        if is_new:  # unlike workers and targets, a node that loses contact terminates its commands
             late = [run for run in late if (job := view.sent_by(run)) and is_node_command(run, job)]
         else:
             late += [run for run in runs if run.wants and _is_stranded(view, run, now)]
         silent = [] if is_new else view.silent_workers(now)
         if late or silent:
-            attempts = tuple(Lost(one.id, one.attempt) for one in late[:BATCH_MAX])
+            attempts = tuple(Lost(run.id, run.attempt) for run in late[:BATCH_MAX])
             command = EndLeases(attempts=attempts, workers=tuple(silent[:BATCH_MAX]))
             await self._propose(command)
 
@@ -114,30 +116,34 @@ class Leases:
     def _ask_some(self, leased: Sequence[Execution], now: Instant) -> None:
         monotonic_us = self._clock.monotonic_us()
         due: list[Execution] = []
-        known, self._asked = self._asked, {}
-        for one in leased:
-            lease = one.lease
-            if lease is None or not lease.status_url or one.status is not Status.RUNNING:
+        previous, self._asked = self._asked, {}
+        for run in leased:
+            lease = run.lease
+            if lease is None or not lease.status_url or run.status is not Status.RUNNING:
                 continue
-            asked = known.get(one.id)
-            waits = asked and asked[0] == lease.ask_us and monotonic_us - asked[1] < AGAIN_US
-            if asked and waits:
-                self._asked[one.id] = asked
+            last_poll = previous.get(run.id)
+            waits = (
+                last_poll
+                and last_poll[0] == lease.ask_us
+                and monotonic_us - last_poll[1] < AGAIN_US
+            )
+            if last_poll and waits:
+                self._asked[run.id] = last_poll
             elif lease.ask_us <= now:
-                due.append(one)
-                self._asked[one.id] = lease.ask_us, monotonic_us
+                due.append(run)
+                self._asked[run.id] = lease.ask_us, monotonic_us
         if due:
             self._ask(due)
 
 
 def _is_stranded(view: View, run: Execution, now: Instant) -> bool:
-    """Whether a run is an entry of a broadcast whose worker has disappeared."""
+    """Return whether a run is an entry of a broadcast whose worker has disappeared."""
     job = view.sent_by(run) if is_waiting_entry(run) else None
     return job is not None and bool(why_stranded(run, job, view.worker, now))
 
 
 def _is_unheard(view: View, run: Execution, now: Instant) -> bool:
-    """Whether nobody reported in time how a run elsewhere ended."""
+    """Return whether an external run has failed to report its end in time."""
     job = view.job(run.job_id)
     with contained("run", run.id):
         heartbeat = heartbeat_of(job.spec) if job else None

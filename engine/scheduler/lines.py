@@ -1,12 +1,12 @@
-"""Fire times that are run one after the other, where all are wanted and none may overlap.
+"""Backlogs: missed fire times that all run, one after another, without overlapping.
 
-A job that runs whatever it missed, and that allows no overlap, has a line: what is due begins when
-the run before is over, oldest first, and what comes due meanwhile gets in line. A job that takes
-longer than its period would never be on time again: so where it does not catch up for long, what
-would have overlapped without an outage, too, is left out.
+A job that runs everything it missed and forbids overlap gets a backlog. Due fire times start oldest
+first, each when the previous run ends, and new ones join the end. A job that takes longer than its
+period would never be on time again. So if it fails to catch up for a while, the fire times that
+would have overlapped even without an outage are skipped.
 
-The state knows nothing of lines, for a fire time in line is one that is not decided. A new leader
-makes new ones.
+Backlogs are not in the replicated state, where a queued fire time is simply undecided. A new leader
+builds its own.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from engine.model.job import Concurrency, JobSpec, MissedRunPolicy
 from engine.timing.schedule import Schedule
 
 ON_TIME_US: Final = SECOND_US
-"""What is planned sooner after its fire time, and alone, is on time."""
+"""A fire time counts as on time if it is planned within this delay and no other is due."""
 
 PATIENCE_US: Final = 60 * SECOND_US
-"""So much later than at first a job may become before its line leaves anything out."""
+"""How much further a job may fall behind before its backlog starts skipping fire times."""
 
 OVERLAP: Final = "concurrency: the run before takes longer than to this fire time"
 
 
 class Line(NamedTuple):
-    """A job is late: at `since_us`, when the line was made, by `late_us`.
+    """A job's backlog, created at `since_us` when the job was `late_us` behind.
 
-    Fire times up to `until_us`, the end of its last run, came due while it was busy. Had that run
-    begun when it was due, it had been over at `free_us`.
+    Fire times up to `until_us`, the end of its last run, came due while the job was busy. `free_us`
+    is when that run would have ended if it had started on time.
     """
 
     since_us: Instant
@@ -41,16 +41,16 @@ class Line(NamedTuple):
     free_us: Instant = 0
 
     def leaves_out(self, fire_us: Instant, now: Instant) -> bool:
-        """Whether a fire time is skipped, since the job does not catch up and it overlaps.
+        """Return whether to skip a fire time that overlaps, because the job is not catching up.
 
-        A job that catches up gains a second in two.
+        A job counts as catching up if it gains one second in every two.
         """
         hoped_us = self.late_us + PATIENCE_US - (now - self.since_us) // 2
         return fire_us < self.free_us and now - fire_us > hoped_us
 
 
 def lines_up(spec: JobSpec) -> bool:
-    """Whether missed fire times of a job are made up for one after the other."""
+    """Return whether a job runs its missed fire times one after another."""
     return (
         spec.missed_run_policy is MissedRunPolicy.EXECUTE_ALL
         and not spec.runs_elsewhere
@@ -59,19 +59,19 @@ def lines_up(spec: JobSpec) -> bool:
 
 
 def line_of(
-    known: Line | None, schedule: Schedule, first: Instant, now: Instant, *, is_busy: bool
+    existing: Line | None, schedule: Schedule, first: Instant, now: Instant, *, is_busy: bool
 ) -> Line | None:
-    """The line in which a fire time stands; None where it is decided like any other.
+    """Return the backlog that a fire time belongs to; None if it is planned normally.
 
     Args:
-        known: the job's line, if it has one.
-        schedule: of the job.
-        first: its next fire time, which is due.
-        now: microseconds UTC.
-        is_busy: whether a run of the job is open.
+        existing: the job's existing backlog, if any.
+        schedule: the job's schedule.
+        first: the job's next fire time, which is due.
+        now: the current time, in microseconds UTC.
+        is_busy: whether the job has an unfinished run.
     """
-    if known is not None and (is_busy or first <= known.until_us):
-        return known
+    if existing is not None and (is_busy or first <= existing.until_us):
+        return existing
     following = schedule.next_after(first)
     if now - first >= ON_TIME_US or (following is not None and following <= now):
         return Line(now, now - first, now)
@@ -79,10 +79,11 @@ def line_of(
 
 
 def line_after(line: Line, execution: Execution, now: Instant) -> Line:
-    """The line of a job of which this run is over, as its leader hears of it now.
+    """Update a job's backlog for a run whose end the leader learns of at `now`.
 
-    So it counts how long the next one had to wait. A run that was lost and sent again is as long as
-    its last attempt: what lies before is the outage.
+    The run's duration is measured up to `now`, since that is how long the next one had to wait. For
+    a run that was lost and sent again, only the last attempt counts; the time before it was the
+    outage.
     """
     was_lost = execution.attempt - execution.failures > 1
     began = execution.attempt_started_us if was_lost else execution.started_us

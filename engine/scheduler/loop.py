@@ -1,6 +1,7 @@
-"""The leader's loop: sleep until something is due, plan, propose. It holds no decisions.
+"""The leader's scheduling loop: sleep until something is due, plan it and propose the plan.
 
-The tick is the longest sleep, not the precision: the loop wakes at the soonest due instant.
+The loop makes no decisions itself. The tick is the longest sleep, not the precision: the loop wakes
+exactly when the next item is due.
 """
 
 from __future__ import annotations
@@ -39,21 +40,21 @@ from engine.state.messages.workflows import AdvanceWorkflows, Going, Settled, Sp
 log = structlog.get_logger(__name__)
 
 HEAD_START_S = 0.2
-"""So long at most others wait until the runs of a moment's first entry are sent."""
+"""The longest that other claims wait for the runs of a fire time's first entry to be sent."""
 LOOK_S = 0.001
 
 RETRY_S = 0.05
 
 
 class Scheduler:
-    """Plans for the epochs that this node owns.
+    """Runs the scheduling loop during the epochs in which this node leads.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        tick_us: the longest sleep, microseconds.
-        level: up to which level all members understand the log.
-        on_planned: told which jobs come due within half a second; it must not block.
-        is_sending: whether attempts wait that this node can send now.
+        node: this node's ID, used as the actor of its proposals.
+        tick_us: the longest sleep, in microseconds.
+        level: returns the log format level that all members understand.
+        on_planned: called with the jobs that come due within half a second; it must not block.
+        is_sending: returns whether attempts are waiting that this node can send now.
     """
 
     def __init__(
@@ -72,7 +73,7 @@ class Scheduler:
         self._tick_us = tick_us
         self._is_sending = is_sending
         self.regions = RegionTurns(store.view, clock, self._wake_up)
-        """Says which fire times are other regions'."""
+        """Decides which fire times belong to other regions."""
         self._agenda = Agenda(
             store.view, clock, level=level, on_planned=on_planned, regions=self.regions
         )
@@ -81,21 +82,21 @@ class Scheduler:
         self._wake_workflows = asyncio.Event()
         self._loop: asyncio.AbstractEventLoop | None = None
         self.is_claiming = False
-        """Whether attempts are about to begin."""
+        """Whether the scheduler is claiming fire times, so that attempts are about to start."""
         self.faults, self.steps = self._agenda.faults, self._agenda.steps
 
     def take(self, committed: Committed) -> None:
-        """Hear of a committed entry; called in the tick thread, never blocks."""
+        """Handle a committed log entry. Called in the tick thread, and never blocks."""
         if self._loop is not None and committed.events:
             self._arrived.append(committed)
             self._loop.call_soon_threadsafe(self._wake.set)
 
     def _wake_up(self) -> None:
-        """Look again at what is due; called in the loop."""
+        """Make the scheduler check again what is due. Call this in the event loop."""
         self._wake.set()
 
     async def run(self, epoch: int) -> None:
-        """Schedule under `epoch` until cancelled, or until the cluster says it is over."""
+        """Schedule jobs in `epoch` until cancelled, or until a newer epoch replaces it."""
         self._loop = asyncio.get_running_loop()
         self._arrived.clear()
         try:
@@ -108,7 +109,7 @@ class Scheduler:
             self._loop = None
 
     async def _schedule(self, epoch: int) -> None:
-        """Run the ticks and, beside them, the workflow steps, until either is fenced or fails."""
+        """Run the ticks and the workflow steps concurrently, until either is fenced or fails."""
         executor = ThreadPoolExecutor(1, "workflows")  # its thread starts with the first run
         workflows = asyncio.ensure_future(self._advance_workflows(executor))
         workflows.add_done_callback(lambda _: self._wake.set())
@@ -138,40 +139,40 @@ class Scheduler:
                     await self._wake_workflows.wait()
 
     async def _recover(self, epoch: int) -> bool:
-        """Have the attempts of earlier epochs tried again; False: fenced."""
+        """Have the attempts of earlier epochs retried; return False if this leader is fenced."""
         command = RecoverExecutions(epoch=epoch)
         while True:
             try:
                 return accepted(await self._store.propose(command, actor=self._node))
-            except ChronosError as error:  # usual during an election, and no reason for an alarm
+            except ChronosError as error:  # normal during an election, so no alarm
                 log.warning("recovery of attempts not confirmed; retrying", error=str(error))
                 await asyncio.sleep(RETRY_S)
 
     async def _tick(self, epoch: int) -> bool:
-        """Propose what is due now and sleep until the next due instant; False: fenced."""
+        """Propose what is due, then sleep until more is; return False if this leader is fenced."""
         agenda = self._agenda
         self._wake.clear()
         while self._arrived:
             agenda.take(self._arrived.popleft())
         if agenda.workflows.has_work:
             self._wake_workflows.set()
-        if self._store.view.epoch != epoch:  # or it would be noticed when something is due
+        if self._store.view.epoch != epoch:  # otherwise noticed only when something is due
             return False
         now = agenda.look_at_clock()
         wait_us = agenda.wait_us(now, self._store.now_us())
         was_due = wait_us is not None and wait_us <= 0
         if was_due and not await self._propose_due(now):
             return False
-        if not await self._begin_waiting(epoch):  # after what is due, which is on time
+        if not await self._begin_waiting(epoch):  # after due work, to keep that on time
             return False
-        # The end of a run wakes the loop, and leaves room for others of the past.
+        # The end of a run wakes the loop, and frees capacity for backfills and redrives.
         past = [self._propose(command) for command in agenda.plan_past(now)]
         if not all(await asyncio.gather(*past)):
             return False
         if was_due:
             return True
         if agenda.plan_ahead(now):
-            await asyncio.sleep(0)  # results, too, are this loop's to propose
+            await asyncio.sleep(0)  # this event loop also proposes results
             return True
         most_us = self._tick_us if wait_us is None else min(self._tick_us, wait_us)
         try:
@@ -196,7 +197,7 @@ class Scheduler:
             agenda.note(jobs, planned)
             command = planned.command
             if command.skips or command.fires or command.begins or command.in_line:
-                # An entry is under way while the next is planned.
+                # One entry is being committed while the next is planned.
                 proposals.append(asyncio.ensure_future(self._propose(command)))
                 await asyncio.sleep(0)
 
@@ -204,7 +205,7 @@ class Scheduler:
             for jobs, planned in plans:
                 await begin(jobs, planned)
             if agenda.ahead.is_due(now) and self._are_mixed(plans[0][0]):
-                # An edit may change what else is planned meanwhile, so the loop goes round.
+                # An edit may invalidate the remaining plans meanwhile, so return to the main loop.
                 return await self._are_sent(proposals)
         while due := agenda.plan_due(now, log_now, BATCH_MAX if proposals else FIRST_MAX):
             is_first, jobs = not proposals, due[0]
@@ -215,14 +216,14 @@ class Scheduler:
         return all(await asyncio.gather(*proposals))
 
     def _are_mixed(self, jobs: Iterable[JobId]) -> bool:
-        """Whether jobs are of several namespaces: a burst may be of one, and delay the others."""
-        known = map(self._store.view.job, jobs)
-        return len({job.namespace for job in known if job is not None}) > 1
+        """Return whether jobs span several namespaces, so one's burst could delay the others."""
+        existing = map(self._store.view.job, jobs)
+        return len({job.namespace for job in existing if job is not None}) > 1
 
     async def _are_sent(self, claims: Iterable[asyncio.Future[bool]]) -> bool:
-        """Wait until the runs of a moment's first entry are sent; False: fenced.
+        """Wait until the runs of a fire time's first entry are sent; return False if fenced.
 
-        To claim thousands of others takes longer, and would share the processor with them.
+        Claiming thousands of other runs takes longer, and would compete with them for the CPU.
         """
         if not all(await asyncio.gather(*claims)):
             return False
@@ -233,11 +234,11 @@ class Scheduler:
         return True
 
     async def _begin_waiting(self, epoch: int) -> bool:
-        """Begin those in line for places that are free; what comes of it wakes the loop again."""
+        """Start the runs waiting for slots that are now free; the result wakes the loop again."""
         waiting = self._store.view.next_in_line(BATCH_MAX)
         if not waiting:
             return True
-        begins = tuple(Begin(one.id, one.attempt) for one in waiting)
+        begins = tuple(Begin(run.id, run.attempt) for run in waiting)
         return await self._propose(StartExecutions(epoch=epoch, begins=begins))
 
     async def _propose(self, command: Command) -> bool:
@@ -246,8 +247,9 @@ class Scheduler:
             for item, cause in rejected:
                 await self._fail_item(command, item, cause)
         except ChronosError as error:
-            # Claims are compare-and-set: proposing again what may be applied already is harmless.
-            log.warning("claims not answered, planned again", error=str(error))
+            # Claims are compare-and-set, so it is harmless to propose again what may be applied
+            # already.
+            log.warning("proposal of claims got no response; planning again", error=str(error))
             self._agenda.rebuild()
             await asyncio.sleep(RETRY_S)
             return True

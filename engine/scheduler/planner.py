@@ -1,7 +1,7 @@
-"""From what is due to what is proposed: a pure function of the view and two instants.
+"""The planner: a pure function from the state and the current time to a proposal.
 
-A paused job has its fire times decided as skipped, in stretches: the first at once, so that it is
-seen, the following ones together once a minute and when the pause ends.
+A paused job's fire times are recorded as skipped, in batches. The first is recorded immediately so
+that users see it, and later ones once a minute and when the pause ends.
 """
 
 from __future__ import annotations
@@ -30,37 +30,37 @@ from engine.timing.parse import is_reboot
 from engine.timing.schedule import Schedule
 
 GRACE_US = 10_000_000
-"""Fire times this close before a takeover are late, not missed: a failover skips nothing."""
+"""Fire times within this period before a takeover are late, not missed, so failovers skip none."""
 
 PING_RETRY_US = 60_000_000
 """The longest that a new leader waits for clients to send overdue pings again."""
 
 LONG_PING_GRACE_US = 60_000_000
-"""A heartbeat's grace period of at least this length is mostly monitored despite a failover."""
+"""The shortest heartbeat grace period for which a failover does not excuse a missing ping."""
 
 PAUSED_STRETCH_US = 60_000_000
-"""So long the fire times of a paused job are gathered into one skip."""
+"""The period over which a paused job's fire times are combined into one skip."""
 
 ELSEWHERE_US = 1_000_000
-"""What another region has not decided yet is looked at again after so long."""
+"""How long to wait before rechecking a fire time that another region has not decided yet."""
 
 CATCH_UP_MAX = 1000
-"""The most fire times of one job in one entry; the rest follow in the next."""
+"""The most fire times of one job in one log entry; the rest follow in the next."""
 
 
 FAULT_PAUSE_US = 60_000_000
-"""A job that could not be planned is tried again after so long."""
+"""How long to wait before retrying a job that could not be planned."""
 
 IN_LINE_LEVEL = 3
-"""From this level on all nodes leave a fire time in line undecided while its job is busy."""
+"""The log format level from which nodes leave backlog fire times undecided while a job is busy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What to propose now, which jobs to look at again later, and which could not be planned.
+    """The planner's result: the command to propose, and the jobs that it postponed or failed on.
 
-    `later` has the wake-up, the job and its fire time. `lines` has the jobs with fire times in
-    line, to be looked at again when a run of theirs is over, and None for those that have none now.
+    `later` holds (wake-up time, job, fire time) tuples. `lines` holds the backlog of each job that
+    must be checked again when its run ends, or None if the job no longer has one.
     """
 
     command: StartExecutions
@@ -83,51 +83,51 @@ def plan(
     policies: RunPolicies | None = None,
     regions: RegionTurns | None = None,
 ) -> Plan:
-    """Decide what a leader proposes for the due `jobs` and waiting `executions`.
+    """Decide what the leader proposes for the due `jobs` and waiting `executions`.
 
     Args:
-        view: the state; a due item that it has moved past is left out.
-        epoch: the leadership that the claims are made under.
-        now: microseconds UTC; nothing after it is claimed.
-        log_now: the log's time, the same or later; no execution that waits for longer is begun.
-        since: when this leadership began. Fire times older than `since` less the grace were
-            missed, and the job's policy decides; all others are claimed, however late.
-        jobs: ids of jobs with a fire time at or before `now`.
-        executions: ids of executions whose next attempt is due.
-        level: up to which level all members understand the log.
-        lines: as earlier plans of this leadership made them.
-        policies: which deny fire times as a pause does; None where there is none.
-        regions: say which fire times another region runs; None where there is none.
+        view: the current state. Due items that it has already moved past are ignored.
+        epoch: the leadership epoch in which the claims are made.
+        now: the current time in microseconds UTC; no later fire time is claimed.
+        log_now: the log time, equal to or later than `now`; no run that is due after it is started.
+        since: when this leadership began. Fire times more than the grace period before it were
+            missed, and follow the job's missed run policy. All others are claimed, however late.
+        jobs: the IDs of jobs with a fire time at or before `now`.
+        executions: the IDs of runs whose next attempt is due.
+        level: the log format level that all members understand.
+        lines: the backlogs from earlier plans of this leadership.
+        policies: the run policies, which deny fire times as a pause does; None if there are none.
+        regions: decides which fire times another region runs; None without regions.
     """
     skips: list[Skip] = []
     fires: list[Fire] = []
     in_line: list[Fire] = []
-    made: dict[JobId, Line | None] = {}
+    new_backlogs: dict[JobId, Line | None] = {}
     later: list[tuple[Instant, JobId, Instant]] = []
-    faults: list[tuple[JobId, Exception]] = []
+    errors: list[tuple[JobId, Exception]] = []
     pauses = view.pauses()
     for job_id in jobs:
         job, first = view.job(job_id), view.next_us(job_id)
         if job is None or first is None or first > now:
             continue
         try:
-            if regions is not None and (there := regions.elsewhere(job, first, now)):
-                skip = _left(view, job, first, now, there)
+            if regions is not None and (remote := regions.elsewhere(job, first, now)):
+                skip = _left(view, job, first, now, remote)
                 if isinstance(skip, int):
                     later.append((skip, job_id, first))
                 else:
                     skips.append(skip)
                 continue
-            known, line, is_busy = lines.get(job_id), None, view.is_busy(job_id)
+            backlog, line, is_busy = lines.get(job_id), None, view.is_busy(job_id)
             if lines_up(job.spec):
-                line = line_of(known, view.fires(job), first, now, is_busy=is_busy)
-            is_next = line is not None and line is known
-            held: Sequence[Pause] = pauses
+                line = line_of(backlog, view.fires(job), first, now, is_busy=is_busy)
+            is_next = line is not None and line is backlog
+            blockers: Sequence[Pause] = pauses
             if policies is not None and (denials := policies.denials(job, first, now)):
-                held = [*pauses, *denials]
-            decided = _decide(view, job, first, now, since, held, known if is_next else None)
-        except Exception as error:  # a fault of ours in one job, which must not stop the others
-            faults.append((job_id, error))
+                blockers = [*pauses, *denials]
+            decided = _decide(view, job, first, now, since, blockers, backlog if is_next else None)
+        except Exception as error:  # an internal error in one job must not stop the others
+            errors.append((job_id, error))
             later.append((now + FAULT_PAUSE_US, job_id, first))
             continue
         if isinstance(decided, int):
@@ -138,8 +138,8 @@ def plan(
             fires += decided[1]
         elif not is_busy:
             in_line += decided[1][:1]
-        if known or line:
-            made[job_id] = line if is_next or decided[1] else None
+        if backlog or line:
+            new_backlogs[job_id] = line if is_next or decided[1] else None
     if level < IN_LINE_LEVEL:
         fires, in_line = fires + in_line, []
     command = StartExecutions(
@@ -149,22 +149,22 @@ def plan(
         begins=tuple(_begins(view, executions, log_now)),
         in_line=tuple(in_line),
     )
-    return Plan(command, tuple(later), tuple(faults), made)
+    return Plan(command, tuple(later), tuple(errors), new_backlogs)
 
 
-def _left(view: View, job: Job, first: Instant, now: Instant, there: Elsewhere) -> Skip | Instant:
-    """The fire times that another region decided; or when to look again.
+def _left(view: View, job: Job, first: Instant, now: Instant, remote: Elsewhere) -> Skip | Instant:
+    """Skip the fire times that another region decided, or return when to check again.
 
-    They are gathered as those of a pause are, once people can see why.
+    As with a pause, they are batched once an earlier skip shows users the reason.
     """
     last = view.last_run(job.id)
     is_seen = last is not None and last.status == Status.SKIPPED
     gathered = first + PAUSED_STRETCH_US
-    if is_seen and now < gathered and not there.is_own and not view.waited_for_by(job.id):
+    if is_seen and now < gathered and not remote.is_own and not view.waited_for_by(job.id):
         return gathered
-    if first > there.through_us:
+    if first > remote.through_us:
         return now + ELSEWHERE_US
-    return skip_through(job, view.fires(job), first, min(now, there.through_us), there.reason)
+    return skip_through(job, view.fires(job), first, min(now, remote.through_us), remote.reason)
 
 
 _Decided = tuple[list[Skip], list[Fire]]
@@ -179,7 +179,10 @@ def _decide(
     pauses: Sequence[Pause],
     line: Line | None,
 ) -> _Decided | int:
-    """What becomes of the job's due fire times, of the first in `line`; or when to look again."""
+    """Decide which of a job's due fire times run or are skipped, or return when to check again.
+
+    With a backlog (`line`), only its first fire time is decided.
+    """
     pause = pause_of(pauses, job, first) if pauses else None
     if pause is None and (heartbeat := heartbeat_of(job.spec)):
         deadline = first + heartbeat.grace_us
@@ -188,14 +191,14 @@ def _decide(
             return _unreported(job, view.fires(job), first, now, since, heartbeat.grace_us)
     if pause is None:
         is_made_up = line is not None or first < since - GRACE_US
-        if pauses and is_made_up and (held := pause_of(pauses, job, now)):
-            return min(held.until_us or now + PAUSED_STRETCH_US, now + PAUSED_STRETCH_US)
+        if pauses and is_made_up and (current_pause := pause_of(pauses, job, now)):
+            return min(current_pause.until_us or now + PAUSED_STRETCH_US, now + PAUSED_STRETCH_US)
         until = _running_until(job, first, now, pauses) if pauses else now
         schedule = view.fires(job)
         if line is not None:
             return _next_in_line(job, schedule, first, until, now, line)
         policy = job.spec.missed_run_policy
-        # Of several stretches between pauses the latest is the one that `execute_one` makes up for.
+        # Of several periods between pauses, `execute_one` catches up only on the latest.
         if policy is MissedRunPolicy.EXECUTE_ONE and _runs_later(pauses, job, schedule, until, now):
             policy = MissedRunPolicy.IGNORE
         return _plan_job(job, schedule, first, until, now, since, policy)
@@ -208,12 +211,12 @@ def _decide(
 def _unreported(
     job: Job, schedule: Schedule, first: Instant, now: Instant, since: Instant, grace_us: int
 ) -> _Decided | int:
-    """Skip the fire times of a heartbeat job that got no ping, or return when to look again.
+    """Skip the fire times of a heartbeat job that got no ping, or return when to check again.
 
     Pings cannot arrive without a leader. So a new leader first gives clients time to ping again,
-    and does not count a fire time as missed if its grace period ended during an outage. The
-    last seconds before a takeover may be just a failover, which does not excuse a ping that had a
-    long grace period.
+    and does not count a fire time as missed if its grace period ended during an outage. The last
+    seconds before a takeover may be just a failover, which does not excuse a ping that had a long
+    grace period.
     """
     deadline = first + grace_us
     if first < since:
@@ -240,7 +243,7 @@ def _unreported(
 def _next_in_line(
     job: Job, schedule: Schedule, first: Instant, until: Instant, now: Instant, line: Line
 ) -> _Decided:
-    """The fire time that is next, without those before it that the line leaves out."""
+    """Plan the next fire time in a job's backlog, skipping earlier ones that would overlap."""
     skips, fire = [], first
     if line.leaves_out(first, now):
         skip = skip_through(job, schedule, first, min(line.free_us - 1, until), OVERLAP)
@@ -251,7 +254,7 @@ def _next_in_line(
 
 
 def _running_until(job: Job, first: Instant, now: Instant, pauses: Sequence[Pause]) -> Instant:
-    """Up to where fire times from `first` on fall into no pause."""
+    """Return the time up to which the fire times from `first` onward are not paused."""
     starts = [pause.from_us for pause in pauses if pause.scope.covers(job)]
     return min((start - 1 for start in starts if first < start <= now), default=now)
 
@@ -259,18 +262,18 @@ def _running_until(job: Job, first: Instant, now: Instant, pauses: Sequence[Paus
 def _runs_later(
     pauses: Sequence[Pause], job: Job, schedule: Schedule, until: Instant, now: Instant
 ) -> bool:
-    """Whether a fire time after a pause, up to now, is in none."""
-    at = schedule.next_after(until) if until < now else None
-    while at is not None and at <= now:
-        pause = pause_of(pauses, job, at)
+    """Return whether a job has an unpaused fire time after `until` and up to now."""
+    fire_us = schedule.next_after(until) if until < now else None
+    while fire_us is not None and fire_us <= now:
+        pause = pause_of(pauses, job, fire_us)
         if pause is None:
             return True
-        at = None if pause.until_us is None else schedule.next_after(pause.until_us - 1)
+        fire_us = None if pause.until_us is None else schedule.next_after(pause.until_us - 1)
     return False
 
 
 def _look_again(view: View, pause: Pause, job: Job, first: Instant) -> Instant:
-    """When a fire time that falls into a pause is decided."""
+    """Return when to record the skip of a fire time that falls within a pause."""
     last = view.last_run(job.id)
     if last is None or last.status != Status.SKIPPED or last.scheduled_us < pause.from_us:
         return first
@@ -288,9 +291,10 @@ def _paused(job: Job, schedule: Schedule, pause: Pause, first: Instant, now: Ins
 
 
 def skip_through(job: Job, schedule: Schedule, first: Instant, end: Instant, reason: str) -> Skip:
-    """The fire times of a job from its next one, `first`, up to `end`, decided as not run.
+    """Build a skip of a job's fire times from its next one, `first`, up to `end`.
 
-    It is one at least: `first` may be of an earlier release or zone data. Microseconds UTC.
+    The skip covers at least one fire time, because `first` may come from an earlier release or
+    older time zone data. Times are microseconds UTC.
     """
     last = schedule.last_before(end + 1)
     return Skip(
@@ -313,21 +317,22 @@ def _plan_job(
     since: Instant,
     policy: MissedRunPolicy,
 ) -> _Decided:
-    """Decide the fire times from `first` to `until`."""
+    """Decide which of a job's fire times from `first` to `until` run and which are skipped."""
     following = schedule.next_after(first)
-    # The start of the cluster is never missed, however long it takes to elect a leader.
+    # A run at cluster startup is never missed, however long the leader election takes.
     is_late = first >= since - GRACE_US or is_reboot(job.spec.schedule)
     if is_late and (following is None or following > until):
         return [], [Fire(job.id, job.generation, first, following)]
     if schedule.next_after(first - 1) != first:
-        # Of an earlier release or zone data: it is decided by itself, and the rest follows it.
+        # `first` is from an earlier release or older zone data: decide it alone, and the rest
+        # later.
         if is_late:
             return [], [Fire(job.id, job.generation, first, following)]
         reason = "missed: 1 fire time while no leader could decide, of the schedule as it was read"
         return [Skip(job.id, job.generation, first, first, 1, following, reason)], []
     stale = _stale(job, schedule, first, min(until, now - (job.spec.catch_up_us or 0)), since)
     if stale is not None:
-        return [stale], []  # what is younger is planned when this is decided
+        return [stale], []  # newer fire times are planned after this skip
     missed = split_missed(
         schedule,
         first,
@@ -358,7 +363,7 @@ def _plan_job(
 def _stale(
     job: Job, schedule: Schedule, first: Instant, bound: Instant, since: Instant
 ) -> Skip | None:
-    """The missed fire times before `bound`, where the job's catch-up window begins."""
+    """Skip the missed fire times before `bound`, where the job's catch-up window begins."""
     if job.spec.catch_up_us is None:
         return None
     end = min(bound, since - GRACE_US) - 1

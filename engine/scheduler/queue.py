@@ -1,9 +1,9 @@
-"""What comes due, soonest first: by the second, and what is near in a min-heap.
+"""The queue of due work: distant fire times in one-second buckets, and near ones in a min-heap.
 
-A job that is not near is no more than its id in the list of the second in which it comes due. When
-the second is near, the state says when exactly, and its jobs move into the heap. An item that the
-state has moved past stays where it is and is dropped when it comes up; nothing here decides, so a
-stale item costs a comparison and never a wrong run.
+A job that is not due soon is only an ID in the bucket for its second. When that second is near, the
+exact times are read from the state and its jobs move to the heap. Outdated items stay in the queue
+and are dropped when they come up. The queue makes no decisions, so a stale item costs one
+comparison and never causes a wrong run.
 """
 
 from __future__ import annotations
@@ -37,25 +37,25 @@ from engine.state.view import View
 
 _COMMON = frozenset({AttemptEnded, ExecutionEnded})
 FAIR_FROM = 200
-"""So many jobs in one second are shared out among namespaces."""
+"""The number of jobs in one second from which they are ordered fairly across namespaces."""
 
 
 class DueQueue:
-    """Fire times of jobs and start times of waiting executions, as instants in microseconds UTC."""
+    """Orders the fire times of jobs and the start times of waiting runs, in microseconds UTC."""
 
     def __init__(self, view: View) -> None:
         self._view = view
         self._later: dict[Instant, list[JobId]] = {}
-        """Jobs by the second in which they come due, in no order."""
+        """Jobs by the second in which they come due, unordered within each second."""
         self._seconds: list[Instant] = []
         """A heap of the keys of `_later`."""
         self._near_until: Instant = 0
-        """What comes due before this stands in `_fires`."""
+        """The time before which all fire times are in the heap `_fires`."""
         self._fires: list[tuple[Instant, int, JobId, Instant]] = []
-        """A heap: when to look, in which turn, the job, its fire time.
+        """A heap of (check time, turn, job, fire time).
 
-        The times differ for what was put off. Of many that are due together the namespaces have
-        their first jobs in the first turn, and so on.
+        The two times differ for postponed items. When many jobs are due together, each namespace's
+        first jobs get the first turn, and so on.
         """
         self._starts: list[tuple[Instant, ExecutionId]] = []
         self._at_end: set[JobId] = set()
@@ -64,19 +64,19 @@ class DueQueue:
         """Jobs with runs that wait for earlier runs."""
 
     def rebuild(self) -> None:
-        """Start over from the state: on start and on takeover."""
+        """Rebuild the queue from the state, at startup and on becoming leader."""
         self._later, self._seconds, self._near_until, self._fires = {}, [], 0, []
-        for job, at in self._view.next_fires().items():
-            self._push(at, job)
+        for job, fire_us in self._view.next_fires().items():
+            self._push(fire_us, job)
         self._starts = []
         self._with_queue.clear()
         self._ask_again(self._view.open_executions())
         self._at_end.clear()
 
     def take(self, committed: Committed) -> None:
-        """Note what an entry made due."""
+        """Queue whatever a committed log entry made due."""
         for event in committed.events:
-            if type(event) in _COMMON:  # most events by far
+            if type(event) in _COMMON:  # by far the most common events
                 if self._at_end and isinstance(event, ExecutionEnded):
                     self._job_is_free(event.execution.job_id)
                 if self._with_queue and isinstance(event, ExecutionEnded):
@@ -88,7 +88,7 @@ class DueQueue:
             elif isinstance(event, JobCreated | JobUpdated | JobSwitched | FiresSkipped):
                 if event.next_us is not None:
                     self._push(event.next_us, event.job.id)
-                if isinstance(event, JobUpdated):  # what it waits for may be another place now
+                if isinstance(event, JobUpdated):  # its runs may now wait for another slot
                     self._ask_again(self._view.open_executions(event.job.id))
             elif isinstance(event, ResourceSaved | ResourceDeleted):
                 if event.resource.kind == NAMESPACE:
@@ -112,15 +112,15 @@ class DueQueue:
                         self._push(next_us, job_id)
 
     def _ask_again(self, executions: Iterable[Execution]) -> None:
-        """Have those begin that wait for their moment, and not for places, workers or a target.
+        """Queue the runs that wait only for their due time, not for slots, workers or a target.
 
-        Those that wait for other jobs do so until then at most.
+        Runs that wait for other jobs are queued too, because their due time ends that wait.
         """
-        for one in executions:
-            if one.is_timed or one.after:
-                heapq.heappush(self._starts, (one.due_us, one.id))
-            if one.waited == EARLIER_RUN:
-                self._with_queue.add(one.job_id)
+        for run in executions:
+            if run.is_timed or run.after:
+                heapq.heappush(self._starts, (run.due_us, run.id))
+            if run.waited == EARLIER_RUN:
+                self._with_queue.add(run.job_id)
 
     def _advance_queue(self, job: JobId) -> None:
         """Propose the first run in a job's queue, and the workflow steps that may pass it."""
@@ -131,30 +131,30 @@ class DueQueue:
             self._ask_again([*runs[:1], *(run for run in runs[1:] if run.part)])
 
     def look_at_end(self, job: JobId) -> None:
-        """Look at a job's next fire time again when a run of it ends."""
+        """Check a job's next fire time again when one of its runs ends."""
         self._at_end.add(job)
 
     def _job_is_free(self, job: JobId) -> None:
-        if job in self._at_end and (at := self._view.next_us(job)) is not None:
+        if job in self._at_end and (fire_us := self._view.next_us(job)) is not None:
             self._at_end.remove(job)
-            self._push(at, job)
+            self._push(fire_us, job)
 
     def soonest_first(self) -> Iterator[JobId]:
-        """The jobs that will fire, by the second; those that did meanwhile are left out."""
+        """Yield the jobs that will fire, soonest second first, omitting any that fire meanwhile."""
         yield from [job for _, _, job, _ in self._fires]
         for second in sorted(self._later):
             yield from self._later.get(second, ())
 
     def put_off(self, later: Iterable[tuple[Instant, JobId, Instant]]) -> None:
-        """Look at fire times again at a later instant than their own."""
-        for wake, job, at in later:
-            heapq.heappush(self._fires, (wake, 0, job, at))
+        """Postpone checking some fire times, given as (wake-up time, job, fire time)."""
+        for wake, job, fire_us in later:
+            heapq.heappush(self._fires, (wake, 0, job, fire_us))
 
-    def _push(self, at: Instant, job: JobId) -> None:
-        if at < self._near_until:
-            heapq.heappush(self._fires, (at, 0, job, at))
+    def _push(self, fire_us: Instant, job: JobId) -> None:
+        if fire_us < self._near_until:
+            heapq.heappush(self._fires, (fire_us, 0, job, fire_us))
             return
-        second = at - at % SECOND_US
+        second = fire_us - fire_us % SECOND_US
         jobs = self._later.get(second)
         if jobs is None:
             self._later[second] = [job]
@@ -163,71 +163,72 @@ class DueQueue:
             jobs.append(job)
 
     def _come_near(self, now: Instant) -> None:
-        """Put in order what comes due in the seconds that begin soon."""
+        """Move the jobs that are due in the next moments from their buckets into the heap."""
         next_us = self._view.next_us
         while self._seconds and self._seconds[0] <= now + AHEAD_US:
             second = heapq.heappop(self._seconds)
             self._near_until = second + SECOND_US
             jobs = dict.fromkeys(self._later.pop(second))
-            turn_of = self._turns() if len(jobs) >= FAIR_FROM else lambda _job, _at: 0
+            turn_of = self._turns() if len(jobs) >= FAIR_FROM else lambda _job, _fire_us: 0
             for job in jobs:
-                at = next_us(job)
-                if at is not None and second <= at < self._near_until:
-                    heapq.heappush(self._fires, (at, turn_of(job, at), job, at))
+                fire_us = next_us(job)
+                if fire_us is not None and second <= fire_us < self._near_until:
+                    heapq.heappush(self._fires, (fire_us, turn_of(job, fire_us), job, fire_us))
 
     def _turns(self) -> Callable[[JobId, Instant], int]:
-        """Gives out turns: as many a turn to each namespace as its weight says."""
+        """Return a function that gives each namespace as many jobs per turn as its weight."""
         counts: defaultdict[tuple[str, Instant], int] = defaultdict(int)
         weights: dict[str, float] = {}
 
-        def turn_of(job_id: JobId, at: Instant) -> int:
+        def turn_of(job_id: JobId, fire_us: Instant) -> int:
             job = self._view.job(job_id)
             namespace = job.namespace if job else ""
             if namespace not in weights:
                 weights[namespace] = self._view.weight(namespace)
-            counts[namespace, at] += 1
-            return int((counts[namespace, at] - 1) / weights[namespace])
+            counts[namespace, fire_us] += 1
+            return int((counts[namespace, fire_us] - 1) / weights[namespace])
 
         return turn_of
 
     def wake_up(self) -> None:
-        """What was put off is looked at as soon as its fire time."""
-        self._fires = [(at, turn, job, at) for _, turn, job, at in self._fires]
+        """Cancel all postponements, so that each job is checked at its fire time."""
+        self._fires = [(fire_us, turn, job, fire_us) for _, turn, job, fire_us in self._fires]
         heapq.heapify(self._fires)
 
     def next_fire(self, now: Instant) -> Instant | None:
-        """When the soonest fire time is due, stale ones included.
+        """Return when the earliest fire time is due, including stale ones.
 
-        Of one that is not near at `now`, the second in which it is.
+        If it is not near `now`, return the start of its second.
         """
         self._come_near(now)
         soonest = [self._fires[0][0]] if self._fires else []
         return min(soonest + self._seconds[:1], default=None)
 
     def wait_us(self, now: Instant, log_now: Instant) -> int | None:
-        """How long until the soonest item is due, stale ones included; 0 or less: it is.
+        """Return the microseconds until the earliest item, even a stale one, is due.
 
-        Fire times come due by the cluster's time `now`, executions by the log's.
+        A result of 0 or less means that it is due. Fire times are compared with the cluster time
+        `now`, and runs with the log time.
         """
-        at = self.next_fire(now)
-        waits = [] if at is None else [at - now]
+        fire_us = self.next_fire(now)
+        waits = [] if fire_us is None else [fire_us - now]
         if self._starts:
             waits.append(self._starts[0][0] - log_now)
         return min(waits, default=None)
 
     def pop_fires(self, now: Instant, limit: int) -> list[JobId]:
-        """Up to `limit` distinct jobs whose next fire time is at or before `now`."""
+        """Remove and return up to `limit` distinct jobs whose next fire time is due at `now`."""
         self._come_near(now)
         next_us = self._view.next_us
         jobs: dict[JobId, None] = {}
         while self._fires and self._fires[0][0] <= now and len(jobs) < limit:
-            _, _, job, at = heapq.heappop(self._fires)
-            if next_us(job) == at:
+            _, _, job, fire_us = heapq.heappop(self._fires)
+            if next_us(job) == fire_us:
                 jobs[job] = None
         return list(jobs)
 
     def pop_starts(self, now: Instant, limit: int) -> list[ExecutionId]:
-        """Up to `limit` executions that may start at or before `now`."""
+        """Remove and return up to `limit` runs that may start at or before `now`."""
         executions: dict[ExecutionId, None] = {}
         while self._starts and self._starts[0][0] <= now and len(executions) < limit:
             executions[heapq.heappop(self._starts)[1]] = None

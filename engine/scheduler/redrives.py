@@ -1,4 +1,4 @@
-"""What a leader proposes for the redrives that are running."""
+"""Plans the next runs of active redrives for the leader to propose."""
 
 from __future__ import annotations
 
@@ -20,38 +20,38 @@ AT_ONCE_MAX: Final = 200
 def plan_redrives(
     view: View, *, epoch: int, now: Instant, policies: RunPolicies | None = None
 ) -> list[BeginRedrive]:
-    """What may begin now of each running redrive; as in `plan_backfills`."""
+    """Plan the runs of each active redrive that may start now; see `plan_backfills`."""
     commands = []
     for redrive in view.redrives():
         if redrive.state is not RedriveState.RUNNING or redrive.next_us > now:
             continue
         behind_us = min(now - redrive.next_us, BEHIND_US)
-        room = min(AT_ONCE_MAX, 1 + behind_us // max(1, redrive.every_us))
+        capacity = min(AT_ONCE_MAX, 1 + behind_us // max(1, redrive.every_us))
         with contained("redrive", redrive.id):
-            if runs := tuple(_runs(view, redrive, room, now, policies)):
+            if runs := tuple(_runs(view, redrive, capacity, now, policies)):
                 commands.append(BeginRedrive(epoch=epoch, id=redrive.id, runs=runs))
     return commands
 
 
 def _runs(
-    view: View, redrive: Redrive, room: int, now: Instant, policies: RunPolicies | None
+    view: View, redrive: Redrive, capacity: int, now: Instant, policies: RunPolicies | None
 ) -> Iterator[ExecutionId]:
-    """The first runs whose jobs have room; of a job that does not overlap one at a time."""
+    """Yield a redrive's first runs that can start; one per job if the job forbids overlap."""
     full: set[JobId] = set()
     for run, job_id in redrive.runs:
-        if not room:
+        if not capacity:
             return
         if job_id in full:
             continue
         job = view.job(job_id)
         if job is not None:
             is_held = view.pause_at(job, now) is not None or (
-                policies and any(one.holds(now) for one in policies.denials(job, now, now))
+                policies and any(denial.holds(now) for denial in policies.denials(job, now, now))
             )
             overlaps = job.spec.concurrency is Concurrency.ALLOW
             if not overlaps or is_held:
                 full.add(job_id)
             if is_held or (not overlaps and view.is_busy(job_id)):
                 continue
-        room -= 1
+        capacity -= 1
         yield run

@@ -1,4 +1,4 @@
-"""Tells the scheduler which scheduled times are not this region's to run."""
+"""Determines for the scheduler which scheduled times this region must not run."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ if TYPE_CHECKING:
     from engine.scheduler.handoffs import HandoffService
 
 WAIT: Final = Elsewhere(0, is_own=True)
-"""The scheduled time stays due, because it may turn out to be this region's."""
+"""The decision that leaves a scheduled time due, because it may still be this region's."""
 BEHIND_MAX: Final = 200
-"""A heartbeat lists at most this many jobs that are behind."""
+"""The most lagging jobs that one region heartbeat lists."""
 
 
 class RegionTurns:
     """Decides for each due job whether it runs in this region.
 
     Args:
-        view: where placements are known, and what the regions agreed on.
-        clock: the cluster's time.
+        view: the state, with the placements and what the regions agreed on.
+        clock: the cluster time.
         on_change: called when this region may run jobs again.
 
     Attributes:
-        peer: this region's part in the membership. Without it, no shared job runs here.
+        peer: this region's side of the membership protocol. Without it, no shared job runs here.
         handoffs: follows the reports of the other regions.
     """
 
@@ -52,30 +52,30 @@ class RegionTurns:
         self.handoffs: HandoffService | None = None
 
     def is_changed(self) -> bool:
-        """Whether decisions may differ from those made before the last call."""
+        """Return whether the choice of regions may have changed since the last call."""
         view, before = self._view, self._known
         holds = self.peer is not None and self.peer.holds and not self.peer.looks
         self._known = view.resource_changes, view.register.value, holds
         return before != self._known
 
     def elsewhere(self, job: Job, first: Instant, now: Instant) -> Elsewhere | None:
-        """The scheduled times of a job from `first` on that are not run here, if any."""
-        where, peer = self._view.whereabouts, self.peer
-        if where.is_open(job.spec):
+        """Return the scheduled times of a job from `first` onward that do not run here, if any."""
+        whereabouts, peer = self._view.whereabouts, self.peer
+        if whereabouts.is_open(job.spec):
             return None
-        placing, handoff = where.placing(job.spec), self._view.replicated.handoff(job.id)
-        if placing is None and (reason := where.barred(job.spec)):
+        placing, handoff = whereabouts.placing(job.spec), self._view.replicated.handoff(job.id)
+        if placing is None and (reason := whereabouts.barred(job.spec)):
             return Elsewhere(now, f"missed: {reason}")
         if peer is None or peer.looks:
-            return WAIT if placing or handoff or where.is_shared(job.spec) else None
+            return WAIT if placing or handoff or whereabouts.is_shared(job.spec) else None
         if placing is None:
             if handoff is None or handoff.handles(first):
                 return None
             return self._reported(job, handoff, first, now)
         membership, choose = self._view.register.value, chooser(placing, job)
         if not membership.hands_off:
-            if where.is_withheld(job):
-                reason = where.barred(job.spec)
+            if whereabouts.is_withheld(job):
+                reason = whereabouts.barred(job.spec)
                 return Elsewhere(now, f"missed: {reason}") if reason else None
             return unconfirmed_turn(
                 job.id,
@@ -90,13 +90,13 @@ class RegionTurns:
         if earlier := unconfirmed_before(job.id, first, peer.name, membership, choose):
             return earlier
         if handoff is None:
-            return None if where.is_local(job) and not where.barred(job.spec) else WAIT
+            return None if whereabouts.is_local(job) and not whereabouts.barred(job.spec) else WAIT
         if not handoff.handles(first):
             return self._reported(job, handoff, first, now)
         return None if self._may_run(peer, job, handoff, first) else WAIT
 
     def _may_run(self, peer: Peer, job: Job, handoff: Handoff, first: Instant) -> bool:
-        """Whether a job that is active here is still this region's."""
+        """Return whether a job that is active in this region may still run here."""
         view, regions_of = self._view, handoff.assignment.regions
         register = view.register
         if view.whereabouts.barred(job.spec) or peer.name not in regions_of(register.value.members):
@@ -111,22 +111,27 @@ class RegionTurns:
         return self.handoffs.outcome(job, handoff, first, now) if self.handoffs else WAIT
 
     def decided(self) -> tuple[Instant, tuple[tuple[JobId, Instant], ...]]:
-        """Up to when this region has decided its scheduled times, and the jobs that are behind.
+        """Return the time up to which this region has decided its fire times, and lagging jobs.
 
-        Those come with their first undecided time: their previous run is open, or they are paused.
+        Each lagging job comes with its first undecided time. It lags because its previous run is
+        unfinished or it is paused.
         """
         now = self._clock.now_us()
-        due = sorted((at, key) for key, at in self._view.next_fires().items() if at <= now)
-        mine = ((at, key) for at, key in reversed(due) if self._is_mine(key, at, now))
-        behind = tuple((key, at) for at, key in islice(mine, BEHIND_MAX))
-        others = [at for at, _ in mine]
-        return (others[-1] - 1 if others else now), behind
+        due = sorted(
+            (fire_us, key) for key, fire_us in self._view.next_fires().items() if fire_us <= now
+        )
+        local = (
+            (fire_us, key) for fire_us, key in reversed(due) if self._is_mine(key, fire_us, now)
+        )
+        behind = tuple((key, fire_us) for fire_us, key in islice(local, BEHIND_MAX))
+        unlisted = [fire_us for fire_us, _ in local]
+        return (unlisted[-1] - 1 if unlisted else now), behind
 
     def _is_mine(self, key: JobId, first: Instant, now: Instant) -> bool:
         job = self._view.job(key)
         try:
-            there = None if job is None else self.elsewhere(job, first, now)
+            remote = None if job is None else self.elsewhere(job, first, now)
         except Exception as error:
             report_item_failure("job", key, error)
             return True  # its fire time is not decided, so it must be reported as behind
-        return there is None or there.is_own
+        return remote is None or remote.is_own

@@ -14,7 +14,7 @@ from engine.state.flows import Items
 _FIELDS: Final = ("status", "error", "output")
 
 _parse_cached: Final = lru_cache(16)(parse_output)
-"""A fan-out is planned in many rounds, and each reads the same few outputs."""
+"""Cached, because a fan-out is planned in many rounds that each read the same few outputs."""
 
 
 class StepValues(Mapping[str, Mapping[str, Any]]):
@@ -56,10 +56,10 @@ class _StepValue(Mapping[str, Any]):
 
     @cached_property
     def _output(self) -> Any:
-        """The parsed output; for a fan-out, the list of its entries' outputs.
+        """The step's parsed output; for a fan-out, the list of its entries' outputs.
 
         Raises:
-            Faulty: the output is not available whole.
+            Faulty: the complete output is not available.
         """
         try:
             if self._items is None:

@@ -1,4 +1,4 @@
-"""Which runs of workflows may go on: where something happened, or the time has come."""
+"""Tracks which workflow runs can advance, because they changed or a wait has ended."""
 
 from __future__ import annotations
 
@@ -27,27 +27,27 @@ DEADLOCK_CHECK_US: Final = SECOND_US
 
 
 class StepsDue:
-    """Follows the log by `take`, and plans by `plan`, while this node leads."""
+    """Tracks the workflow runs that need planning while this node leads."""
 
     def __init__(self, view: View):
         self._view = view
         self._moved: dict[ExecutionId, None] = {}
-        """Runs in which something happened."""
+        """The workflow runs that changed since they were last planned."""
         self._later: list[tuple[Instant, ExecutionId]] = []
         self._behind: defaultdict[JobId, set[ExecutionId]] = defaultdict(set)
-        """Runs that wait for the end of a job's, by the job."""
+        """The workflow runs that wait for a job's current run to end, by that job."""
         self._held: set[ExecutionId] = set()
         self._next_check_us: Instant = 0
 
     def rebuild(self) -> None:
-        """Start over from the state."""
+        """Reset the tracking from the state, marking every workflow run for planning."""
         self._moved = dict.fromkeys(self._view.flows())
         self._later, self._held = [], set()
         self._behind.clear()
         self._next_check_us = 0
 
     def take(self, committed: Committed) -> None:
-        """Note in which runs an entry made something happen."""
+        """Mark the workflow runs that a committed log entry changed."""
         for event in committed.events:
             if type(event) is ExecutionEnded:
                 execution = event.execution
@@ -68,23 +68,23 @@ class StepsDue:
                 self._moved[event.execution.id] = None
 
     def wait_us(self, log_now: Instant) -> int | None:
-        """How long until a step that waits for its time goes on; None where none does."""
+        """Return the microseconds until the next timed step is due; None if there is none."""
         return self._later[0][0] - log_now if self._later else None
 
     @property
     def has_work(self) -> bool:
-        """Whether any run has changed, or waits and must be checked again."""
+        """Whether any workflow run has changed, or is waiting and must be checked again."""
         return bool(self._moved or self._held or self._behind or self._view.has_queued_runs)
 
     def plan(
         self, log_now: Instant, *, epoch: int, policies: RunPolicies | None
     ) -> AdvanceWorkflows | None:
-        """Plan the due runs in the calling thread; None if there is nothing to propose."""
+        """Plan the due workflow runs in this thread; None if there is nothing to propose."""
         if deadlocked := self.check_deadlock(log_now, epoch):
             return deadlocked
         runs = self.pop_due(log_now)
-        found = plan_workflows(self._view, runs, epoch=epoch, now=log_now, policies=policies)
-        return self.note(found)
+        planned = plan_workflows(self._view, runs, epoch=epoch, now=log_now, policies=policies)
+        return self.note(planned)
 
     def check_deadlock(self, log_now: Instant, epoch: int) -> AdvanceWorkflows | None:
         """Periodically look for a deadlock, and return the command that breaks it."""
@@ -98,22 +98,22 @@ class StepsDue:
         return None
 
     def pop_due(self, log_now: Instant) -> list[ExecutionId]:
-        """Remove and return the runs to plan. Pass the resulting plan to `note`."""
+        """Remove and return the workflow runs to plan. Pass the resulting plan to `note`."""
         while self._later and self._later[0][0] <= log_now:
             self._moved[heapq.heappop(self._later)[1]] = None
         runs = [*self._moved | dict.fromkeys(self._held)]
         self._moved, self._held = {}, set()
         return runs
 
-    def note(self, found: Next) -> AdvanceWorkflows | None:
+    def note(self, planned: Next) -> AdvanceWorkflows | None:
         """Record what the planned runs wait for, and return the command to propose, if any."""
-        self._held = set(found.held)
-        self._moved |= dict.fromkeys(found.cut)
-        for at, run in found.later:
-            heapq.heappush(self._later, (at, run))
-        for job, run in found.behind:
+        self._held = set(planned.held)
+        self._moved |= dict.fromkeys(planned.cut)
+        for due_us, run in planned.later:
+            heapq.heappush(self._later, (due_us, run))
+        for job, run in planned.behind:
             if self._view.is_busy(job):
                 self._behind[job].add(run)
             else:  # the job's run ended while the plan was being made
                 self._moved[run] = None
-        return None if found.is_empty else found.command
+        return None if planned.is_empty else planned.command

@@ -1,9 +1,12 @@
-"""Has the log's time set back where it was wrong, and all jobs fire by the time that is right.
+"""Sets the log time back after it ran ahead, and reschedules all jobs for the correct time.
 
-The log's time follows the latest entry. After a clock was an hour ahead for some seconds it stays
-there, and jobs would be silent for that hour. The leader sees it when the cluster's time is behind
-the log's. A clock that is behind for some seconds looks the same: so the time is set back at once
-only where it returns to a gap, through which the log had leapt a while ago; else when it has held.
+Log time follows the latest entry. If a clock is an hour ahead for a few seconds, log time stays
+there, and no job would fire for that hour. The leader detects this when the cluster time is behind
+the log time.
+
+A clock that is briefly behind looks the same. The time is therefore set back immediately only if it
+returns into a gap that the log recently jumped over, and otherwise only once the difference has
+persisted.
 """
 
 from __future__ import annotations
@@ -33,38 +36,39 @@ log = structlog.get_logger(__name__)
 
 LOOK_S: Final = 0.5
 BEHIND_US: Final = 2 * SECOND_US
-"""Clocks of nodes that agree, and the log's own pace, make up for less."""
+"""The lead of log time that is tolerated; normal clock differences and pacing cause less."""
 WRONG_US_MAX: Final = 3600 * SECOND_US
-"""So long a time may have been wrong that is set back at once."""
+"""The longest that log time may have been wrong and still be set back immediately."""
 HELD_US: Final = 60 * SECOND_US
-"""After so long the clock that is behind is taken for the right one in any case."""
+"""How long the cluster time must stay behind before it is trusted in any case."""
 BATCH_MAX: Final = 1000
 UNANSWERED_US_MAX: Final = 60 * SECOND_US
-"""So long the history is waited for, before jobs go on without its answer."""
+"""How long to wait for the history before rescheduling jobs without its data."""
 
 
 class Past(Protocol):
-    """What this node's history knows; `engine/history/ran_ahead.py` answers it."""
+    """The queries on this node's history that correcting the log time needs."""
 
     def stamps_around(self, at: Instant) -> tuple[Instant | None, Instant | None]:
-        """When the first entry after `at` was stamped, and before that the one before it."""
+        """Return the timestamps of the log entries just before and just after `at`."""
         ...
 
     def ran_ahead(self, index: int, at: Instant, through: int) -> Mapping[JobId, Ahead] | None:
-        """What ran beyond `at`, to which entry `index` set the time back, and what it took back.
+        """Return, by job, what ran beyond `at` and what was undone when the time was set back.
 
-        None while this is not known up to entry `through`.
+        `index` is the entry that set the time back to `at`. Return None until the history has
+        reached entry `through`.
         """
         ...
 
 
 class TimeKeeper:
-    """Looks while this node leads.
+    """Leader task that detects a wrong log time, sets it back and reschedules the jobs.
 
     Args:
-        node: this node's id, the actor of its proposals.
-        clock: the cluster's time.
-        level: up to which level all nodes understand the log.
+        node: this node's ID, used as the actor of its proposals.
+        clock: the cluster time.
+        level: returns the log format level that all nodes understand.
     """
 
     def __init__(self, node: str, store: Store, clock: Clock, past: Past, level: Callable[[], int]):
@@ -78,24 +82,24 @@ class TimeKeeper:
         self._unanswered_since = 0
 
     async def run(self, epoch: int) -> None:
-        """Look again and again under `epoch`, until cancelled."""
+        """Check the log time periodically during `epoch`, until cancelled."""
         self._behind_since = None
         while True:
             try:
                 await self.look(epoch)
             except ChronosError as error:
-                log.warning("the time could not be set right, tried again", error=str(error))
+                log.warning("log time could not be corrected; retrying", error=str(error))
             await asyncio.sleep(LOOK_S)
 
     async def look(self, epoch: int) -> None:
-        """Aim what is not aimed yet, or else set the time back if it is wrong."""
+        """Reschedule any jobs still waiting for it, or else correct a wrong log time."""
         view = self._store.view
         if view.unaimed(0)[0]:
             await self._aim(epoch)
         elif await self._is_wrong() and self._level() >= SetTimeBack.LEVEL:
             now = self._clock.now_us()
             ahead_s = (view.now_us - now) / 1e6
-            log.error("the log's time is wrong, and is set back", seconds=ahead_s)
+            log.error("log time is wrong; setting it back", seconds=ahead_s)
             await self._store.propose(SetTimeBack(epoch=epoch, to_us=now), actor=self._node)
             self._behind_since = None
             if view.unaimed(0)[0]:
@@ -104,7 +108,7 @@ class TimeKeeper:
     async def _is_wrong(self) -> bool:
         now, monotonic_us = self._clock.now_us(), self._clock.monotonic_us()
         reached = self._store.view.now_us
-        if reached - now <= BEHIND_US or now < BUILT_US:  # earlier than this build: the clock is
+        if reached - now <= BEHIND_US or now < BUILT_US:  # a clock before the build date is wrong
             self._behind_since = None
             return False
         if self._behind_since is None:
@@ -113,41 +117,43 @@ class TimeKeeper:
         return self._is_gap or monotonic_us - self._behind_since >= HELD_US
 
     def _in_a_gap(self, now: Instant, reached: Instant) -> bool:
-        """Whether the log leapt over this moment, and not long ago by its own time."""
+        """Return whether the log jumped over this moment, and recently by its own time."""
         before, after = self._past.stamps_around(now)
-        if before is None:  # the log is younger: its first clock may have been wrong, or this one
+        if before is None:  # the log starts later, so either clock may be the wrong one
             return False
         after = after or reached
         return after - before > LEAP_US and reached - after <= WRONG_US_MAX
 
     async def _aim(self, epoch: int) -> None:
-        """Aim the jobs that wait for it, in batches."""
+        """Reschedule, in batches, the jobs that are waiting after a time correction."""
         view = self._store.view
         set_back = view.set_back
-        assert set_back is not None, "only a time that is set back leaves jobs without their aim"
-        under_way = _under_way(view, set_back.to_us)  # first: what ends now is in the history then
+        assert set_back is not None, "jobs need rescheduling only after the time was set back"
+        under_way = _under_way(view, set_back.to_us)  # first, so runs ending now are in the history
         past = await asyncio.to_thread(self._ask, set_back, view.applied_index)
         if past is None:
             now_us = self._clock.monotonic_us()
             self._unanswered_since = self._unanswered_since or now_us
             if now_us - self._unanswered_since < UNANSWERED_US_MAX:
                 return
-            log.error("the history does not say what ran by the wrong time; some may run again")
+            log.error("the history did not report what ran at the wrong time; some runs may repeat")
             past = {}
         self._unanswered_since = 0
         while (waiting := view.unaimed(BATCH_MAX))[0]:
-            left, jobs = waiting
+            remaining, jobs = waiting
             aims = await asyncio.to_thread(_aims, view, jobs, set_back.to_us, past, under_way)
-            command = AimJobs(epoch=epoch, left=left, done=min(left, BATCH_MAX), aims=aims)
+            command = AimJobs(
+                epoch=epoch, left=remaining, done=min(remaining, BATCH_MAX), aims=aims
+            )
             if not accepted(await self._store.propose(command, actor=self._node)):
                 return
 
     def _ask(self, set_back: TimeSetBack, through: int) -> Mapping[JobId, Ahead] | None:
-        """What the history knows; None where it does not, or fails."""
+        """Ask the history what ran ahead; return None if it does not know yet, or fails."""
         try:
             return self._past.ran_ahead(set_back.index, set_back.to_us, through)
-        except Exception:  # its file may be damaged: jobs must go on all the same
-            log.exception("the history cannot be asked what ran by the wrong time")
+        except Exception:  # jobs must continue even if its file is damaged
+            log.exception("history query for runs at the wrong time failed")
             return None
 
 
@@ -158,7 +164,7 @@ def _aims(
     past: Mapping[JobId, Ahead],
     under_way: Mapping[JobId, Sequence[Span]],
 ) -> tuple[Aim, ...]:
-    """The aims of those that fire at other times, or ran ahead, since the time is `at`."""
+    """Compute next fire times for the jobs affected by setting the time back to `at`."""
     aims = []
     for job in jobs:
         ahead = past.get(job.id, Ahead((), ()))
@@ -181,16 +187,16 @@ def _known(instant: Instant | None) -> list[Instant]:
 
 
 def _reopened(job: Job, ahead: Ahead) -> Iterator[Instant]:
-    """The first fire times of skips that were taken back, of the job's present schedule."""
+    """Yield the first fire time of each undone skip that belongs to the job's current schedule."""
     for fire_us, identity in ahead.open:
         if identity == execution_id(job.id, job.generation, fire_us):
             yield fire_us
 
 
 def _under_way(view: View, at: Instant) -> dict[JobId, list[Span]]:
-    """The fire times after `at` whose executions are open."""
-    found: dict[JobId, list[Span]] = {}
-    for one in view.open_executions():
-        if one.trigger is Trigger.SCHEDULE and one.scheduled_us > at:
-            found.setdefault(one.job_id, []).append((one.scheduled_us, one.scheduled_us + 1))
-    return found
+    """Return, by job, the fire times after `at` whose runs are unfinished."""
+    spans: dict[JobId, list[Span]] = {}
+    for run in view.open_executions():
+        if run.trigger is Trigger.SCHEDULE and run.scheduled_us > at:
+            spans.setdefault(run.job_id, []).append((run.scheduled_us, run.scheduled_us + 1))
+    return spans

@@ -1,7 +1,7 @@
-"""What a leader proposes for the runs of workflows: their next steps, with what these are given.
+"""Plans the next steps of workflow runs, and their inputs, for the leader to propose.
 
-The machine says which steps may begin. Here stands what it cannot know: what expressions come to,
-whether a pause or a policy holds a step, and when those go on that wait for a time.
+The state machine determines which steps may start. This adds what it cannot know: the values of
+expressions, whether a pause or a policy blocks a step, and when timed waits end.
 """
 
 from __future__ import annotations
@@ -49,25 +49,29 @@ from engine.state.view import View
 from engine.timing.moments import parse_moment
 
 BATCH_MAX: Final = 1_000
-"""The most steps that begin in one entry."""
+"""The most workflow steps that start in one log entry."""
 SLICE_US: Final = 50_000
-"""How long one run may be planned before the other runs get their turn."""
+"""How long one workflow run may be planned before the other runs get their turn."""
 
 
 class Next(NamedTuple):
-    """What to propose, when to look at which run again, and which wait for the end of a job."""
+    """The result of planning workflow runs: the command to propose, and what the runs wait for.
+
+    `later` says when to check a run again, and `behind` lists the runs that wait for a job's run to
+    end.
+    """
 
     command: AdvanceWorkflows
     later: tuple[tuple[Instant, ExecutionId], ...]
     behind: tuple[tuple[JobId, ExecutionId], ...]
     held: tuple[ExecutionId, ...]
-    """Those that a pause or a policy holds."""
+    """The workflow runs that a pause or a policy blocks."""
     cut: tuple[ExecutionId, ...]
-    """Those for which there was no room or no time, the least served first."""
+    """The workflow runs cut short by the size or time limit, least served first."""
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to propose."""
+        """Whether the plan has nothing to propose."""
         command = self.command
         return not (command.spreads or command.settled or command.going or command.over)
 
@@ -81,14 +85,14 @@ def plan_workflows(
     policies: RunPolicies | None = None,
     monotonic_us: Callable[[], int] = lambda: 0,
 ) -> Next:
-    """What some runs go on with.
+    """Plan the next steps of some workflow runs.
 
     Args:
-        view: the state.
-        runs: those in which something happened.
-        epoch: the leadership under which it is proposed.
-        now: microseconds UTC, of the log.
-        policies: which hold steps as a pause does.
+        view: the current state.
+        runs: the workflow runs that have changed.
+        epoch: the leadership epoch in which the plan is proposed.
+        now: the log time, in microseconds UTC.
+        policies: the run policies, which block steps as a pause does.
         monotonic_us: the clock that limits each run to `SLICE_US`.
     """
     plans = [
@@ -96,19 +100,19 @@ def plan_workflows(
         for run in runs
         if (progress := view.flow(run)) is not None
     ]
-    room = BATCH_MAX
+    capacity = BATCH_MAX
     for plan in plans:
-        room -= plan.make(room)
+        capacity -= plan.make(capacity)
     command = AdvanceWorkflows(
         epoch=epoch,
-        spreads=tuple(one for plan in plans for one in plan.spreads),
-        settled=tuple(one for plan in plans for one in plan.settled),
-        going=tuple(one for plan in plans for one in plan.going),
+        spreads=tuple(spread for plan in plans for spread in plan.spreads),
+        settled=tuple(step for plan in plans for step in plan.settled),
+        going=tuple(step for plan in plans for step in plan.going),
         over=tuple(plan.run for plan in plans if plan.is_over),
     )
     return Next(
         command,
-        tuple((at, plan.run) for plan in plans for at in plan.later),
+        tuple((due_us, plan.run) for plan in plans for due_us in plan.later),
         tuple((job, plan.run) for plan in plans for job in plan.behind),
         tuple(plan.run for plan in plans if plan.is_held),
         tuple(plan.run for plan in sorted(plans, key=lambda plan: len(plan.going)) if plan.is_cut),
@@ -116,7 +120,7 @@ def plan_workflows(
 
 
 class _Plan:
-    """Of one run."""
+    """Builds the plan for the next steps of one workflow run."""
 
     def __init__(
         self,
@@ -143,7 +147,7 @@ class _Plan:
         self.is_cut = False
 
     def make(self, room: int) -> int:
-        """Plan what is ready, as far as there is room; how many steps begin."""
+        """Plan the ready steps, starting at most `room` of them, and return how many start."""
         self._deadline_us = self._monotonic_us() + SLICE_US
         for name, due_us in self._progress.waits.items():
             try:
@@ -168,7 +172,7 @@ class _Plan:
         return len(self.going)
 
     def _is_slice_over(self) -> bool:
-        """Whether this run has used up its time. It always makes some progress first."""
+        """Return whether this run has used up its planning time; it always makes some progress."""
         has_progress = bool(self.going or self.settled or self.spreads)
         return has_progress and self._monotonic_us() > self._deadline_us
 
@@ -178,19 +182,19 @@ class _Plan:
         reason = f"the step could not be started: {describe_error(error)}"
         self._settle(name, StepStatus.FAILED, error=reason)
 
-    # ---- what steps are -------------------------------------------------------------------------
+    # Step types
 
-    def _go_on(self, name: str, node: Node, room: int) -> None:
+    def _go_on(self, name: str, node: Node, capacity: int) -> None:
         items = self._progress.items.get(name)
         if node.each and items is None:
             self._spread(name, evaluate(node.each, self._known))
         elif node.every_worker and items is None:
             self._spread(name, self._workers_for(self._job_of(name, node)))
         elif node.type == "condition":
-            said = evaluate(Condition.model_validate(node.config).expression, self._known)
-            if not isinstance(said, bool):
-                raise Faulty(f"the condition is {as_text(said)[:60]!r}, neither true nor false")
-            self._settle(name, StepStatus.SUCCESS, output="true" if said else "false")
+            result = evaluate(Condition.model_validate(node.config).expression, self._known)
+            if not isinstance(result, bool):
+                raise Faulty(f"the condition is {as_text(result)[:60]!r}, neither true nor false")
+            self._settle(name, StepStatus.SUCCESS, output="true" if result else "false")
         elif node.type == "transform":
             value = resolved(Transform.model_validate(node.config).output, self._known)
             self._settle(name, StepStatus.SUCCESS, output=_text(value))
@@ -202,10 +206,10 @@ class _Plan:
             due_us = self._now + parse_duration(timeout) if timeout else 0
             self._settle(name, StepStatus.WAITING, due_us=due_us)
         else:
-            self._begin(name, node, items, room)
+            self._begin(name, node, items, capacity)
 
     def _wake(self, name: str, node: Node) -> None:
-        """A step goes on that waited for a time."""
+        """Finish a step whose delay has ended or whose approval has timed out."""
         if node.type == "delay":
             self._settle(name, StepStatus.SUCCESS)
         else:
@@ -224,9 +228,9 @@ class _Plan:
 
     def _spread(self, name: str, values: Any) -> None:
         if not isinstance(values, list):
-            raise Faulty(f"each is {as_text(values)[:60]!r}, and no list")
+            raise Faulty(f"each is {as_text(values)[:60]!r}, which is not a list")
         if len(values) > ITEMS_MAX:
-            raise Faulty(f"each has {len(values):,} entries, and {ITEMS_MAX:,} are the most")
+            raise Faulty(f"each has {len(values):,} entries, but the limit is {ITEMS_MAX:,}")
         if values:
             self.spreads.append(Spread(self.run, name, values))
         else:
@@ -238,7 +242,7 @@ class _Plan:
         labels = ", ".join(job.spec.labels)
         raise Faulty(f"no worker has {labels} and may run jobs of the namespace {job.namespace}")
 
-    def _begin(self, name: str, node: Node, items: Items | None, room: int) -> None:
+    def _begin(self, name: str, node: Node, items: Items | None, capacity: int) -> None:
         job = self._job_of(name, node)
         if self._holds(job) or self._is_denied_as_step(job):
             return
@@ -247,18 +251,18 @@ class _Plan:
             self.behind.append(job.id)
             if self._view.is_step_blocked(job, self._progress.run):
                 return
-            room = 1
-        places: Iterable[int] = (-1,)
+            capacity = 1
+        indexes: Iterable[int] = (-1,)
         if items is not None:
             free = node.parallel - len(items.open)
-            self.is_cut |= room < min(free, len(items.left))
-            places = [*islice(items.left, min(room, free))]
-        for place in places:
-            known = self._known
+            self.is_cut |= capacity < min(free, len(items.left))
+            indexes = [*islice(items.left, min(capacity, free))]
+        for index in indexes:
+            variables = self._known
             if items is not None:
-                known = {**known, "item": items.values[place], "index": place}
-            change, inputs = self._given(node, job, known)
-            self.going.append(Going(self.run, name, place, job.id, change, inputs))
+                variables = {**variables, "item": items.values[index], "index": index}
+            change, inputs = self._given(node, job, variables)
+            self.going.append(Going(self.run, name, index, job.id, change, inputs))
             if self._is_slice_over():
                 self.is_cut = True
                 break
@@ -272,26 +276,26 @@ class _Plan:
             return job
         ref = OtherJob.model_validate(node.config).ref
         full = ref if "/" in ref else f"{workflow.namespace}/{ref}"
-        found = self._view.job(full)
-        if found is None:
+        other_job = self._view.job(full)
+        if other_job is None:
             raise Faulty(f"there is no job {full}")
-        if found.spec.runs_elsewhere:
-            raise Faulty(f"{full} runs elsewhere, and cannot be begun here")
-        return found
+        if other_job.spec.runs_elsewhere:
+            raise Faulty(f"{full} runs elsewhere, so a workflow cannot start it")
+        return other_job
 
     def _given(
-        self, node: Node, job: Job, known: Mapping[str, Any]
+        self, node: Node, job: Job, variables: Mapping[str, Any]
     ) -> tuple[Change | None, dict[str, Any]]:
-        """What a step's run is given: its request with values, or inputs of its own."""
+        """Return the request overrides and the workflow inputs for a step's run."""
         if is_own(node):
-            return allowed_change(self._view, job, known, self._now), {}
-        inputs = resolved(OtherJob.model_validate(node.config).inputs, known)
+            return allowed_change(self._view, job, variables, self._now), {}
+        inputs = resolved(OtherJob.model_validate(node.config).inputs, variables)
         if job.spec.is_workflow:
             return None, inputs
-        values = {**known, "inputs": inputs}
+        values = {**variables, "inputs": inputs}
         return allowed_change(self._view, job, values, self._now) if inputs else None, {}
 
-    # ---- what they know -------------------------------------------------------------------------
+    # Context for steps
 
     @cached_property
     def _graph(self) -> Graph:
@@ -303,9 +307,9 @@ class _Plan:
 
     @cached_property
     def _known(self) -> dict[str, Any]:
-        """What expressions can use."""
+        """The variables available to the workflow's expressions."""
         run, workflow, options = self._progress.run, self._progress.workflow, self._graph.workflow
-        known: dict[str, Any] = {
+        variables: dict[str, Any] = {
             "run": {
                 "id": run.id,
                 "workflow": workflow.name,
@@ -314,22 +318,22 @@ class _Plan:
                 "attempt": run.attempt,
             }
         }
-        known["inputs"] = resolved(options.inputs, known) | self._progress.inputs
-        known["variables"] = resolved(options.variables, known)
-        known["steps"] = StepValues(self._progress.steps, self._progress.items)
-        return known
+        variables["inputs"] = resolved(options.inputs, variables) | self._progress.inputs
+        variables["variables"] = resolved(options.variables, variables)
+        variables["steps"] = StepValues(self._progress.steps, self._progress.items)
+        return variables
 
     def _holds(self, job: Job) -> bool:
-        """Whether a pause or a policy keeps a job's runs from beginning now."""
+        """Return whether a pause or a policy prevents a job's runs from starting now."""
         now, policies = self._now, self._policies
         is_held = self._view.pause_at(job, now) is not None or bool(
-            policies and any(one.holds(now) for one in policies.denials(job, now, now))
+            policies and any(denial.holds(now) for denial in policies.denials(job, now, now))
         )
         self.is_held |= is_held
         return is_held
 
     def _is_denied_as_step(self, job: Job) -> bool:
-        """Whether a policy that selects an enclosing workflow delays a step.
+        """Return whether a policy that selects an enclosing workflow delays a step.
 
         Raises:
             Faulty: the denial has no end, so waiting would not help.

@@ -1,7 +1,8 @@
-"""What people define besides jobs: each kind is declared once, in a module of this package.
+"""Resource kinds: everything that users define besides jobs, with one module for each kind.
 
-A kind is a frozen pydantic model. Its document, its checks, its schema and its routes follow from
-it. The cluster keeps what is defined as a `Resource`, whose body a node need not understand.
+A kind is declared as a frozen pydantic model, from which its document format, validation, schema
+and API routes are derived. The cluster stores each definition as a `Resource`, whose body a node
+does not need to understand.
 """
 
 from __future__ import annotations
@@ -32,44 +33,50 @@ READ_ONLY: Final = (
     *("last_used_at", "has_password", "sso_binding", "unwatched", "capture_path"),
     *("suspended_reason", "protection"),
 )
-"""What an answer carries beside; it may be sent back, and is not read."""
+"""Fields that the server adds to responses. Clients may send them back, and they are ignored."""
 
 
 class Spec(Checked):
-    """Base of what a kind says; a `SecretStr` is sealed, and shown to nobody."""
+    """Base class for the fields of a resource kind.
+
+    A `SecretStr` field is stored encrypted and never shown.
+    """
 
     also_in_names: ClassVar[str] = ""
-    """Signs that its names may have besides those of all names."""
+    """Extra characters allowed in the names of this kind's resources."""
 
     def new_problems(self) -> list[Problem]:
-        """Problems that prevent saving it, but must not prevent reading a stored one."""
+        """Return problems that prevent saving the resource but not reading a stored one."""
         return []
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces of which it shows something; an empty one stands for all."""
+        """Return the namespaces whose data the resource exposes; "" stands for all."""
         return ()
 
     def starts(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces in which it starts jobs."""
+        """Return the namespaces in which the resource starts jobs."""
         return ()
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces to whose connections it logs in."""
+        """Return the namespaces whose connections the resource uses."""
         return ()
 
     def asks(self) -> tuple[str, ...]:
-        """What else somebody needs in the whole cluster to write it."""
+        """Return the additional cluster-wide permissions needed to write the resource."""
         return ()
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The keys of what it names in its namespace: that must exist, and stays while it does."""
+        """Return the keys of the resources that this resource refers to.
+
+        They must exist, and cannot be deleted while the reference remains.
+        """
         return ()
 
 
 class Written(NamedTuple):
-    """A document that was checked: its place, its body without defaults, its secrets, its refs.
+    """A validated resource document: its identity, non-default fields, secrets and references.
 
-    `said` has what somebody wrote, also where it is the default; its secrets are hidden.
+    `said` holds every field that the user wrote, including default values, with secrets redacted.
     """
 
     kind: str
@@ -82,12 +89,13 @@ class Written(NamedTuple):
 
 
 class Kind(NamedTuple):
-    """One kind; `spec` says which fields it has.
+    """A registered resource kind, whose fields are defined by `spec`.
 
-    Where `is_global`, its things are the cluster's and in no namespace. `guard` is the permission
-    that all of its changes need, where it is not one of its own. `owner` is the field that says
-    whose one is: that person needs no permission for it. `identity` is the field by which a thing
-    is known; where that is its `id`, `name` is free for its title.
+    Attributes:
+        is_global: its resources belong to the cluster rather than to a namespace.
+        guard: the permission that all changes require, if the kind has no permissions of its own.
+        owner: the field that names a resource's owner, who needs no permission for that resource.
+        identity: the field that identifies a resource. If it is `id`, then `name` can hold a title.
     """
 
     name: str
@@ -100,51 +108,51 @@ class Kind(NamedTuple):
 
     @property
     def about(self) -> str:
-        """What it is, in one sentence: the first of its declaration."""
+        """The kind's one-sentence description: the first line of its spec's docstring."""
         return str(self.spec.__doc__).partition("\n")[0]
 
     def permission(self, verb: str) -> str:
-        """What somebody needs to `create`, `read`, `update` or `delete` one."""
+        """Return the permission needed to `create`, `read`, `update` or `delete` a resource."""
         return self.guard or f"{self.name}:{verb}"
 
     def asked(self, verb: str) -> str:
-        """What its routes ask of everybody: nothing where people have their own."""
+        """Return the permission that the kind's routes require; "" if resources have owners."""
         return "" if self.owner else self.permission(verb)
 
     def key(self, ref: str) -> str:
-        """The key of what people call `name`, or `namespace/name`."""
+        """Return the storage key of a resource given as `name` or `namespace/name`."""
         namespace, _, name = ref.rpartition("/")
         return key_of(self.name, "" if self.is_global else namespace or "default", name)
 
     def name_in(self, document: Mapping[str, Any]) -> Any:
-        """By what a document is known; one without an `id` by its name."""
+        """Return a document's identifier, falling back to its name if it has no `id`."""
         return document.get(self.identity, document.get("name"))
 
     @property
     def secret_fields(self) -> tuple[str, ...]:
-        """The fields that are sealed."""
+        """The names of the kind's fields that are stored encrypted."""
         fields = self.spec.model_fields
         return tuple(name for name, field in fields.items() if field.annotation is SecretStr)
 
     def read(self, document: Mapping[str, Any], *, namespace: str = "default") -> Written:
-        """Check what a person wrote.
+        """Validate a resource document written by a user.
 
         Raises:
-            InvalidDocument: one problem per fault.
+            InvalidDocument: lists every problem in the document.
         """
         problems = [*self._misplaced(document)]
-        # Where nothing says the `id`, the name does, and there is no title.
+        # Without an `id`, the name identifies the resource and is not a title.
         own_name = () if self.identity in document else ("name",)
         apart = ("kind", "namespace", self.identity, *own_name, *READ_ONLY)
-        own = {
+        spec_fields = {
             key: value
             for key, value in document.items()
             if key not in apart and not (value is None and key in self.spec.model_fields)
         }
         try:
-            spec = self.spec.model_validate(own)
+            spec = self.spec.model_validate(spec_fields)
         except ValidationError as error:
-            problems += [problem_of(fault, self.spec) for fault in error.errors()]
+            problems += [problem_of(detail, self.spec) for detail in error.errors()]
         else:
             problems += spec.new_problems()
         if problems:
@@ -153,30 +161,42 @@ class Kind(NamedTuple):
         secrets = {name: getattr(spec, name).get_secret_value() for name in hidden}
         secrets = {name: value for name, value in secrets.items() if value}
         body = spec.model_dump(mode="json", exclude_defaults=True, exclude=set(hidden))
-        place = "" if self.is_global else str(document.get("namespace") or namespace)
-        said = spec.model_dump(mode="json", exclude_unset=True, exclude=set(hidden))
-        said |= {name: HIDDEN for name in secrets if name in own}
+        resource_namespace = "" if self.is_global else str(document.get("namespace") or namespace)
+        explicit = spec.model_dump(mode="json", exclude_unset=True, exclude=set(hidden))
+        explicit |= {name: HIDDEN for name in secrets if name in spec_fields}
         name = str(self.name_in(document))
-        return Written(self.name, place, name, body, secrets, spec.named(place), said)
+        return Written(
+            self.name,
+            resource_namespace,
+            name,
+            body,
+            secrets,
+            spec.named(resource_namespace),
+            explicit,
+        )
 
     def _misplaced(self, document: Mapping[str, Any]) -> list[Problem]:
-        """What is wrong with the fields that every document has."""
+        """Return the problems with a document's kind, name and namespace."""
         problems = []
         if document.get("kind", self.name) != self.name:
             problems.append(Problem("kind", f"{shown(document['kind'])} is not {self.name}"))
-        places = {self.identity: self.name_in(document) or ""}
+        identifiers = {self.identity: self.name_in(document) or ""}
         if not self.is_global:
-            places["namespace"] = document.get("namespace", "default")
-        for field, given in places.items():
-            more = self.spec.also_in_names if field != "namespace" else ""
-            if not isinstance(given, str) or not NAME.fullmatch(re.sub(f"[{more}.]", ".", given)):
-                reason = f"{shown(given)} is not a name" if given else "is missing"
-                hint = "1 to 128 letters, digits, '.', '_' or '-'" + (more and f", also {more}")
+            identifiers["namespace"] = document.get("namespace", "default")
+        for field, value in identifiers.items():
+            extra_characters = self.spec.also_in_names if field != "namespace" else ""
+            if not isinstance(value, str) or not NAME.fullmatch(
+                re.sub(f"[{extra_characters}.]", ".", value)
+            ):
+                reason = f"{shown(value)} is not a name" if value else "is missing"
+                hint = "use 1 to 128 letters, digits, '.', '_' or '-'" + (
+                    extra_characters and f", also {extra_characters}"
+                )
                 problems.append(Problem(field, reason, hint))
         return problems
 
     def document(self, resource: Resource) -> Document:
-        """A resource as the public sees it: its defaults written out, its secrets hidden."""
+        """Return a resource's public document, with defaults filled in and secrets redacted."""
         fields = self.spec.model_fields
         defaults = {
             name: field.get_default(call_default_factory=True)
@@ -191,9 +211,9 @@ class Kind(NamedTuple):
 S = TypeVar("S", bound=type[Spec])
 _PLURAL: Final = re.compile(r"[a-z][a-z0-9_-]*")
 _APART: Final = ("job", "workflow")
-"""What else documents are of."""
+"""Document kinds that are not resources, so no resource kind may use their names."""
 KINDS: Final[dict[str, Kind]] = {}
-"""Every kind by its name."""
+"""All registered resource kinds, by name."""
 
 
 def kind(
@@ -205,11 +225,13 @@ def kind(
     owner: str = "",
     identity: str = "name",
 ) -> Callable[[S], S]:
-    """Declare a kind; the arguments are those of `Kind`."""
+    """Return a decorator that registers a resource kind; the arguments are those of `Kind`."""
 
     def keep(spec: S) -> S:
-        if name in (*_APART, *KINDS) or plural in {one.plural for one in KINDS.values()}:
-            raise ValueError(f"the kind {name}, or its plural {plural}, is there already")
+        if name in (*_APART, *KINDS) or plural in {
+            registered.plural for registered in KINDS.values()
+        }:
+            raise ValueError(f"the kind {name} or its plural {plural} is already registered")
         KINDS[name] = Kind(name, plural, spec, is_global, guard, owner, identity)
         return spec
 
@@ -217,12 +239,12 @@ def kind(
 
 
 def _add(name: str, spec: Any) -> None:
-    """Take a kind that another package has declared."""
+    """Validate a resource kind that a third-party package has declared."""
     if name not in KINDS or KINDS[name].spec is not spec or not issubclass(spec, Spec):
         raise Unfit(f"cannot be loaded: it has no Spec under @kind({name!r}, ...)")
     if not _PLURAL.fullmatch(KINDS[name].plural):
-        raise Unfit(f"cannot be loaded: {KINDS[name].plural!r} is no plural for a URL")
-    spec.model_json_schema()  # forms and routes are made of it
+        raise Unfit(f"cannot be loaded: the plural {KINDS[name].plural!r} is not valid in a URL")
+    spec.model_json_schema()  # must not fail, because forms and routes are generated from it
 
 
 import_all(__name__, __path__)

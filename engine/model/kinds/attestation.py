@@ -1,4 +1,4 @@
-"""What people did that no program can see, such as a restored backup."""
+"""Attestations: records of manual compliance work, such as a test restore of a backup."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.model.kinds import Spec, kind
 
 
 class Deed(StrEnum):
-    """What can be attested."""
+    """The compliance activities that can be attested."""
 
     ACCESS_REVIEW = "access_review"
     RESTORE = "restore"
@@ -22,10 +22,18 @@ class Deed(StrEnum):
 
 @kind("attestation", plural="attestations", is_global=True, guard="admin:audit")
 class AttestationSpec(Spec):
-    """Somebody says that something was done, on which day, and where the evidence is."""
+    """A statement that a compliance activity was performed, with its date and evidence."""
 
-    deed: Annotated[Deed, Field(description="What was done.")]
-    done_on: Annotated[date, Field(description="Such as 2026-12-01.")]
+    deed: Annotated[Deed, Field(description="The compliance activity that was performed.")]
+    done_on: Annotated[
+        date,
+        Field(description=("The date on which the activity was performed, such as 2026-12-01.")),
+    ]
     evidence: Annotated[
-        str, Field(min_length=1, max_length=2_000, description="What came of it, or where it lies.")
+        str,
+        Field(
+            min_length=1,
+            max_length=2_000,
+            description=("The result of the activity, or where its evidence is stored."),
+        ),
     ]

@@ -1,4 +1,4 @@
-"""Backups: where the cluster keeps copies of itself while it runs."""
+"""The `backup` resource kind: where and how often a running cluster backs itself up."""
 
 from __future__ import annotations
 
@@ -16,16 +16,23 @@ EVERY_US_MIN: Final = 60_000_000
 
 @kind("backup", plural="backups", is_global=True, guard="admin:cluster")
 class BackupSpec(Placed):
-    """Keeps copies of the cluster in a bucket or a folder, from which any moment is restored."""
+    """Continuous backups of the cluster to a bucket or directory, for point-in-time restore."""
 
     every: Annotated[
         Duration,
         Field(
-            description="So often the whole state is copied, and compared. What happens in between "
-            "is copied each minute."
+            description=(
+                "How often a full snapshot of the cluster is copied and verified. Changes in "
+                "between are copied every minute."
+            )
         ),
     ] = "1h"
-    keep: Annotated[Duration, Field(description="How far back one can restore, at least.")] = "30d"
+    keep: Annotated[
+        Duration,
+        Field(
+            description=("The minimum period for which backups are retained and can be restored.")
+        ),
+    ] = "30d"
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -33,5 +40,5 @@ class BackupSpec(Placed):
     @classmethod
     def _is_long_enough(cls, text: str) -> str:
         if parse_duration(text or "0s") < EVERY_US_MIN:
-            raise ValueError("is 1m or more")
+            raise ValueError("must be at least 1m")
         return text

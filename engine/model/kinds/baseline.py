@@ -1,4 +1,4 @@
-"""Baselines: what clusters of the fleet have in common."""
+"""The `baseline` resource kind: configuration shared by the clusters of a fleet."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.errors import InvalidDocument
-from engine.model import things, workflow_document  # things imports this module in turn
+from engine.model import things, workflow_document  # circular import
 from engine.model.document import parse_job
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Spec, kind
@@ -19,22 +19,36 @@ DOCUMENTS_MAX: Final = 200
 
 @kind("baseline", plural="baselines", is_global=True)
 class BaselineSpec(Spec):
-    """Documents that clusters of the fleet have in common, such as policies and jobs."""
+    """A set of documents, such as policies and jobs, applied to the clusters of a fleet."""
 
     documents: Annotated[
         tuple[dict[str, Any], ...],
         Field(
             min_length=1,
             max_length=DOCUMENTS_MAX,
-            description="As chronosctl apply takes them, each with its kind; secrets are named.",
+            description=(
+                "The documents to apply, in the format of chronosctl apply and each with its "
+                "kind. Refer to secrets by name."
+            ),
         ),
     ]
     clusters: Annotated[
-        Labels, Field(description="Only those with these labels; all, where none is named.")
+        Labels,
+        Field(
+            description=(
+                "Apply the baseline only to clusters with these labels. If empty, apply it to "
+                "all clusters."
+            )
+        ),
     ] = Field(default_factory=dict)
     drift: Annotated[
         Literal["heal", "report"],
-        Field(description="heal: what others change there is set back. report: it is shown."),
+        Field(
+            description=(
+                "What to do when a cluster's copy is changed. heal: revert the change. report: "
+                "only show it."
+            )
+        ),
     ] = "heal"
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -42,33 +56,33 @@ class BaselineSpec(Spec):
     @classmethod
     def _can_be_applied(cls, documents: tuple[Document, ...]) -> tuple[Document, ...]:
         seen = set()
-        for place, one in enumerate(documents):
+        for index, document in enumerate(documents):
             try:
-                key = checked(one)
+                key = checked(document)
             except InvalidDocument as error:
-                raise ValueError(f"{place}: {error}") from None
+                raise ValueError(f"{index}: {error}") from None
             if key in seen:
-                raise ValueError(f"{place}: {key} is there twice; keep one")
+                raise ValueError(f"{index}: {key} appears twice; remove one")
             seen.add(key)
         return documents
 
 
 def checked(document: Document) -> str:
-    """The key of a document that is without fault, as far as this cluster can tell.
+    """Validate a baseline's document as far as this cluster can, and return its key.
 
     Raises:
-        InvalidDocument: every fault of it.
-        ValueError: a secret stands in it.
+        InvalidDocument: lists every problem in the document.
+        ValueError: the document contains a secret value.
     """
     key = things.key_in(document)
     if key.startswith(f"{things.JOB}/"):
         is_workflow = document["kind"] == workflow_document.KIND
-        own = workflow_document.as_job(document) if is_workflow else {**document}
-        own.pop("kind", None)
-        spec, _ = parse_job(own)
+        job_document = workflow_document.as_job(document) if is_workflow else {**document}
+        job_document.pop("kind", None)
+        spec, _ = parse_job(job_document)
         has_secrets = with_names_in(spec, lambda _name, _value: "") is not spec
     else:
         has_secrets = bool(KINDS[document["kind"]].read(document).secrets)
     if has_secrets:
-        raise ValueError(f"{key} has a secret in its text; name one that is there")
+        raise ValueError(f"{key} contains a secret value; refer to a stored secret by name instead")
     return key

@@ -1,4 +1,4 @@
-"""Bins: addresses that keep whatever is sent to them, and answer as they are told."""
+"""Request bins: URLs that record incoming requests and send configurable responses."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ BODY_MAX: Final = 100_000
 HEADERS_MAX: Final = 50
 KEEP_MAX: Final = 100_000
 DELAY: Final = "5m"
-"""The longest that an answer may wait, and its body may take."""
+"""The maximum delay before a request bin responds, and the maximum time to send the body."""
 KEEP_FOR: Final = "90d"
 KEY: Final = "key"
-"""Where a bin keeps the part of its address that nobody guesses; no document says it."""
+"""The internal field that holds the unguessable part of a bin's URL; documents never set it."""
 _NAME: Final = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,200}")
 BARRED: Final = frozenset(
     {
@@ -31,22 +31,34 @@ BARRED: Final = frozenset(
         *("content-security-policy", "x-content-type-options"),
     }
 )
-"""What the node says itself, and what would change how browsers treat its other addresses."""
+"""Headers that a request bin may not send.
+
+The node either sets them itself, or they would change how browsers treat its other URLs.
+"""
 
 
 class PlayedAnswer(Checked):
-    """An answer: when it comes, what it says, and how it breaks."""
+    """A request bin's response: its content, its timing and any simulated connection failure."""
 
     status: Annotated[int, Field(ge=200, le=599)] = 200
-    headers: Annotated[dict[str, str], Field(max_length=HEADERS_MAX)] = {}  # noqa: RUF012  # never changed
+    # never mutated
+    headers: Annotated[dict[str, str], Field(max_length=HEADERS_MAX)] = {}  # noqa: RUF012
     body: Annotated[str, Field(max_length=BODY_MAX)] = ""
-    delay: Annotated[Duration, Field(description="How long it waits, up to 5m.")] = ""
+    delay: Annotated[
+        Duration, Field(description="How long to wait before responding, up to 5m.")
+    ] = ""
     body_time: Annotated[
-        Duration, Field(description="How long its body takes, piece by piece, up to 5m.")
+        Duration,
+        Field(description=("How long to take to send the response body in pieces, up to 5m.")),
     ] = ""
     drop: Annotated[
         Literal["", "before", "within"],
-        Field(description="Drops the connection before the answer, or within its body."),
+        Field(
+            description=(
+                "Drop the connection before the response (before) or partway through its body "
+                "(within)."
+            )
+        ),
     ] = ""
 
     @field_validator("headers")
@@ -54,11 +66,11 @@ class PlayedAnswer(Checked):
     def _can_be_said(cls, headers: dict[str, str]) -> dict[str, str]:
         for name, text in headers.items():
             if not _NAME.fullmatch(name):
-                raise ValueError(f"{name[:40]!r} is no name of a header")
+                raise ValueError(f"{name[:40]!r} is not a valid header name")
             if name.lower() in BARRED:
-                raise ValueError(f"has {name}, which is the node's own to say")
+                raise ValueError(f"contains the header {name}, which is reserved for the node")
             if not text.isprintable() or not text.isascii():
-                raise ValueError(f"has signs in {name} that headers cannot carry")
+                raise ValueError(f"has characters in {name} that HTTP headers cannot carry")
         return headers
 
     @field_validator("delay", "body_time")
@@ -71,45 +83,60 @@ class PlayedAnswer(Checked):
 
 @kind("bin", plural="bins")
 class BinSpec(Spec):
-    """Keeps the requests that come to its address, to look at, to send again, to make jobs of."""
+    """A request bin, which records requests so you can inspect, resend or turn them into jobs."""
 
     answers: Annotated[
         tuple[PlayedAnswer, ...],
         Field(
             max_length=ANSWERS_MAX,
-            description="What is answered, one after the other, and the last one from then on: "
-            "status, headers, body, delay, body_time, drop. Each node counts for itself, and anew "
-            "after an edit. 200 without any.",
+            description=(
+                "The responses to send, in order; the last one repeats. Each can set status, "
+                "headers, body, delay, body_time and drop. Each node follows the list "
+                "separately, and starts again after an edit. If empty, the bin responds with "
+                "200."
+            ),
         ),
     ] = ()
     webhook: Annotated[
         Literal[""] | SenderName,
-        Field(description="Who sends, where signatures are to be checked as they come."),
+        Field(description="The webhook sender whose signatures are verified as requests arrive."),
     ] = ""
-    secret: Annotated[SecretStr, Field(description="By which that one signs.")] = SecretStr("")
+    secret: Annotated[
+        SecretStr,
+        Field(description=("The secret with which the webhook sender signs its requests.")),
+    ] = SecretStr("")
     keep: Annotated[
-        int, Field(ge=1, le=KEEP_MAX, description="So many requests are kept, by each node.")
+        int,
+        Field(
+            ge=1,
+            le=KEEP_MAX,
+            description=("The number of requests that each node retains for this bin."),
+        ),
     ] = 1_000
-    keep_for: Annotated[Duration, Field(description="So long they are kept, up to 90d.")] = "7d"
+    keep_for: Annotated[
+        Duration, Field(description=("How long recorded requests are retained, up to 90d."))
+    ] = "7d"
     rate: Annotated[
         str,
         Field(
-            description="So many are taken by each node, such as 100/m or off; others are "
-            "answered 429."
+            description=(
+                "The rate limit per node, such as 100/m, or off. Requests over the limit get "
+                "a 429 response."
+            )
         ),
     ] = "20000/m"
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     @staticmethod
     def address(resource: Resource) -> str:
-        """The path at which a bin takes requests, and whatever follows it."""
+        """Return the URL path at and below which a request bin accepts requests."""
         return f"/in/{resource.namespace}/{resource.name}/{resource.own.get(KEY, '')}"
 
     @field_validator("keep_for")
     @classmethod
     def _is_bounded(cls, text: str) -> str:
         if not text or not 0 < parse_duration(text) <= parse_duration(KEEP_FOR):
-            raise ValueError(f"is a length of time up to {KEEP_FOR}, such as 7d")
+            raise ValueError(f"must be a duration up to {KEEP_FOR}, such as 7d")
         return text
 
     @field_validator("rate")
@@ -121,5 +148,5 @@ class BinSpec(Spec):
     @model_validator(mode="after")
     def _is_signed(self) -> Self:
         if bool(self.webhook) != bool(self.secret.get_secret_value()):
-            raise ValueError("webhook and secret belong together")
+            raise ValueError("webhook and secret must be set together")
         return self

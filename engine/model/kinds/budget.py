@@ -1,4 +1,4 @@
-"""Budgets: how much some jobs may cost in a span of time."""
+"""Budgets: limits on what selected jobs may cost per period."""
 
 from __future__ import annotations
 
@@ -19,22 +19,34 @@ AMOUNT_MIN: Final = 1e-15
 
 @kind("budget", plural="budgets", is_global=True)
 class BudgetSpec(Spec):
-    """What jobs may cost; it is reported before they cost more. Without names, it is about all."""
+    """A spending limit that alerts before it is exceeded; without filters, it covers all jobs."""
 
-    amount: Annotated[float, Field(gt=0, le=1e12, description="Dollars in each period.")]
+    amount: Annotated[
+        float, Field(gt=0, le=1e12, description=("The budget for each period, in dollars."))
+    ]
     period: Literal["day", "week", "month", "quarter", "year"] = "month"
     timezone: TimeZone = "UTC"
     namespaces: Annotated[
-        Names, Field(description="Whose jobs count.", json_schema_extra=names("namespace"))
+        Names,
+        Field(
+            description="Count only the jobs in these namespaces.",
+            json_schema_extra=names("namespace"),
+        ),
     ] = ()
     teams: Annotated[
         Names,
-        Field(description="Those of whose namespaces count.", json_schema_extra=names("team")),
+        Field(
+            description="Count only the jobs in namespaces that these teams own.",
+            json_schema_extra=names("team"),
+        ),
     ] = ()
     jobs: JobNames = ()
     tags: JobTags = ()
     alert_at: Annotated[
-        int, Field(ge=1, le=100, description="Percent of it from which it is reported.")
+        int,
+        Field(
+            ge=1, le=100, description=("The percentage of the budget at which an alert is raised.")
+        ),
     ] = 80
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -47,19 +59,19 @@ class BudgetSpec(Spec):
 
     @property
     def is_about_all(self) -> bool:
-        """Whether all jobs count, and machines that have no work."""
+        """Whether the budget has no filters, and so covers all jobs and idle machines."""
         return not (self.namespaces or self.teams or self.jobs or self.tags)
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The teams."""
+        """Return the keys of the teams that the budget refers to."""
         return tuple(key_of("team", "", name) for name in self.teams)
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces whose costs it shows."""
+        """Return the namespaces whose costs the budget exposes."""
         return self.namespaces if self.namespaces and not self.teams else ("",)
 
     def covers(self, job_id: JobId, job: str, tags: Mapping[str, str], team: str) -> bool:
-        """Whether a job, `namespace/name`, counts."""
+        """Return whether a job, named as `namespace/name`, counts toward the budget."""
         if self.namespaces and job.partition("/")[0] not in self.namespaces:
             return False
         if self.teams and team not in self.teams:

@@ -1,4 +1,4 @@
-"""Channels: where messages go. The beginning of the address says how."""
+"""Notification channels. The scheme of a channel's address selects the delivery method."""
 
 from __future__ import annotations
 
@@ -13,31 +13,35 @@ from engine.model.redaction import HIDDEN
 
 LENGTH_MAX: Final = 4_096
 EVERYBODYS: Final = "default"
-"""The namespace whose channels hear of all jobs, where no rule says another."""
+"""The namespace whose channels are notified about all jobs, unless an alert rule says otherwise."""
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _SHOWN: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
-"""Schemes whose host is no secret; with others a token may stand there."""
+"""URL schemes whose host is safe to show. Other schemes may have a token in that position."""
 
 
 @kind("channel", plural="channels")
 class ChannelSpec(Spec):
-    """Where messages go.
+    """A destination for notifications, such as email, Slack or PagerDuty.
 
-    `smtp://user:password@host:587?to=ops@example.com`, `https://hooks.slack.com/...`, any webhook,
-    `pagerduty://KEY`, `alertmanager+http://host:9093`, and the addresses of Apprise.
+    The address can be `smtp://user:password@host:587?to=ops@example.com`,
+    `https://hooks.slack.com/...`, any webhook URL, `pagerduty://KEY`,
+    `alertmanager+http://host:9093`, or an Apprise URL.
     """
 
-    address: Annotated[SecretStr, Field(description="Written, and never shown.")]
+    address: Annotated[
+        SecretStr, Field(description=("The URL to which notifications are sent. Write-only."))
+    ]
     where: Annotated[
         str,
         Field(
-            description="What of the address is no secret.", json_schema_extra={"readOnly": True}
+            description="The part of the channel's address that is not secret.",
+            json_schema_extra={"readOnly": True},
         ),
     ] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """Those of which it hears."""
+        """Return the namespaces about whose jobs the channel is notified."""
         return ("",) if namespace == EVERYBODYS else (namespace,)
 
     @model_validator(mode="before")
@@ -49,7 +53,7 @@ class ChannelSpec(Spec):
 
 
 def where_of(address: str) -> str:
-    """Where an address leads, without what only its owner may know.
+    """Return a channel's address without its secret parts.
 
     >>> where_of("smtp://me:pass@mail.example.com:587?to=ops@example.com")
     'smtp://mail.example.com to ops@example.com'
@@ -57,10 +61,12 @@ def where_of(address: str) -> str:
     ('https://hooks.slack.com', 'tgram')
     """
     address = address.strip()
-    found = _SCHEME.fullmatch(address)
-    if found is None or len(address) > LENGTH_MAX:
-        raise ValueError("is no address; write https://..., smtp://host?to=..., or another URL")
-    scheme = found[1].lower()
+    match = _SCHEME.fullmatch(address)
+    if match is None or len(address) > LENGTH_MAX:
+        raise ValueError(
+            "is not a valid address; write https://..., smtp://host?to=..., or another URL"
+        )
+    scheme = match[1].lower()
     if not _SHOWN.fullmatch(scheme):
         return scheme
     parts = urlsplit(address)

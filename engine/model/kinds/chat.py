@@ -1,4 +1,4 @@
-"""Chats: who signs what people command from there."""
+"""Chat integrations: the secrets that authenticate commands from Slack and Teams."""
 
 from __future__ import annotations
 
@@ -11,20 +11,24 @@ from engine.model.kinds import Spec, kind
 from engine.model.redaction import HIDDEN
 
 
-# Whoever knows the secret speaks as everybody there: so only who may give any role writes it.
+# Anyone who knows the secret can impersonate every chat user, so writing it requires the permission
+# to grant any role.
 @kind("chat", plural="chats", is_global=True, guard="admin:roles")
 class ChatSpec(Spec):
-    """A chat from which people command Chronos, each with their own rights.
+    """A Slack or Teams integration from which users run commands with their own permissions.
 
-    Several may be of one service: a new secret is taken beside the old one, until that is deleted.
+    One service can have several entries, so that you can rotate its secret: the new secret is
+    accepted alongside the old one until you delete that.
     """
 
     service: Literal["slack", "teams"]
     secret: Annotated[
         SecretStr,
         Field(
-            description="Of Slack the signing secret of the app, of Teams the security token of "
-            "the outgoing webhook. Written, and never shown."
+            description=(
+                "The Slack app's signing secret, or the security token of the Teams outgoing "
+                "webhook. Write-only."
+            )
         ),
     ]
     description: Annotated[str, Field(max_length=2_000)] = ""
@@ -38,5 +42,7 @@ class ChatSpec(Spec):
             try:
                 b64decode(secret, validate=True)
             except ValueError:
-                raise ValueError("secret is no token of Teams; these are base64") from None
+                raise ValueError(
+                    "secret is not a Teams security token, which must be base64"
+                ) from None
         return self

@@ -1,4 +1,4 @@
-"""Clusters: others of Chronos that this one looks after, its fleet."""
+"""The `cluster` resource kind: the other Chronos clusters in the fleet that this one manages."""
 
 from __future__ import annotations
 
@@ -16,13 +16,15 @@ Labels = Annotated[dict[str, str], Field(max_length=50)]
 
 @kind("cluster", plural="clusters", is_global=True)
 class ClusterSpec(Spec):
-    """Another cluster of Chronos, which this one looks after."""
+    """Another Chronos cluster that this cluster manages as part of its fleet."""
 
     connection: Annotated[
         ConnectionName,
         Field(
-            description="Where its nodes are, with commas between them, and an API key of it as "
-            "the password.",
+            description=(
+                "The connection to the cluster. It lists the node addresses, separated by "
+                "commas, and has one of that cluster's API keys as its password."
+            ),
         ),
     ]
     console: Annotated[
@@ -30,19 +32,31 @@ class ClusterSpec(Spec):
         Field(
             max_length=2_000,
             pattern=r"^(https?://[^\s/?#@]+(/[^\s?#]*)?)?$",
-            description="The URL of its console.",
+            description="The URL of the cluster's console.",
         ),
     ] = ""
-    labels: Annotated[Labels, Field(description="Such as region: eu.")] = Field(
-        default_factory=dict
-    )
+    labels: Annotated[
+        Labels, Field(description=("Labels used to select the cluster, such as region: eu."))
+    ] = Field(default_factory=dict)
     wave: Annotated[
         int,
-        Field(ge=0, le=1_000, description="Upgrades begin with the lowest; equal ones go at once."),
+        Field(
+            ge=0,
+            le=1_000,
+            description=(
+                "The cluster's upgrade wave. Lower waves go first, and clusters in the same wave "
+                "are upgraded together."
+            ),
+        ),
     ] = 0
     proof: Annotated[
         Duration,
-        Field(description="So long it must do well on a new version before the next wave."),
+        Field(
+            description=(
+                "How long the cluster must stay healthy on a new version before the next upgrade "
+                "wave starts."
+            )
+        ),
     ] = "1h"
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -54,9 +68,9 @@ class ClusterSpec(Spec):
         return text
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespace of its connection."""
+        """Return the namespace of the cluster's connection."""
         return (self.connection.partition("/")[0],)
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Its connection."""
+        """Return the key of the cluster's connection."""
         return (f"{CONNECTION}/{self.connection}",)

@@ -1,4 +1,4 @@
-"""Connections: servers that jobs reach, so that an address or a password changes in one place."""
+"""Connections: server addresses and credentials that are defined once and shared by jobs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _PEM: Final = re.compile(r"\s*(-----BEGIN [A-Z ]+-----[A-Za-z0-9+/=\s]+-----END 
 
 def _is_pem(text: str) -> str:
     if text and not _PEM.fullmatch(text):
-        raise ValueError("is not PEM; it begins with -----BEGIN")
+        raise ValueError("is not PEM; it must begin with -----BEGIN")
     return text
 
 
@@ -32,98 +32,120 @@ def _are_host_keys(text: str) -> str:
     return text
 
 
-_KEY: Final = "it begins with -----BEGIN, or a vault has it: ${secret:VAULT/PATH#FIELD}"
+_KEY: Final = "it must begin with -----BEGIN, or refer to a vault: ${secret:VAULT/PATH#FIELD}"
 Auth: TypeAlias = Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]
 _NEEDS: Final = {
     "header": ("username",),
     "oauth2": ("username", "token_url"),
     "aws": ("username",),
 }
-"""What each way to log in cannot do without, besides the password."""
+"""The fields that each authentication method requires in addition to the password."""
 
 Pem = Annotated[str, Field(max_length=PEM_MAX), AfterValidator(_is_pem)]
 
 
 def _is_connection(text: str) -> str:
     if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-        raise ValueError(f"{text[:40]!r} is no connection; write NAMESPACE/NAME")
+        raise ValueError(f"{text[:40]!r} is not a valid connection name; write NAMESPACE/NAME")
     return text if not text or "/" in text else f"default/{text}"
 
 
 ConnectionName = Annotated[
     str, AfterValidator(_is_connection), Field(json_schema_extra=names(CONNECTION))
 ]
-"""A connection that something of the whole cluster names, as `namespace/name`."""
+"""A cluster-wide resource's reference to a connection, as `namespace/name`."""
 
 
 @kind("connection", plural="connections")
 class ConnectionSpec(Spec):
-    """A server that jobs reach, and how to log in there: they name it as `connection`."""
+    """A server's address and credentials, which jobs refer to in their `connection` field."""
 
     url: Annotated[
         str,
         Field(
             max_length=2_000,
-            description="Such as nats://host:4222 or amqps://host/vhost; some protocols take "
-            "several hosts, with commas between them.",
+            description=(
+                "The server's URL, such as nats://host:4222 or amqps://host/vhost. Some "
+                "protocols accept several hosts, separated by commas."
+            ),
         ),
     ]
     auth: Annotated[
         Auth,
         Field(
-            description="How to log in. bearer: the password is a token. header: it is sent in the "
-            "header that username names. oauth2: client credentials. aws: requests are signed "
-            "(SigV4). google, azure: as a service account or an application. All but password are "
-            "for HTTP."
+            description=(
+                "The authentication method. bearer: the password is a token. header: the "
+                "password is sent in the header named by username. oauth2: client "
+                "credentials. aws: requests are signed with SigV4. google, azure: a service "
+                "account or an application. All methods except password are for HTTP only."
+            )
         ),
     ] = "password"
     username: Annotated[
         str,
         Field(
             max_length=500,
-            description="Or the client id (oauth2, azure), the access key id (aws), the name of a "
-            "header.",
+            description=(
+                "The user name, client ID (oauth2, azure), access key ID (aws) or header "
+                "name (header)."
+            ),
         ),
     ] = ""
     password: Annotated[
         SecretStr,
         Field(
-            description="Or a token, the client secret (oauth2, azure), the secret access key "
-            "(aws), the JSON key of a service account (google), the passphrase of an SSH key. "
-            "Written, and never shown."
+            description=(
+                "The password, token, client secret (oauth2, azure), secret access key "
+                "(aws), service account JSON key (google) or SSH key passphrase. Write-only."
+            )
         ),
     ] = SecretStr("")
     token_url: Annotated[
         str,
         Field(
-            max_length=2_000, pattern=r"^(https?://\S+)?$", description="Where oauth2 gets tokens."
+            max_length=2_000,
+            pattern=r"^(https?://\S+)?$",
+            description=("The URL from which oauth2 authentication requests tokens."),
         ),
     ] = ""
     tenant: Annotated[
-        str, Field(max_length=200, pattern=r"^[\w.-]*$", description="The directory (azure).")
+        str,
+        Field(
+            max_length=200,
+            pattern=r"^[\w.-]*$",
+            description=("The Azure directory (tenant) to authenticate with."),
+        ),
     ] = ""
     scope: Annotated[
         str,
         Field(
             max_length=2_000,
-            description="What a token is for (oauth2, google, azure). For aws region and service, "
-            "such as eu-west-1/sqs, where the host does not say them.",
+            description=(
+                "The scope of the access token (oauth2, google, azure). For aws, the region "
+                "and service, such as eu-west-1/sqs, if the host name does not contain them."
+            ),
         ),
     ] = ""
     audience: Annotated[
         str,
         Field(
             max_length=2_000,
-            description="Whom a token is for, where the server wants to know (oauth2, google).",
+            description=(
+                "The audience of the access token, if the server requires one (oauth2, google)."
+            ),
         ),
     ] = ""
-    ca: Annotated[Pem, Field(description="Authorities that are trusted besides, as PEM.")] = ""
-    certificate: Annotated[Pem, Field(description="What the client shows, as PEM.")] = ""
+    ca: Annotated[Pem, Field(description="Additional trusted certificate authorities, as PEM.")] = (
+        ""
+    )
+    certificate: Annotated[Pem, Field(description="The TLS client certificate, as PEM.")] = ""
     private_key: Annotated[
         SecretStr,
         Field(
-            description="Of the certificate, as PEM; or by which to log in over SSH, as ssh-keygen "
-            "writes it. Written, and never shown.",
+            description=(
+                "The private key of the client certificate, as PEM, or an SSH private key as "
+                "written by ssh-keygen. Write-only."
+            ),
             json_schema_extra={"maxLength": PEM_MAX},
         ),
     ] = SecretStr("")
@@ -132,8 +154,10 @@ class ConnectionSpec(Spec):
         AfterValidator(_are_host_keys),
         Field(
             max_length=PEM_MAX,
-            description="By which an SSH server is known: fingerprints such as SHA256:..., or "
-            "lines as in known_hosts, also with @cert-authority.",
+            description=(
+                "The SSH server's trusted keys: fingerprints such as SHA256:..., or "
+                "known_hosts lines, including @cert-authority lines."
+            ),
             json_schema_extra={"x-typed": True},
         ),
     ] = ""
@@ -141,20 +165,25 @@ class ConnectionSpec(Spec):
         Base64,
         Field(
             max_length=DESCRIPTORS_MAX,
-            description="Of a gRPC server without reflection: the file that protoc "
-            "--include_imports --descriptor_set_out writes; in documents as base64.",
+            description=(
+                "The descriptor set for a gRPC server without reflection, as written by "
+                "protoc --include_imports --descriptor_set_out. In documents, encode it as "
+                "base64."
+            ),
         ),
     ] = ""
-    description: Annotated[str, Field(max_length=2_000, description="What is there.")] = ""
+    description: Annotated[
+        str, Field(max_length=2_000, description=("A description of the server."))
+    ] = ""
 
     @field_validator("url")
     @classmethod
     def _has_no_credentials(cls, url: str) -> str:
         server = connection_of(url)
         if server.username or server.password or redacted_url(url) != url:
-            raise ValueError("holds credentials; write them under username and password")
+            raise ValueError("contains credentials; put them in username and password instead")
         if server.url.startswith("http") and re.search("[?#]", url):
-            raise ValueError("has a query; write it in the job, after the path")
+            raise ValueError("has a query; put it in the job instead, after the path")
         return url
 
     @field_validator("private_key")
@@ -164,13 +193,13 @@ class ConnectionSpec(Spec):
         vaulted = REFERENCE.fullmatch(text.strip())
         is_named = vaulted is not None and vaulted[3] is not None
         if text not in ("", HIDDEN) and "PRIVATE KEY-----" not in text and not is_named:
-            raise ValueError(f"is no private key; {_KEY}")
+            raise ValueError(f"is not a private key; {_KEY}")
         return key
 
     def new_problems(self) -> list[Problem]:
-        """As in `Spec`: credentials with a reference that would be sent as text."""
+        """Return a problem for each credential whose reference would be sent as literal text."""
         credentials = {"username": self.username, "password": self.password.get_secret_value()}
-        reason = "has a reference that is not a valid reference to a vault"
+        reason = "contains a reference that is not a valid vault reference"
         hint = "write ${secret:VAULT/PATH#FIELD}, or the value itself"
         return [
             Problem(field, reason, hint)
@@ -181,7 +210,9 @@ class ConnectionSpec(Spec):
     @model_validator(mode="after")
     def _can_log_in(self) -> Self:
         if self.auth != "password" and not connection_of(self.url).scheme.startswith("http"):
-            raise ValueError(f"auth {self.auth} is for HTTP; others take username and password")
+            raise ValueError(
+                f"auth {self.auth} is for HTTP only; other protocols use username and password"
+            )
         for field in _NEEDS.get(self.auth, ()):
             if not getattr(self, field):
                 raise ValueError(f"auth {self.auth} needs {field}")

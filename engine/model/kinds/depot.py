@@ -1,4 +1,4 @@
-"""Depots: where the attempts of old runs are, when the nodes' disks have no room for them."""
+"""Cold storage (the `depot` kind): holds the attempts of old runs to save disk space on nodes."""
 
 from __future__ import annotations
 
@@ -16,9 +16,11 @@ AFTER_US_MIN: Final = 86_400_000_000
 
 @kind("depot", plural="depots", is_global=True, guard="admin:cluster")
 class DepotSpec(Placed):
-    """Has the attempts of old runs in a bucket or a folder, and no longer on each node."""
+    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
 
-    after: Annotated[Duration, Field(description="So old they are when they go there.")] = "30d"
+    after: Annotated[
+        Duration, Field(description=("The age at which attempts are moved to cold storage."))
+    ] = "30d"
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -26,5 +28,5 @@ class DepotSpec(Placed):
     @classmethod
     def _is_over(cls, text: str) -> str:
         if parse_duration(text or "0s") < AFTER_US_MIN:
-            raise ValueError("is 1d or more: whole days go")
+            raise ValueError("must be at least 1d, because whole days are moved")
         return text

@@ -1,4 +1,4 @@
-"""Discussions: what people say of a job, of a run, or of a finding."""
+"""Discussions: comment threads on a job, a run or an anomaly."""
 
 from __future__ import annotations
 
@@ -13,14 +13,16 @@ ABOUT: Final = ("job", "run", "finding")
 
 @kind("discussion", plural="discussions")
 class DiscussionSpec(Spec):
-    """What people say of a job, of a run, or of a finding, by `chronosctl comment`."""
+    """A comment thread on a job, a run or an anomaly, written with `chronosctl comment`."""
 
     about: Annotated[
         str,
         Field(
             pattern=rf"^({'|'.join(ABOUT)})/[\w.-]+$",
             max_length=120,
-            description="Such as job/ID, run/ID or finding/ID.",
+            description="The subject of the discussion: job/ID, run/ID or finding/ID.",
         ),
     ]
-    job: Annotated[str, Field(max_length=120, description="The id of the job.")] = ""
+    job: Annotated[
+        str, Field(max_length=120, description=("The ID of the job that the discussion concerns."))
+    ] = ""

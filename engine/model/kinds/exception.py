@@ -1,4 +1,4 @@
-"""Exceptions: what a policy lets pass for a while."""
+"""Policy exceptions: temporary exemptions from a policy."""
 
 from __future__ import annotations
 
@@ -15,19 +15,48 @@ APPROVED_BY: Final = "approved_by"
 
 @kind("exception", plural="exceptions")
 class ExceptionSpec(Spec):
-    """What a policy lets pass for a while, asked for by one person and approved by another."""
+    """A temporary exemption from a policy, requested by one user and approved by another."""
 
-    policy: Annotated[str, Field(min_length=1, description="The id of the policy.")]
-    rule: Annotated[str, Field(description="Only this rule of it; all if empty.")] = ""
+    policy: Annotated[
+        str,
+        Field(min_length=1, description=("The ID of the policy to which the exception applies.")),
+    ]
+    rule: Annotated[
+        str,
+        Field(
+            description=(
+                "The policy rule to which the exception applies. If empty, it applies to all rules."
+            )
+        ),
+    ] = ""
     about: Annotated[
         tuple[str, ...],
-        Field(min_length=1, max_length=1_000, description="Names in its namespace: report-*."),
+        Field(
+            min_length=1,
+            max_length=1_000,
+            description=(
+                "The names or patterns that are exempt in the exception's namespace, such as "
+                "report-*."
+            ),
+        ),
     ]
     reason: Annotated[str, Field(min_length=1, max_length=2_000)]
-    owner: Annotated[str, Field(min_length=1, max_length=200, description="Who sees to its end.")]
-    until: Annotated[str, Field(description="When it ends, as RFC 3339.")]
+    owner: Annotated[
+        str,
+        Field(
+            min_length=1,
+            max_length=200,
+            description=("The user responsible for ending the exception."),
+        ),
+    ]
+    until: Annotated[str, Field(description="When the exception expires, as an RFC 3339 time.")]
     approved_by: Annotated[
-        str, Field(description="Who approved it, and nobody can write; empty while nobody did.")
+        str,
+        Field(
+            description=(
+                "The user who approved the exception, or empty until it is approved. Read-only."
+            )
+        ),
     ] = ""
 
     @field_validator("until")
@@ -37,19 +66,19 @@ class ExceptionSpec(Spec):
         return text
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The policy."""
+        """Return the key of the policy to which the exception applies."""
         return (key_of("policy", "", self.policy),)
 
 
 def approved(body: dict[str, Any], stored: Resource | None) -> dict[str, Any]:
-    """What somebody wrote, with the approval that it has already: an edit loses it."""
+    """Return a policy exception's body, retaining its approval only if nothing was edited."""
     plain = {name: value for name, value in body.items() if name != APPROVED_BY}
-    known = stored.body if stored else {}
-    is_equal = plain == {name: value for name, value in known.items() if name != APPROVED_BY}
-    return dict(known) if is_equal and stored else plain
+    stored_body = stored.body if stored else {}
+    is_equal = plain == {name: value for name, value in stored_body.items() if name != APPROVED_BY}
+    return dict(stored_body) if is_equal and stored else plain
 
 
 def asked_by(resource: Resource) -> frozenset[str]:
-    """Who wrote an exception, or answers for it: none of them may approve it."""
-    writers = (who for field, who in resource.set_by.items() if field != APPROVED_BY)
+    """Return the authors and owner of a policy exception, none of whom may approve it."""
+    writers = (writer for field, writer in resource.set_by.items() if field != APPROVED_BY)
     return frozenset({*writers, str(resource.body.get("owner", ""))})

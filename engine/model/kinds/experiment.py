@@ -1,4 +1,4 @@
-"""Experiments: faults on purpose, and what should hold all the same."""
+"""Chaos experiments: deliberately injected faults, and the limits that jobs must still meet."""
 
 from __future__ import annotations
 
@@ -23,13 +23,15 @@ PATTERNS_MAX: Final = 100
 
 @kind("experiment", plural="experiments")
 class ExperimentSpec(Spec):
-    """Disturbs jobs of its namespace for a while, and says whether they do well all the same."""
+    """A chaos experiment, which injects a fault to check that a namespace's jobs tolerate it."""
 
     fault: Annotated[
         str,
         Field(
-            description="What breaks: targets of the jobs (fails, hangs, slow), or a node, which "
-            "all namespaces go through.",
+            description=(
+                "The fault to inject. fails, hangs and slow affect the jobs' targets. The "
+                "others affect a node, and therefore all namespaces."
+            ),
             json_schema_extra={"enum": [*FAULTS]},
         ),
     ]
@@ -38,7 +40,10 @@ class ExperimentSpec(Spec):
         Field(
             min_length=1,
             max_length=PATTERNS_MAX,
-            description="Whose attempts are disturbed: names in its namespace, such as load-*.",
+            description=(
+                "The jobs whose attempts are affected: names or patterns in the experiment's "
+                "namespace, such as load-*."
+            ),
         ),
     ] = ("*",)
     percent: Annotated[
@@ -46,35 +51,46 @@ class ExperimentSpec(Spec):
         Field(
             ge=1,
             le=100,
-            description="The share of their attempts that is disturbed; with cpu and memory, of "
-            "what a node has.",
+            description=(
+                "The percentage of attempts to affect. For cpu and memory faults, the "
+                "percentage of the node's capacity to consume."
+            ),
         ),
     ] = 100
     status: Annotated[
-        int, Field(ge=400, le=599, description="What a target that fails answers with.")
+        int,
+        Field(ge=400, le=599, description=("The HTTP status code that a failing target returns.")),
     ] = 503
     delay: Annotated[
         Duration,
         Field(
-            description="How late a slow target answers, and a slow disk or link; with clock, how "
-            "far that is ahead."
+            description=(
+                "The delay added to a slow target, disk or network link. For the clock "
+                "fault, how far the clock is set ahead."
+            )
         ),
     ] = "5s"
     node: Annotated[
         str,
         Field(
             max_length=200,
-            description="Which node it befalls: its id, or leader, or follower for any other.",
+            description=(
+                "The node to affect: its ID, leader, or follower for any node other than the "
+                "leader."
+            ),
         ),
     ] = FOLLOWER
     peers: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             max_length=PATTERNS_MAX,
-            description="The nodes on whose links to that one it acts; all without any.",
+            description=(
+                "The nodes whose network links to the affected node are disrupted. If empty, "
+                "all nodes."
+            ),
         ),
     ] = ()
-    duration: Annotated[Duration, Field(description="How long it lasts, up to 1h.")] = "1m"
+    duration: Annotated[Duration, Field(description="How long the fault lasts, up to 1h.")] = "1m"
     failed: Annotated[
         int,
         Field(
@@ -84,43 +100,51 @@ class ExperimentSpec(Spec):
         ),
     ] = 0
     lateness: Annotated[
-        Duration, Field(description="The limit for the 99th percentile of lateness.")
+        Duration, Field(description="The limit for the 99th percentile of how late runs start.")
     ] = "5s"
     mode: Annotated[
         Literal["manual", "scheduled", "continuous"],
         Field(
-            description="Whether it begins when somebody asks, by its schedule, or again and again "
-            "with as long a rest between, until something does not hold or somebody ends it."
+            description=(
+                "When the experiment starts. manual: on request. scheduled: by its schedule. "
+                "continuous: repeatedly, with equally long pauses, until a limit is exceeded "
+                "or a user stops it."
+            )
         ),
     ] = "scheduled"
     schedule: Annotated[
         str,
         Field(
             max_length=500,
-            description="When it begins by itself, such as 0 10 * * TUE; with continuous, the "
-            "minutes in which it may, such as * 9-15 * * MON-FRI.",
+            description=(
+                "When the experiment starts automatically, such as 0 10 * * TUE. In "
+                "continuous mode, the minutes in which it may start, such as * 9-15 * * "
+                "MON-FRI."
+            ),
         ),
     ] = ""
     timezone: Annotated[str, Field(max_length=100)] = "UTC"
-    enabled: Annotated[bool, Field(description="Whether its schedule counts.")] = True
+    enabled: Annotated[bool, Field(description="Whether the experiment's schedule is active.")] = (
+        True
+    )
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     def asks(self) -> tuple[str, ...]:
-        """As in `Spec`: all namespaces go through the nodes."""
+        """Require `admin:cluster` for node faults, because they affect all namespaces."""
         return ("admin:cluster",) if FAULTS[self.fault].on_node else ()
 
     @field_validator("fault")
     @classmethod
     def _is_known(cls, text: str) -> str:
         if text not in FAULTS:
-            raise ValueError(f"{text[:40]!r} is none of {', '.join(FAULTS)}")
+            raise ValueError(f"{text[:40]!r} is not one of {', '.join(FAULTS)}")
         return text
 
     @field_validator("duration")
     @classmethod
     def _ends(cls, text: str) -> str:
         if not 0 < parse_duration(text or "0s") <= DURATION_US_MAX:
-            raise ValueError("is between 1s and 1h")
+            raise ValueError("must be between 1s and 1h")
         return text
 
     @field_validator("timezone")
@@ -135,7 +159,9 @@ class ExperimentSpec(Spec):
     @model_validator(mode="after")
     def _is_link(self) -> Self:
         if self.fault == LATENCY and parse_duration(self.delay or "0s") > LATENCY_US_MAX:
-            raise ValueError("latency needs a delay of 1s at most: later, a link is as good as cut")
+            raise ValueError(
+                "latency needs a delay of 1s at most, because a longer one acts like a partition"
+            )
         return self
 
     @model_validator(mode="after")

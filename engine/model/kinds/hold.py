@@ -12,19 +12,38 @@ from engine.model.kinds import Spec, kind
 
 @kind("hold", plural="holds", is_global=True, guard="admin:audit")
 class HoldSpec(Spec):
-    """Keeps runs from retention, and people from being erased, until it is deleted."""
+    """A legal hold, which blocks the expiry of runs and the erasure of users while it exists."""
 
-    reason: Annotated[str, Field(max_length=2_000, description="The case, or who asked.")] = ""
-    namespaces: Annotated[Names, Field(description="Names, or patterns such as pay-*.")] = ()
+    reason: Annotated[
+        str, Field(max_length=2_000, description=("The legal case, or who requested the hold."))
+    ] = ""
+    namespaces: Annotated[
+        Names,
+        Field(
+            description=("The namespaces whose runs are held: names, or patterns such as pay-*.")
+        ),
+    ] = ()
     jobs: Annotated[
-        Names, Field(description="Ids, or names such as etl/*; without a /, of any namespace.")
+        Names,
+        Field(
+            description=(
+                "The jobs whose runs are held: IDs, or names such as etl/*. A name without a / "
+                "matches in any namespace."
+            )
+        ),
     ] = ()
     people: Annotated[
-        Names, Field(description="Runs of all jobs that they changed or started, and their names.")
+        Names,
+        Field(
+            description=(
+                "The users whose names are preserved, along with the runs of all jobs that they "
+                "changed or started."
+            )
+        ),
     ] = ()
 
     @model_validator(mode="after")
     def _holds_something(self) -> HoldSpec:
         if not (self.namespaces or self.jobs or self.people):
-            raise ValueError("the hold holds nothing; name namespaces, jobs or people")
+            raise ValueError("the hold covers nothing; specify namespaces, jobs or people")
         return self

@@ -1,4 +1,4 @@
-"""API keys: how programs show who they are."""
+"""API keys: the credentials with which programs authenticate."""
 
 from __future__ import annotations
 
@@ -24,16 +24,25 @@ def _is_moment(text: str) -> str:
 
 @kind("key", plural="keys", is_global=True, guard="admin:users", owner="owner")
 class KeySpec(Spec):
-    """A program's way in. The key itself is shown once, when it is made, and kept as a hash."""
+    """An API key for a program. The key is shown only at creation, and stored as a hash."""
 
     description: Annotated[str, Field(max_length=2_000)] = ""
     roles: Roles = ()
     namespaces: Namespaces = ()
     owner: Annotated[
-        str, Field(description="Whose it is: it never permits more than that person has.")
+        str,
+        Field(
+            description=(
+                "The user who owns the key. The key never has more permissions than that user."
+            )
+        ),
     ] = ""
     expires_at: Annotated[
-        str, AfterValidator(_is_moment), Field(description="RFC 3339; never if none is given.")
+        str,
+        AfterValidator(_is_moment),
+        Field(
+            description=("When the key expires, as an RFC 3339 time. If empty, it never expires.")
+        ),
     ] = ""
     certificate: Certificate = ""
     enabled: bool = True

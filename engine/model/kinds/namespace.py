@@ -1,4 +1,4 @@
-"""Namespaces: what jobs live in, who owns it, and how much of the cluster it may use."""
+"""Namespaces: groups of jobs, with an owner and limits on their use of the cluster."""
 
 from __future__ import annotations
 
@@ -23,34 +23,50 @@ _MOST: Final = 10**15
 
 @kind("namespace", plural="namespaces", is_global=True)
 class NamespaceSpec(Spec):
-    """What jobs live in; one that nobody describes exists as well, and has no quotas."""
+    """A group of jobs with an owner and quotas. An undeclared namespace works and has no quotas."""
 
     title: Annotated[str, Field(max_length=200)] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
-    owner: Annotated[str, Field(max_length=128, description="The team that it belongs to.")] = ""
+    owner: Annotated[
+        str, Field(max_length=128, description="The team that owns the namespace.")
+    ] = ""
     labels: Annotated[dict[str, str], Field(max_length=200)] = Field(default_factory=dict)
     quotas: Annotated[
         dict[Quota, int],
-        Field(description="The most that it may have; without a bound where none is named."),
+        Field(
+            description=("The namespace's resource limits. A quota that is not set is unlimited.")
+        ),
     ] = Field(default_factory=dict)
     weight: Annotated[
         float,
         Field(
-            ge=0.01, le=100, description="Its share of dispatch beside others, where it is short."
+            ge=0.01,
+            le=100,
+            description=(
+                "The namespace's relative share of dispatch capacity when there is not "
+                "enough for all."
+            ),
         ),
     ] = 1.0
     allowed_hosts: Annotated[
         tuple[str, ...],
         Field(
             max_length=RULES_MAX,
-            description="What its jobs, channels and connections may call, such as "
-            "api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8; "
-            "anything if none is named.",
+            description=(
+                "The hosts that the namespace's jobs, channels and connections may call, "
+                "such as api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If "
+                "empty, all hosts are allowed."
+            ),
         ),
     ] = ()
     denied_hosts: Annotated[
         tuple[str, ...],
-        Field(max_length=RULES_MAX, description="What they may not call, whatever is allowed."),
+        Field(
+            max_length=RULES_MAX,
+            description=(
+                "The hosts that the namespace may never call, even if allowed_hosts includes them."
+            ),
+        ),
     ] = ()
 
     @field_validator("allowed_hosts", "denied_hosts")
@@ -65,9 +81,11 @@ class NamespaceSpec(Spec):
     def _are_usable(cls, quotas: dict[Quota, int]) -> dict[Quota, int]:
         for name, most in quotas.items():
             if not _LEAST[name] <= most <= _MOST:
-                raise ValueError(f"{name} is {_LEAST[name]:,} or more; to run nothing, pause it")
+                raise ValueError(
+                    f"{name} must be at least {_LEAST[name]:,}; to run nothing, pause the namespace"
+                )
         return quotas
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The team that owns it."""
+        """Return the key of the team that owns the namespace."""
         return (key_of("team", "", self.owner),) if self.owner else ()

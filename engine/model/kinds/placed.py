@@ -1,4 +1,4 @@
-"""What is kept in a bucket or a folder: both kinds of it say where in the same words."""
+"""The storage location fields shared by backups and cold storage."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.model.resource import CONNECTION
 
 
 class Placed(Spec):
-    """Base of what names a place."""
+    """Base class for resources that store data in a bucket or a shared directory."""
 
     place: Annotated[
         str,
@@ -20,12 +20,16 @@ class Placed(Spec):
             min_length=1,
             max_length=1_000,
             pattern=r"^[^\x00-\x1f\x7f]+$",
-            description="A bucket and a folder in it, such as backups/chronos; without a "
-            "connection, a folder that all nodes share, such as /mnt/backups/chronos.",
+            description=(
+                "The storage location: a bucket and prefix, such as backups/chronos. Without "
+                "a connection, a directory that all nodes share, such as "
+                "/mnt/backups/chronos."
+            ),
         ),
     ]
     connection: Annotated[
-        ConnectionName, Field(description="The storage that speaks S3, with auth: aws.")
+        ConnectionName,
+        Field(description=("The connection to S3-compatible storage, with auth: aws.")),
     ] = ""
 
     @field_validator("place")
@@ -34,21 +38,21 @@ class Placed(Spec):
         if "\0" in place:
             raise ValueError("contains a NUL character, which no path can contain")
         if ".." in place.split("/"):
-            raise ValueError("leaves its folder; leave out ..")
+            raise ValueError("must not contain '..', which would lead outside its directory")
         return place.rstrip("/")
 
     @model_validator(mode="after")
     def _says_where(self) -> Self:
         if self.place.startswith("/") == bool(self.connection):
             raise ValueError(
-                "place is a folder such as /mnt/backups, or with a connection a bucket"
+                "place must be a directory such as /mnt/backups, or a bucket if a connection is set"
             )
         return self
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespace of its connection."""
+        """Return the namespace of the storage connection, if there is one."""
         return (self.connection.partition("/")[0],) if self.connection else ()
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Its connection."""
+        """Return the key of the storage connection, if there is one."""
         return (f"{CONNECTION}/{self.connection}",) if self.connection else ()

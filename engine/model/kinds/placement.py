@@ -1,4 +1,4 @@
-"""Placements: which jobs regions share, and which of them runs each."""
+"""Placements: which jobs are shared between regions, and which region runs each of them."""
 
 from __future__ import annotations
 
@@ -18,68 +18,95 @@ Routing = Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"]
 
 @kind("placement", plural="placements", is_global=True, guard="admin:cluster")
 class PlacementSpec(Spec):
-    """Has regions share jobs, and says which of them runs each; of several, the first by name."""
+    """Shares jobs between regions and selects where they run; the first match by name applies."""
 
     namespaces: Annotated[
         tuple[Pattern, ...],
-        Field(min_length=1, max_length=PATTERNS_MAX, description="Of which jobs, such as pay-*."),
+        Field(
+            min_length=1,
+            max_length=PATTERNS_MAX,
+            description=("The namespaces whose jobs the placement covers, such as pay-*."),
+        ),
     ] = ("*",)
     tags: Annotated[
-        dict[str, str], Field(max_length=50, description="Only jobs with all of these tags.")
+        dict[str, str],
+        Field(max_length=50, description=("Cover only the jobs that have all of these tags.")),
     ] = Field(default_factory=dict)
     mode: Annotated[
         Literal["replicate", "failover", "partition"],
         Field(
-            description="Whose a job is. replicate: that of the region that routing chooses. "
-            "failover: that of the first of regions, or of the lowest priority; the others stand "
-            "by. partition: jobs are spread by capacity, and a lost region moves only its own."
+            description=(
+                "How a job's owning region is chosen. replicate: by routing. failover: the "
+                "first entry in regions, or the region with the lowest priority value, while "
+                "the others stand by. partition: jobs are spread by capacity, and losing a "
+                "region moves only its own jobs."
+            )
         ),
     ] = "replicate"
     runs: Annotated[
         Literal["owner_only", "any_cluster", "all_clusters", "preferred"],
         Field(
-            description="owner_only: whose it is; who takes over from a lost region keeps it until "
-            "that one has been back for a while. preferred: the same, but it returns at once, and "
-            "others help a full region. any_cluster: the one that routing chooses of those with "
-            "room. all_clusters: each of them."
+            description=(
+                "Which region runs a job. owner_only: its owner; after a failover, the job "
+                "moves back once the owner has been available for a while. preferred: the "
+                "same, but the job moves back immediately, and other regions help when the "
+                "owner is full. any_cluster: routing chooses among the regions with spare "
+                "capacity. all_clusters: every region."
+            )
         ),
     ] = "owner_only"
     conflicts: Annotated[
         Literal["newest", "owner_wins", "merge", "manual"],
         Field(
-            description="Of edits in two regions at once. newest: the later one holds. "
-            "owner_wins: that of whose it is. merge: field by field, the later one. "
-            "manual: somebody decides."
+            description=(
+                "How to resolve concurrent edits in two regions. newest: the later edit "
+                "wins. owner_wins: the owning region's edit wins. merge: the later edit wins "
+                "for each field. manual: a user decides."
+            )
         ),
     ] = "newest"
     routing: Annotated[
         Routing,
         Field(
-            description="nearest: the region nearest to latitude and longitude. priority: the "
-            "lowest. round_robin: each for as many jobs. least_loaded: by capacity, and fewer jobs "
-            "where there is much to do. fixed: the first of regions, and no other. Jobs are spread "
-            "over equals by capacity, unless regions puts them in order."
+            description=(
+                "How a region is selected. nearest: the closest to latitude and longitude. "
+                "priority: the lowest priority value. round_robin: an equal number of jobs "
+                "for each. least_loaded: by capacity, with fewer jobs for busy regions. "
+                "fixed: only the first entry in regions. Ties are spread by capacity, unless "
+                "regions sets an order."
+            )
         ),
     ] = "priority"
     regions: Annotated[
         tuple[Pattern, ...],
-        Field(max_length=REGIONS_MAX, description="Only these, in this order; else all."),
+        Field(
+            max_length=REGIONS_MAX,
+            description=(
+                "The regions to use, in order of preference. If empty, all regions are used."
+            ),
+        ),
     ] = ()
     data_residency: Annotated[
         tuple[Country, ...],
         Field(
             max_length=REGIONS_MAX,
-            description="Only in these countries, such as DE; where none can, it does not run.",
+            description=(
+                "The countries in which the jobs may run, such as DE. If no region there is "
+                "available, the jobs do not run."
+            ),
         ),
     ] = ()
-    latitude: Annotated[Latitude | None, Field(description="Where the data or callers are.")] = None
+    latitude: Annotated[
+        Latitude | None,
+        Field(description=("The latitude of the data or callers, for nearest routing.")),
+    ] = None
     longitude: Longitude | None = None
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     @model_validator(mode="after")
     def _says_enough(self) -> Self:
         if (self.latitude is None) != (self.longitude is None):
-            raise ValueError("latitude and longitude belong together")
+            raise ValueError("latitude and longitude must be set together")
         if self.routing == "fixed" and not self.regions:
-            raise ValueError("with fixed routing, regions names the one that runs the jobs")
+            raise ValueError("with fixed routing, regions must name the region that runs the jobs")
         return self

@@ -1,4 +1,4 @@
-"""Plugins: WebAssembly modules that look at what jobs say, send and get."""
+"""Plugins: WebAssembly modules that process job definitions, requests and responses."""
 
 from __future__ import annotations
 
@@ -21,19 +21,21 @@ SETTINGS_MAX: Final = 16_384
 
 @kind("plugin", plural="plugins", is_global=True)
 class PluginSpec(Spec):
-    """A WebAssembly module that checks jobs, and changes what they send and get."""
+    """A WebAssembly module that validates jobs and modifies their requests and responses."""
 
     module: Annotated[
         str,
         Field(
             pattern="^[0-9a-f]{64}$",
-            description="The SHA-256 of the module, which `chronosctl plugin add` sends.",
+            description="The SHA-256 digest of the module that `chronosctl plugin add` uploads.",
         ),
     ]
     namespaces: Annotated[
         Names,
         Field(
-            description="Whose jobs it is about; without any, all.",
+            description=(
+                "The namespaces to whose jobs the plugin applies. If empty, all namespaces."
+            ),
             json_schema_extra=names("namespace"),
         ),
     ] = ()
@@ -43,25 +45,38 @@ class PluginSpec(Spec):
     on_error: Annotated[
         Literal["ignore", "fail"],
         Field(
-            description="Where it breaks or takes too long: go on without it, or let neither the "
-            "document nor the run pass."
+            description=(
+                "What to do if the plugin fails or times out. ignore: continue without it. "
+                "fail: reject the document or fail the run."
+            )
         ),
     ] = "ignore"
     timeout: Annotated[
-        Duration, Field(description="Processor time that a call may take, up to 1s.")
+        Duration, Field(description="The CPU time limit for each plugin call, up to 1s.")
     ] = "100ms"
     memory: Annotated[
-        int, Field(ge=1, le=MEMORY_MAX, description="MiB that an instance may have.")
+        int,
+        Field(
+            ge=1, le=MEMORY_MAX, description=("The memory limit for each plugin instance, in MiB.")
+        ),
     ] = 32
     grants: Annotated[
         tuple[Literal["clock", "random"], ...],
-        Field(max_length=2, description="What of the system it may know: the time, and chance."),
+        Field(
+            max_length=2,
+            description=(
+                "The system services that the plugin may use: the clock and random numbers."
+            ),
+        ),
     ] = ()
     settings: Annotated[
         dict[str, Any],
         Field(
             default_factory=dict,
-            description="Given to it with each call. Everybody who sees the plugin reads them.",
+            description=(
+                "Settings passed to the plugin on each call. Anyone who can view the plugin "
+                "can read them."
+            ),
         ),
     ]
     description: Annotated[str, Field(max_length=2_000)] = ""
@@ -70,7 +85,7 @@ class PluginSpec(Spec):
     @classmethod
     def _ends(cls, text: str) -> str:
         if not 1_000 <= parse_duration(text or "0s") <= TIMEOUT_US_MAX:
-            raise ValueError("is between 1ms and 1s")
+            raise ValueError("must be between 1ms and 1s")
         return text
 
     @field_validator("settings")
@@ -81,7 +96,7 @@ class PluginSpec(Spec):
         return settings
 
     def covers(self, job_id: JobId, namespace: str, name: str, tags: Mapping[str, str]) -> bool:
-        """Whether it is about a job."""
+        """Return whether the plugin applies to a job."""
         if self.namespaces and namespace not in self.namespaces:
             return False
         return selects(self.jobs, self.tags, job_id, f"{namespace}/{name}", tags)

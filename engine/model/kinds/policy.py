@@ -1,4 +1,4 @@
-"""Policies: what documents and runs must be like."""
+"""Policies: rules that jobs, resources and runs must satisfy."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from engine.model.reader import one_of
 JOB: Final = "job"
 EXECUTION: Final = "execution"
 _UNRULED: Final = ("policy", "exception")
-"""Kinds that no policy is about: else one could forbid its own end."""
+"""Kinds that policies cannot cover, because a policy could otherwise forbid its own removal."""
 DEPTH_MAX: Final = 20
 RULES_MAX: Final = 1_000
 
 
 class Operator(StrEnum):
-    """How a field is compared."""
+    """The comparison that a policy condition applies to a field."""
 
     EQUALS = "equals"
     NOT_EQUALS = "not_equals"
@@ -51,7 +51,7 @@ class Operator(StrEnum):
 ALONE: Final = frozenset(
     {Operator.EXISTS, Operator.NOT_EXISTS, Operator.IS_EMPTY, Operator.IS_NOT_EMPTY}
 )
-"""Operators without a value."""
+"""The operators that take no value."""
 _OF_TEXT: Final = frozenset({Operator.STARTS_WITH, Operator.ENDS_WITH, Operator.MATCHES})
 _OF_LISTS: Final = frozenset({Operator.IN, Operator.NOT_IN})
 ORDERS: Final = frozenset(
@@ -60,11 +60,11 @@ ORDERS: Final = frozenset(
         *(Operator.LESS_THAN, Operator.LESS_OR_EQUAL),
     }
 )
-"""Operators of numbers, lengths of time, and texts."""
+"""The operators that order numbers, durations and strings."""
 
 
 class Action(StrEnum):
-    """What becomes of what breaks a rule; AUDIT is another word for WARN."""
+    """What happens when a policy rule is violated. AUDIT is a synonym for WARN."""
 
     DENY = "deny"
     WARN = "warn"
@@ -73,15 +73,21 @@ class Action(StrEnum):
 
 
 class Condition(Checked):
-    """What must hold: a comparison, or others together. All that stands in one must hold."""
+    """A policy condition: a comparison, nested conditions, or both. All parts must be true."""
 
     model_config = ConfigDict(serialize_by_alias=True)
 
     field: Annotated[
-        str, Field(max_length=500, description="Its path, such as webhook.url or tags.team.")
+        str,
+        Field(
+            max_length=500,
+            description=("The path of the field to compare, such as webhook.url or tags.team."),
+        ),
     ] = ""
-    operator: Annotated[Operator | None, Field(description="How it is compared.")] = None
-    value: Annotated[Any, Field(description="With what.")] = None
+    operator: Annotated[
+        Operator | None, Field(description=("The comparison to apply to the field."))
+    ] = None
+    value: Annotated[Any, Field(description="The value with which the field is compared.")] = None
     all: Annotated[
         tuple[Condition, ...],
         Field(max_length=1_000, validation_alias=AliasChoices("all", "and")),
@@ -95,25 +101,25 @@ class Condition(Checked):
     @model_validator(mode="after")
     def _says_something(self) -> Condition:
         if bool(self.field) != (self.operator is not None):
-            raise ValueError("needs a field and an operator together")
+            raise ValueError("needs both a field and an operator")
         if self.operator is not None:
             _check_value(self.operator, self.value)
         elif self.value is not None:
             raise ValueError("has a value, but no field to compare it with")
         elif not (self.all or self.any or self.not_):
-            raise ValueError("says nothing; write a field and an operator")
+            raise ValueError("is empty; specify a field and an operator")
         return self
 
     def inner(self) -> tuple[Condition, ...]:
-        """The conditions that it is made of."""
+        """Return the conditions nested directly in this one."""
         return (*self.all, *self.any, *((self.not_,) if self.not_ else ()))
 
     def fields(self) -> Iterator[str]:
-        """The paths that it looks at, in their order."""
+        """Yield the field paths that the condition reads, in order."""
         if self.field:
             yield self.field
-        for one in self.inner():
-            yield from one.fields()
+        for condition in self.inner():
+            yield from condition.fields()
 
 
 def _check_value(operator: Operator, value: Any) -> None:
@@ -123,29 +129,32 @@ def _check_value(operator: Operator, value: Any) -> None:
     elif value is None:
         raise ValueError(f"{operator} needs a value")
     elif operator in _OF_TEXT and not isinstance(value, str):
-        raise ValueError(f"{operator} compares with a text; put it in quotes")
+        raise ValueError(f"{operator} needs a string; put the value in quotes")
     elif operator in _OF_LISTS and not isinstance(value, list | tuple):
-        raise ValueError(f"{operator} compares with a list, such as [a, b]")
+        raise ValueError(f"{operator} needs a list, such as [a, b]")
     elif operator in ORDERS and (
         isinstance(value, bool) or not isinstance(value, int | float | str)
     ):
-        raise ValueError(f"{operator} compares with a number, or a text such as 30s")
+        raise ValueError(f"{operator} needs a number, or a string such as 30s")
     elif isinstance(value, float) and not isfinite(value):
-        raise ValueError(f"{value} is no number to compare with")
+        raise ValueError(f"{value} is not a finite number")
     if operator is Operator.MATCHES:
         pattern(value)
 
 
 class PolicyRule(Checked):
-    """A condition that must hold, and what is said where it does not."""
+    """A policy rule: a condition that must be true, and the message to show if it is not."""
 
     id: Annotated[str, Field(max_length=200)] = ""
     name: Annotated[str, Field(max_length=200)] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
     condition: Annotated[
-        Condition | None, Field(description="What must hold; without one nothing passes.")
+        Condition | None,
+        Field(description=("The condition that must be true. A rule without one always fails.")),
     ] = None
-    message: Annotated[str, Field(max_length=500, description="Said where it does not hold.")] = ""
+    message: Annotated[
+        str, Field(max_length=500, description=("The message shown when the rule is violated."))
+    ] = ""
 
     @field_validator("condition")
     @classmethod
@@ -156,7 +165,7 @@ class PolicyRule(Checked):
 
     @property
     def title(self) -> str:
-        """What it is called."""
+        """The rule's name, or its ID if it has no name."""
         return self.name or self.id
 
 
@@ -165,12 +174,18 @@ def _depth(condition: Condition) -> int:
 
 
 class PolicyTest(Checked):
-    """A document, and whether the policy denies it."""
+    """A test case for a policy: a document, and whether the policy should deny it."""
 
     document: dict[str, Any]
     denied: bool
     at: Annotated[
-        str, Field(description="When, as RFC 3339; some time at which the policy holds if empty.")
+        str,
+        Field(
+            description=(
+                "The RFC 3339 time at which to run the test. If empty, a time when the policy is "
+                "active is used."
+            )
+        ),
     ] = ""
 
     @field_validator("at")
@@ -184,39 +199,62 @@ Day = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
 @kind("policy", plural="policies", is_global=True, identity="id")
 class PolicySpec(Spec):
-    """What must hold for jobs, for runs, or for things of another kind."""
+    """A set of rules that jobs, runs or resources of another kind must satisfy."""
 
-    name: Annotated[str, Field(max_length=200, description="The title.")] = ""
+    name: Annotated[str, Field(max_length=200, description="The policy's title.")] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
     type: Annotated[
         str,
         Field(
-            description="What it is about: job, when one is written; execution, before each run; "
-            "or another kind, such as channel."
+            description=(
+                "What the policy checks: job, when a job is saved; execution, before each "
+                "run; or a resource kind, such as channel."
+            )
         ),
     ] = JOB
     severity: Literal["error", "warning", "info"] = "error"
     action: Annotated[
         Action,
         Field(
-            description="What becomes of what breaks a rule: deny refuses it; warn, or audit, "
-            "comes with the answer, so for runs only with those by hand; allow shows in "
-            "the preview only."
+            description=(
+                "What happens when a rule is violated. deny: the request is rejected. warn "
+                "or audit: the response includes a warning, so among runs only manual ones "
+                "show it. allow: the violation appears only in previews."
+            )
         ),
     ] = Action.DENY
     enabled: bool = True
     namespaces: Annotated[
-        tuple[str, ...], Field(max_length=1_000, description="Such as prod or team-*; all if none.")
+        tuple[str, ...],
+        Field(
+            max_length=1_000,
+            description=(
+                "The namespaces that the policy covers, such as prod or team-*. If empty, all "
+                "namespaces."
+            ),
+        ),
     ] = ()
     tags: Annotated[
-        tuple[str, ...], Field(max_length=1_000, description="Jobs with one of these: tier:1.")
+        tuple[str, ...],
+        Field(
+            max_length=1_000,
+            description=("Apply the policy only to jobs with one of these tags, such as tier:1."),
+        ),
     ] = ()
-    hours: Annotated[str, Field(description="It holds only then, such as 08:00-18:00.")] = ""
-    days: Annotated[tuple[Day, ...], Field(description="It holds only then, such as mon.")] = ()
+    hours: Annotated[
+        str, Field(description=("Apply the policy only during these hours, such as 08:00-18:00."))
+    ] = ""
+    days: Annotated[
+        tuple[Day, ...], Field(description=("Apply the policy only on these days, such as mon."))
+    ] = ()
     timezone: TimeZone = "UTC"
     stops_runs: Annotated[
         bool,
-        Field(description="Whether jobs that were written before, and break it, run no more."),
+        Field(
+            description=(
+                "Whether existing jobs that violate the policy are prevented from running."
+            )
+        ),
     ] = False
     rules: Annotated[tuple[PolicyRule, ...], Field(max_length=RULES_MAX)]
     metadata: dict[str, str] = Field(default_factory=dict)
@@ -225,10 +263,10 @@ class PolicySpec(Spec):
     @field_validator("type")
     @classmethod
     def _is_ruled(cls, text: str) -> str:
-        known = [JOB, EXECUTION, *(name for name in KINDS if name not in _UNRULED)]
-        if text not in known:
+        valid_types = [JOB, EXECUTION, *(name for name in KINDS if name not in _UNRULED)]
+        if text not in valid_types:
             raise ValueError(
-                f"{text[:40]!r} is nothing that policies are about; {one_of(text, known)}"
+                f"{text[:40]!r} is not a type that policies can cover; {one_of(text, valid_types)}"
             )
         return text
 
@@ -236,7 +274,7 @@ class PolicySpec(Spec):
     @classmethod
     def _are_some(cls, rules: tuple[PolicyRule, ...]) -> tuple[PolicyRule, ...]:
         if not rules:
-            raise ValueError("is empty; a policy has one rule or more")
+            raise ValueError("is empty; a policy needs at least one rule")
         return rules
 
     @field_validator("hours")
@@ -249,22 +287,24 @@ class PolicySpec(Spec):
     @model_validator(mode="after")
     def _fits_its_type(self) -> PolicySpec:
         if self.type not in (JOB, EXECUTION) and (self.tags or self.stops_runs):
-            raise ValueError("tags and stops_runs belong to policies about jobs")
+            raise ValueError("tags and stops_runs are only valid in policies for jobs")
         return self
 
     @property
     def is_about_jobs(self) -> bool:
-        """Whether it looks at the documents of jobs."""
+        """Whether the policy checks job documents."""
         return self.type in (JOB, EXECUTION)
 
     @property
     def rules_runs(self) -> bool:
-        """Whether it is asked before a job runs."""
+        """Whether the policy is evaluated before a job runs."""
         return self.type == EXECUTION or self.stops_runs
 
 
 def span_of(text: str) -> tuple[int, int]:
-    """The minutes of the day between which a policy holds; the second may be of the day after.
+    """Parse a policy's hours as start and end minutes of the day.
+
+    The end may fall on the following day.
 
     >>> span_of("22:00-06:00"), span_of("00:00-00:00")
     ((1320, 1800), (0, 1440))
@@ -275,15 +315,15 @@ def span_of(text: str) -> tuple[int, int]:
 
 
 def instant_of(text: str) -> Instant:
-    """The instant that a text names.
+    """Parse an RFC 3339 time into an instant.
 
     Raises:
-        ValueError: it names none.
+        ValueError: the text is not a time with a UTC offset.
     """
     try:
         moment = datetime.fromisoformat(text)
     except ValueError:
-        raise ValueError(f"{text[:40]!r} is no time; write 2027-01-01T09:00:00Z") from None
+        raise ValueError(f"{text[:40]!r} is not a time; write 2027-01-01T09:00:00Z") from None
     if moment.utcoffset() is None:
-        raise ValueError(f"{text[:40]!r} does not say its offset from UTC; end it with Z")
+        raise ValueError(f"{text[:40]!r} has no offset from UTC; end it with Z")
     return from_datetime(moment)

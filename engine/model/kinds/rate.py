@@ -1,4 +1,4 @@
-"""Rates: what the runs of some jobs cost, by a price book or by own prices."""
+"""Prices (the `rate` kind): what job runs cost, from a price book or from custom prices."""
 
 from __future__ import annotations
 
@@ -12,66 +12,106 @@ from engine.model.kinds import Spec, kind
 
 Dollars: TypeAlias = Annotated[float, Field(ge=0, le=9_000)] | None
 OWN_PRICES: Final = ("call", "cpu_hour", "gib_hour", "gb_out")
-"""What counts before the prices of a service."""
+"""The custom price fields, which override a service's published prices."""
 DISCOUNT_MIN: Final = -1_000
 _OF_USE: Final = ("cpu_hour", "gib_hour")
 
 
 @kind("rate", plural="rates", is_global=True)
 class RateSpec(Spec):
-    """What runs cost; that of a job's name counts before that of a tag, and that before others."""
+    """Prices for runs. A match by job name takes precedence over one by tag, then over the rest."""
 
     jobs: JobNames = ()
     tags: JobTags = ()
     protocols: Annotated[
         tuple[str, ...],
-        Field(max_length=100, description="Only jobs with such targets, such as container."),
+        Field(
+            max_length=100,
+            description=("Apply the prices only to jobs with these protocols, such as container."),
+        ),
     ] = ()
     service: Annotated[
         str,
         Field(
             max_length=100,
             pattern=r"^([a-z]+/[a-z0-9-]+)?$",
-            description="Whose published prices count, such as aws/lambda; see `chronosctl cost "
-            "prices`. What is priced below counts before them.",
+            description=(
+                "The service whose published prices apply, such as aws/lambda; see "
+                "`chronosctl cost prices`. Prices set in the other fields override them."
+            ),
         ),
     ] = ""
     cpus: Annotated[
-        float, Field(gt=0, le=1_024, description="Processors of a run, where its job says none.")
+        float,
+        Field(
+            gt=0,
+            le=1_024,
+            description=("The number of CPUs assumed for a run if its job specifies none."),
+        ),
     ] = 1.0
     memory: Annotated[
-        int, Field(ge=1, le=1 << 24, description="MiB of a run, where its job says none.")
+        int,
+        Field(
+            ge=1,
+            le=1 << 24,
+            description=("The memory, in MiB, assumed for a run if its job specifies none."),
+        ),
     ] = 512
     egress: Annotated[
-        float, Field(ge=0, le=1e6, description="MB that each attempt sends out of the cloud.")
+        float,
+        Field(
+            ge=0, le=1e6, description=("The data, in MB, that each attempt sends out of the cloud.")
+        ),
     ] = 0.0
-    call: Annotated[Dollars, Field(description="Dollars for each attempt.")] = None
-    cpu_hour: Annotated[Dollars, Field(description="Dollars for a processor and hour.")] = None
-    gib_hour: Annotated[Dollars, Field(description="Dollars for a GiB of memory and hour.")] = None
-    gb_out: Annotated[Dollars, Field(description="Dollars for each GB that is sent out.")] = None
+    call: Annotated[Dollars, Field(description="The price per attempt, in dollars.")] = None
+    cpu_hour: Annotated[Dollars, Field(description="The price per CPU-hour, in dollars.")] = None
+    gib_hour: Annotated[
+        Dollars, Field(description=("The price per GiB-hour of memory, in dollars."))
+    ] = None
+    gb_out: Annotated[
+        Dollars, Field(description="The price per GB of outbound data, in dollars.")
+    ] = None
     late_hour: Annotated[
         Dollars,
-        Field(description="Dollars for each hour that runs wait, for their turn or another try."),
+        Field(
+            description=(
+                "The cost, in dollars, of each hour that runs spend waiting to start or to retry."
+            )
+        ),
     ] = None
     machine_hour: Annotated[
         Dollars,
-        Field(description="Dollars for an hour of a machine that is paid whether it works or not."),
+        Field(
+            description=(
+                "The hourly price, in dollars, of a machine that is paid for even when idle."
+            )
+        ),
     ] = None
-    machines: Annotated[int, Field(ge=1, le=100_000, description="How many of them there are.")] = 1
+    machines: Annotated[
+        int,
+        Field(ge=1, le=100_000, description=("The number of machines paid for at machine_hour.")),
+    ] = 1
     at_once: Annotated[
-        int, Field(ge=1, le=10_000, description="How many runs fill one of them.")
+        int,
+        Field(
+            ge=1,
+            le=10_000,
+            description=("The number of concurrent runs that fully occupy one machine."),
+        ),
     ] = 1
     discount: Annotated[
         float,
         Field(
             ge=DISCOUNT_MIN,
             le=100,
-            description="Percent that are taken off the service's prices; below 0, where they are "
-            "higher.",
+            description=(
+                "The discount on the service's prices, in percent. A negative value is a surcharge."
+            ),
         ),
     ] = 0.0
     since: Annotated[
-        str, Field(description="The first day (UTC) on which it counts, such as 2027-01-31.")
+        str,
+        Field(description=("The first day (UTC) on which the prices apply, such as 2027-01-31.")),
     ] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -81,16 +121,17 @@ class RateSpec(Spec):
         try:
             return text and date.fromisoformat(text).isoformat()
         except ValueError:
-            raise ValueError(f"{text[:40]!r} is no day; write 2027-01-31") from None
+            raise ValueError(f"{text[:40]!r} is not a date; write 2027-01-31") from None
 
     @model_validator(mode="after")
     def _is_paid_once(self) -> Self:
         of_use = [name for name in _OF_USE if getattr(self, name) is not None]
         if self.machine_hour is not None and (self.service or of_use):
             raise ValueError(
-                f"machine_hour pays for all work; leave out {of_use[0] if of_use else 'service'}"
+                "machine_hour already covers all usage; remove "
+                f"{of_use[0] if of_use else 'service'}"
             )
         prices = (self.call, self.cpu_hour, self.gib_hour, self.late_hour, self.machine_hour)
         if not self.service and all(price is None for price in prices):
-            raise ValueError("has no price; name a service, or one of call, cpu_hour, machine_hour")
+            raise ValueError("has no price; set service, or one of call, cpu_hour, machine_hour")
         return self

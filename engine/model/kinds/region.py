@@ -1,4 +1,4 @@
-"""Regions: clusters that run the same jobs, each fire time in one of them."""
+"""Regions: clusters that share jobs, with each fire time running in one of them."""
 
 from __future__ import annotations
 
@@ -17,49 +17,65 @@ Longitude = Annotated[float, Field(ge=-180, le=180)]
 
 @kind("region", plural="regions", is_global=True, guard="admin:cluster")
 class RegionSpec(Spec):
-    """A cluster that runs jobs together with others; without a connection it is this one."""
+    """A cluster that shares jobs with other clusters; without a connection, this cluster itself."""
 
     connection: Annotated[
         ConnectionName,
         Field(
-            description="Where its nodes are, with commas between them, and an API key of it as "
-            "the password. Without one the region is this cluster itself.",
+            description=(
+                "The connection to the region. It lists the node addresses, separated by "
+                "commas, and has one of that region's API keys as its password. If empty, "
+                "the region is this cluster."
+            ),
         ),
     ] = ""
     country: Annotated[
         str,
         AfterValidator(lambda text: country_code(text) if text else ""),
         Field(
-            description="Where this cluster is, as ISO 3166 has it, such as DE. Other regions say "
-            "this and all that follows of themselves.",
+            description=(
+                "This cluster's ISO 3166 country code, such as DE. Other regions report "
+                "their own country, coordinates, capacity and priority."
+            ),
         ),
     ] = ""
-    latitude: Annotated[Latitude | None, Field(description="In degrees, such as 50.1.")] = None
-    longitude: Annotated[Longitude | None, Field(description="In degrees, such as 8.7.")] = None
+    latitude: Annotated[
+        Latitude | None, Field(description=("The region's latitude in degrees, such as 50.1."))
+    ] = None
+    longitude: Annotated[
+        Longitude | None, Field(description=("The region's longitude in degrees, such as 8.7."))
+    ] = None
     capacity: Annotated[
         int,
         Field(
             ge=0,
             le=1_000_000,
-            description="How much it can run beside the others; with 0 it only votes, so that two "
-            "others can tell which of them is cut off.",
+            description=(
+                "The region's capacity relative to other regions. With 0 it only votes, so "
+                "that two other regions can determine which of them is cut off."
+            ),
         ),
     ] = 100
     priority: Annotated[
-        int, Field(ge=0, le=1_000, description="Jobs that go by priority prefer the lowest.")
+        int,
+        Field(
+            ge=0,
+            le=1_000,
+            description=("The region's rank for priority routing. Jobs prefer the lowest value."),
+        ),
     ] = 0
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     @model_validator(mode="after")
     def _has_a_place(self) -> Self:
         if (self.latitude is None) != (self.longitude is None):
-            raise ValueError("latitude and longitude belong together")
+            raise ValueError("latitude and longitude must be set together")
         return self
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespace of its connection."""
+        """Return the namespace of the region's connection, if there is one."""
         return (self.connection.partition("/")[0],) if self.connection else ()
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Its connection."""
+        """Return the key of the region's connection, if there is one."""
         return (f"{CONNECTION}/{self.connection}",) if self.connection else ()

@@ -1,4 +1,4 @@
-"""Repositories: documents in Git that the cluster keeps to."""
+"""The `repository` resource kind: a Git repository that the cluster syncs from (GitOps)."""
 
 from __future__ import annotations
 
@@ -22,22 +22,26 @@ _URL: Final = re.compile(r"(https?|ssh)://[^\s-][^\s]*|[\w.-]+@[\w.-]+:[^\s-][^\
 
 @kind("repository", plural="repositories", is_global=True, guard="admin:cluster")
 class RepositorySpec(Spec):
-    """A Git repository whose documents the cluster keeps to."""
+    """A Git repository whose documents the cluster applies and keeps in sync (GitOps)."""
 
     url: Annotated[
         str,
         Field(
             min_length=1,
             max_length=2_000,
-            description="Such as https://git.example.com/ops/jobs.git or git@host:ops/jobs.git; "
-            "with a connection, the path there.",
+            description=(
+                "The repository's URL, such as https://git.example.com/ops/jobs.git or "
+                "git@host:ops/jobs.git. With a connection, the path on that server."
+            ),
         ),
     ]
     connection: Annotated[
         ConnectionName,
         Field(
-            description="Where a private repository is, and how to log in there: over HTTPS by a "
-            "token as the password, over SSH by a key."
+            description=(
+                "The connection with a private repository's server and credentials: a token "
+                "as the password for HTTPS, or a key for SSH."
+            )
         ),
     ] = ""
     branch: Annotated[
@@ -48,7 +52,9 @@ class RepositorySpec(Spec):
         Field(
             max_length=1_000,
             pattern=r"^[^\x00-\x1f\x7f]*$",
-            description="The folder that has the documents; without it, all of the repository.",
+            description=(
+                "The directory that contains the documents. If empty, the whole repository is read."
+            ),
         ),
     ] = ""
     namespaces: Annotated[
@@ -56,46 +62,65 @@ class RepositorySpec(Spec):
         Field(
             min_length=1,
             max_length=1_000,
-            description="Where its documents may be; * for everywhere, also outside of them.",
+            description=(
+                "The namespaces that the repository's documents may use. * allows all "
+                "namespaces and cluster-wide resources."
+            ),
         ),
     ] = ("default",)
     interval: Annotated[
-        Duration, Field(description="So often it looks for commits; a webhook tells it sooner.")
+        Duration,
+        Field(
+            description=(
+                "How often to poll the repository for commits. A webhook triggers a sync sooner."
+            )
+        ),
     ] = "1m"
     webhook: Annotated[
         Literal[""] | SenderName,
-        Field(description="Who tells of pushes, at /hooks/-/repositories/NAME."),
+        Field(
+            description=("The service that sends push notifications to /hooks/-/repositories/NAME.")
+        ),
     ] = ""
-    secret: Annotated[SecretStr, Field(description="By which the webhook is signed.")] = SecretStr(
-        ""
-    )
+    secret: Annotated[
+        SecretStr, Field(description=("The secret with which the push webhook is signed."))
+    ] = SecretStr("")
     signers: Annotated[
         str,
         Field(
             max_length=100_000,
-            description="Only commits that one of these has signed over SSH, each as in "
-            "allowed_signers: ann@example.com ssh-ed25519 AAAA...",
+            description=(
+                "Accept only commits signed with one of these SSH keys, in allowed_signers "
+                "format: ann@example.com ssh-ed25519 AAAA..."
+            ),
         ),
     ] = ""
     forge: Annotated[
         Literal["", "github", "gitlab", "gitea"],
         Field(
-            description="Whose pull requests say what they would change here, in a status and a "
-            "comment; by the token of the connection."
+            description=(
+                "The Git hosting service on whose pull requests Chronos previews the "
+                "changes, as a status and a comment. It uses the connection's token."
+            )
         ),
     ] = ""
     forge_connection: Annotated[
         ConnectionName,
         Field(
-            description="Where that is, and its token, if `connection` does not say it: over SSH, "
-            "or below a path.",
+            description=(
+                "The connection with the hosting service's address and token, if "
+                "`connection` does not provide them because it uses SSH or the service is "
+                "under a path."
+            ),
         ),
     ] = ""
     drift: Annotated[
         Literal["heal", "report", "offer"],
         Field(
-            description="heal: what others change is set back. report: it is shown. offer: a pull "
-            "request says it in Git."
+            description=(
+                "What to do about changes made outside Git. heal: revert them. report: only "
+                "show them. offer: open a pull request with them."
+            )
         ),
     ] = "heal"
     removals: Annotated[
@@ -103,7 +128,10 @@ class RepositorySpec(Spec):
         Field(
             ge=0,
             le=10_000,
-            description="Where a commit removes more things, or more than 5 %, a person is asked.",
+            description=(
+                "The most resources that a commit may remove without a user's confirmation. "
+                "Removing more than 5 % also needs confirmation."
+            ),
         ),
     ] = 10
     enabled: bool = True
@@ -113,33 +141,35 @@ class RepositorySpec(Spec):
     @classmethod
     def _is_a_repository(cls, url: str) -> str:
         if not _URL.fullmatch(url):
-            raise ValueError("begins with https://, ssh:// or user@host:")
+            raise ValueError("must begin with https://, ssh:// or user@host:")
         if redacted_url(url) != url and url.startswith("http"):
-            raise ValueError("holds credentials; write them in a connection")
+            raise ValueError("contains credentials; put them in a connection instead")
         return url
 
     @field_validator("path")
     @classmethod
     def _is_within(cls, path: str) -> str:
         if ".." in path.split("/"):
-            raise ValueError("leaves the repository; leave out ..")
+            raise ValueError("must not contain '..', which would lead outside the repository")
         return path.strip("/")
 
     @field_validator("interval")
     @classmethod
     def _is_long_enough(cls, text: str) -> str:
         if parse_duration(text or "0s") < INTERVAL_US_MIN:
-            raise ValueError("is 1s or more")
+            raise ValueError("must be at least 1s")
         return text
 
     @model_validator(mode="after")
     def _says_where(self) -> Self:
         if self.url.startswith("/") != bool(self.connection):
-            raise ValueError("with a connection, url is the path there: /ops/jobs.git")
+            raise ValueError(
+                "with a connection, url must be a path on that server, such as /ops/jobs.git"
+            )
         if bool(self.webhook) != bool(self.secret.get_secret_value()):
-            raise ValueError("webhook and secret belong together")
+            raise ValueError("webhook and secret must be set together")
         if self.forge and not (self.forge_connection or self.connection):
-            raise ValueError("forge needs the token of a connection")
+            raise ValueError("forge needs a connection that provides its token")
         if self.drift == "offer" and not self.forge:
             raise ValueError("drift: offer needs forge: github, gitlab or gitea")
         if self.forge_connection and not self.forge:
@@ -148,13 +178,13 @@ class RepositorySpec(Spec):
 
     @property
     def connections(self) -> tuple[str, ...]:
-        """All that it names."""
+        """The connections that the repository refers to."""
         return tuple(filter(None, dict.fromkeys((self.connection, self.forge_connection))))
 
     def uses(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces of its connections."""
-        return tuple(one.partition("/")[0] for one in self.connections)
+        """Return the namespaces of the repository's connections."""
+        return tuple(connection.partition("/")[0] for connection in self.connections)
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Its connections."""
-        return tuple(f"{CONNECTION}/{one}" for one in self.connections)
+        """Return the keys of the repository's connections."""
+        return tuple(f"{CONNECTION}/{connection}" for connection in self.connections)

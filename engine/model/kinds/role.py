@@ -1,4 +1,4 @@
-"""Roles: permissions under a name."""
+"""Roles: named sets of permissions."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from engine.model.permission import OWN, VERBS, covers
 
 
 def permissions() -> frozenset[str]:
-    """Everything that can be permitted."""
-    own = {f"{subject}:{verb}" for subject, verbs in OWN.items() for verb in verbs.split()}
-    return frozenset(own | {one.permission(verb) for one in KINDS.values() for verb in VERBS})
+    """Return all permissions that a role can grant."""
+    built_in = {f"{subject}:{verb}" for subject, verbs in OWN.items() for verb in verbs.split()}
+    return frozenset(
+        built_in
+        | {resource_kind.permission(verb) for resource_kind in KINDS.values() for verb in VERBS}
+    )
 
 
 def _is_known(pattern: str) -> str:
-    if not any(covers(pattern, one) for one in permissions()):
-        raise ValueError(f"{pattern[:60]!r} permits nothing; write job:read, job:* or *")
+    if not any(covers(pattern, permission) for permission in permissions()):
+        raise ValueError(f"{pattern[:60]!r} matches no permission; write job:read, job:* or *")
     return pattern
 
 
@@ -27,21 +30,43 @@ Patterns = Annotated[tuple[Annotated[str, AfterValidator(_is_known)], ...], Fiel
 
 @kind("role", plural="roles", is_global=True, guard="admin:roles")
 class RoleSpec(Spec):
-    """What those who have it may do."""
+    """A named set of permissions that can be given to users and API keys."""
 
     description: Annotated[str, Field(max_length=2_000)] = ""
-    permissions: Annotated[Patterns, Field(description="Such as job:read, job:* or *.")] = ()
-    denied: Annotated[Patterns, Field(description="Refused, whatever other roles say.")] = ()
+    permissions: Annotated[
+        Patterns,
+        Field(description=("The permissions that the role grants, such as job:read, job:* or *.")),
+    ] = ()
+    denied: Annotated[
+        Patterns,
+        Field(
+            description=("The permissions that the role denies, even if another role grants them.")
+        ),
+    ] = ()
     tags: Annotated[
-        tuple[str, ...], Field(description="Only for jobs with one of these, such as team:data.")
+        tuple[str, ...],
+        Field(
+            description=("Apply the role only to jobs with one of these tags, such as team:data.")
+        ),
     ] = ()
     not_own: Annotated[
-        Patterns, Field(description="Not for what one wrote last oneself: job:enable.")
+        Patterns,
+        Field(
+            description=(
+                "Permissions, such as job:enable, that users may not use on anything that they "
+                "last edited themselves."
+            )
+        ),
     ] = ()
 
     @model_validator(mode="after")
     def _reads_whole_namespaces(self) -> RoleSpec:
-        readable = (one for one in permissions() if one.endswith(":read"))
-        if self.tags and any(covers(own, one) for one in readable for own in self.permissions):
-            raise ValueError("tags bound what changes jobs; who reads, reads whole namespaces")
+        readable = (permission for permission in permissions() if permission.endswith(":read"))
+        if self.tags and any(
+            covers(pattern, permission) for permission in readable for pattern in self.permissions
+        ):
+            raise ValueError(
+                "a role with tags cannot have read permissions, because those apply to whole "
+                "namespaces"
+            )
         return self

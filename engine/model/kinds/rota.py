@@ -1,4 +1,4 @@
-"""Rotas: who is on call."""
+"""On-call schedules (the `rota` kind): which notification channel is on call when."""
 
 from __future__ import annotations
 
@@ -21,26 +21,41 @@ TURN_US_MIN: Final = 3_600_000_000
 
 @kind("rota", plural="rotas")
 class RotaSpec(Spec):
-    """Who is on call: channels in turn. Rules name it as `@NAME` where a channel may stand."""
+    """An on-call schedule of channels. Alert rules use it as `@NAME` instead of a channel."""
 
     channels: Annotated[
         Names,
-        Field(min_length=1, description="In their order.", json_schema_extra=names("channel")),
+        Field(
+            min_length=1,
+            description=("The notification channels, in the order in which they go on call."),
+            json_schema_extra=names("channel"),
+        ),
     ]
-    turn: Annotated[Duration, Field(description="How long each is on call.")] = "7d"
+    turn: Annotated[Duration, Field(description="How long each channel stays on call.")] = "7d"
     since: Annotated[
-        str, Field(description="When the first began, on the zone's clock: 2026-12-21 09:00.")
+        str,
+        Field(
+            description=(
+                "When the first shift began, as local time in the schedule's time zone: "
+                "2026-12-21 09:00."
+            )
+        ),
     ]
     timezone: TimeZone = "UTC"
     instead: Annotated[
-        dict[str, str], Field(description="Who takes over on a day, such as 2026-12-24: ann.")
+        dict[str, str],
+        Field(
+            description=(
+                "Overrides that put another channel on call for a day, such as 2026-12-24: ann."
+            )
+        ),
     ] = Field(default_factory=dict)
 
     @field_validator("turn")
     @classmethod
     def _is_long(cls, text: str) -> str:
         if not text or parse_duration(text) < TURN_US_MIN:
-            raise ValueError("is an hour or more, such as 7d")
+            raise ValueError("must be at least an hour, such as 7d")
         return text
 
     @field_validator("since")
@@ -56,15 +71,15 @@ class RotaSpec(Spec):
             try:
                 date.fromisoformat(day)
             except ValueError:
-                raise ValueError(f"{day[:40]!r} is no date; write 2026-12-24") from None
+                raise ValueError(f"{day[:40]!r} is not a date; write 2026-12-24") from None
         return given
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The channels."""
+        """Return the keys of the channels in the on-call schedule."""
         return channel_keys((*self.channels, *self.instead.values()), namespace)
 
     def on_call(self, at: Instant) -> str:
-        """The name of the channel that is on call at an instant.
+        """Return the name of the channel that is on call at an instant.
 
         >>> rota = RotaSpec(channels=("ann", "bob"), since="1970-01-01 09:00")
         >>> rota.on_call(0), rota.on_call(8 * 86_400_000_000)
@@ -80,7 +95,9 @@ def _wall_us(text: str) -> int:
     try:
         moment = datetime.fromisoformat(text.strip())
     except ValueError:
-        raise ValueError(f"{text[:40]!r} is no date and time; write 2026-12-21 09:00") from None
+        raise ValueError(f"{text[:40]!r} is not a date and time; write 2026-12-21 09:00") from None
     if moment.tzinfo is not None:
-        raise ValueError("has an offset; it is on the clock of timezone")
+        raise ValueError(
+            "must not have a UTC offset; it is local time in the zone that timezone names"
+        )
     return from_datetime(moment.replace(tzinfo=UTC))

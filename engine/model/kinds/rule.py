@@ -1,4 +1,4 @@
-"""Rules: who is told what."""
+"""Alert rules: which problems are reported to which notification channels."""
 
 from __future__ import annotations
 
@@ -21,62 +21,100 @@ from engine.timing.zones import find_zone
 
 _TIME: Final = re.compile(r"\s*([01]?\d|2[0-3]):([0-5]\d)\s*")
 _ASKED_FOR: Final = (AlertKind.FINDING, AlertKind.FORECAST)
-"""What is only reported by a rule that names it."""
-_USUAL: Final = tuple(one for one in AlertKind if one not in _ASKED_FOR)
+"""The alert types that are reported only if a rule lists them explicitly."""
+_USUAL: Final = tuple(alert_kind for alert_kind in AlertKind if alert_kind not in _ASKED_FOR)
 
 
 @kind("rule", plural="rules")
 class RuleSpec(Spec):
-    """Who is told what; where no job is named, it is about all of them and the cluster."""
+    """An alert rule that routes problems to channels; by default for all jobs and the cluster."""
 
     on: Annotated[
         tuple[AlertKind, ...],
         Field(
-            description="What is reported; `finding` and `forecast` only where they are named. "
-            "`not_done` goes by done_by, `long` by longer_than, `budget` by objective. "
-            "`experiment` is for failures that a chaos experiment injected."
+            description=(
+                "The types of alerts to report. `finding` (anomalies) and `forecast` are "
+                "reported only if listed. `not_done` uses done_by, `long` uses longer_than, "
+                "and `budget` uses objective. `experiment` is for failures that a chaos "
+                "experiment injected."
+            )
         ),
     ] = _USUAL
     jobs: JobNames = ()
     tags: JobTags = ()
-    after: Annotated[int, Field(ge=1, le=1_000, description="Failures in a row.")] = 1
-    done_by: Annotated[str, Field(description="When each day they must have run well.")] = ""
+    after: Annotated[
+        int,
+        Field(
+            ge=1, le=1_000, description=("The number of consecutive failures that raises an alert.")
+        ),
+    ] = 1
+    done_by: Annotated[
+        str, Field(description=("The time of day by which the jobs must have succeeded each day."))
+    ] = ""
     probability: Annotated[
         float,
-        Field(ge=1, le=100, description="Percent from which a `forecast` says it will be later."),
+        Field(
+            ge=1,
+            le=100,
+            description=(
+                "The probability of missing done_by, in percent, at which a `forecast` alert is "
+                "raised."
+            ),
+        ),
     ] = 50.0
-    longer_than: Annotated[Duration, Field(description="How long a run may take, such as 30m.")] = (
-        ""
-    )
+    longer_than: Annotated[
+        Duration,
+        Field(
+            description=("How long a run may take before a `long` alert is raised, such as 30m.")
+        ),
+    ] = ""
     objective: Annotated[
         float,
-        Field(ge=0, lt=100, description="Percent of 30 days' runs that must go well: 99.5."),
+        Field(
+            ge=0,
+            lt=100,
+            description=("The percentage of runs that must succeed over 30 days, such as 99.5."),
+        ),
     ] = 0.0
     quiet: Annotated[
         str,
         Field(
-            description="When nobody is told, such as 22:00-07:00; what lasts is told afterwards."
+            description=(
+                "Quiet hours without notifications, such as 22:00-07:00. Problems that "
+                "persist are reported afterwards."
+            )
         ),
     ] = ""
     timezone: TimeZone = "UTC"
     channels: Annotated[
         Names,
         Field(
-            description="Or rotas, as @NAME; if none is, those of `default` and of the jobs.",
+            description=(
+                "The channels to notify, or on-call schedules as @NAME. If empty, the "
+                "channels in `default` and in the jobs' namespaces."
+            ),
             json_schema_extra=names("channel", "@rota"),
         ),
     ] = ()
-    escalate_after: Annotated[Duration, Field(description="Unless somebody answers in time.")] = ""
+    escalate_after: Annotated[
+        Duration,
+        Field(description=("Escalate an incident if it is not acknowledged within this time.")),
+    ] = ""
     escalate_to: Annotated[
         Names,
         Field(
-            description="Channels that hear of it then.",
+            description="The channels to notify when an incident is escalated.",
             json_schema_extra=names("channel", "@rota"),
         ),
     ] = ()
     remind_every: Annotated[
         Duration,
-        Field(description="Repeat the notification until the incident is acknowledged: 4h."),
+        Field(
+            description=(
+                "How often to repeat the notification until the incident is acknowledged, such "
+                "as 4h."
+            )
+        ),
     ] = ""
     enabled: bool = True
 
@@ -100,31 +138,37 @@ class RuleSpec(Spec):
     @model_validator(mode="after")
     def _foretells_something(self) -> RuleSpec:
         if AlertKind.FORECAST in self.on and not self.done_by:
-            raise ValueError("a forecast needs done_by: when they must be done")
+            raise ValueError(
+                "a forecast needs done_by, the time by which the jobs must have finished"
+            )
         return self
 
     @model_validator(mode="after")
     def _escalates_somewhere(self) -> RuleSpec:
         if bool(self.escalate_after) != bool(self.escalate_to):
-            raise ValueError("escalate_after and escalate_to belong together")
+            raise ValueError("escalate_after and escalate_to must be set together")
         return self
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """The channels."""
+        """Return the keys of the channels that the alert rule notifies."""
         return channel_keys((*self.channels, *self.escalate_to), namespace)
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """Those of its jobs; all, where it may be about any."""
-        places = {text.rpartition("/")[0] for text in self.jobs}
-        is_open = self.tags or not places or any(not NAME.fullmatch(one) for one in places)
-        return ("",) if is_open else tuple(sorted(places))
+        """Return the namespaces of the rule's jobs, or "" for all if it could match any job."""
+        namespaces = {text.rpartition("/")[0] for text in self.jobs}
+        is_open = (
+            self.tags
+            or not namespaces
+            or any(not NAME.fullmatch(job_namespace) for job_namespace in namespaces)
+        )
+        return ("",) if is_open else tuple(sorted(namespaces))
 
     def covers(self, job: Job) -> bool:
-        """Whether it is about a job."""
+        """Return whether the alert rule applies to a job."""
         return selects(self.jobs, self.tags, job.id, f"{job.namespace}/{job.name}", job.spec.tags)
 
     def is_quiet(self, at: Instant) -> bool:
-        """Whether nobody is to be told at an instant."""
+        """Return whether an instant falls in the alert rule's quiet hours."""
         if not self.quiet:
             return False
         minute = wall_at(find_zone(self.timezone), at) // MINUTE_US % 1440
@@ -132,28 +176,28 @@ class RuleSpec(Spec):
 
 
 def minute_of(text: str) -> int:
-    """The minute of the day.
+    """Parse a time of day as minutes since midnight.
 
     >>> minute_of("03:05")
     185
 
     Raises:
-        ValueError: the text is no time of day.
+        ValueError: the text is not a time of day.
     """
-    found = _TIME.fullmatch(text)
-    if found is None:
-        raise ValueError(f"{text[:40]!r} is no time of day; write 03:00")
-    return int(found[1]) * 60 + int(found[2])
+    match = _TIME.fullmatch(text)
+    if match is None:
+        raise ValueError(f"{text[:40]!r} is not a time of day; write 03:00")
+    return int(match[1]) * 60 + int(match[2])
 
 
 def span_of(text: str) -> tuple[int, int]:
-    """The minutes of the day of a span such as 22:00-07:00."""
+    """Parse a span such as 22:00-07:00 as start and end minutes of the day."""
     first, _, last = text.partition("-")
     return minute_of(first), minute_of(last)
 
 
 def is_within(minute: int, span: tuple[int, int]) -> bool:
-    """Whether a minute of the day lies in a span, which may go on after midnight.
+    """Return whether a minute of the day is in a span, which may cross midnight.
 
     >>> is_within(30, (22 * 60, 7 * 60)), is_within(12 * 60, (22 * 60, 7 * 60))
     (True, False)
@@ -163,10 +207,10 @@ def is_within(minute: int, span: tuple[int, int]) -> bool:
 
 
 def channel_keys(names: tuple[str, ...], namespace: str) -> tuple[str, ...]:
-    """The keys of channels, and of rotas as `@NAME`, as somebody in a namespace names them."""
+    """Return the keys of channels and `@NAME` on-call schedules named from a namespace."""
 
     def key(written: str) -> str:
-        place, _, name = written.removeprefix("@").rpartition("/")
-        return key_of("rota" if written.startswith("@") else "channel", place or namespace, name)
+        prefix, _, name = written.removeprefix("@").rpartition("/")
+        return key_of("rota" if written.startswith("@") else "channel", prefix or namespace, name)
 
     return tuple(map(key, names))

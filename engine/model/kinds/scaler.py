@@ -1,4 +1,4 @@
-"""Scalers: how many workers jobs need, and who is told."""
+"""Autoscalers (the `scaler` kind): how many workers jobs need, and where to apply that number."""
 
 from __future__ import annotations
 
@@ -18,72 +18,112 @@ EVERYWHERE: Final = "*"
 NAMES_MAX: Final = 100
 WORKERS_MAX: Final = 100_000
 BOUNDS: Final = {"wait": "1h", "startup": "30m", "cooldown": "1h"}
-"""The longest that these may be."""
+"""The maximum value of each duration field of an autoscaler."""
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
 Text = Annotated[str, Field(min_length=1, max_length=200)]
 
 
 @kind("scaler", plural="scalers")
 class ScalerSpec(Connected, Spec):
-    """Says how many workers jobs need, and has them there when they are needed."""
+    """An autoscaler, which computes how many workers jobs need and scales them in time."""
 
     namespaces: Annotated[
         tuple[Text, ...],
         Field(
             max_length=NAMES_MAX,
-            description="Whose jobs the workers serve; * for all, and without any those of its "
-            "own.",
+            description=(
+                "The namespaces whose jobs the workers serve, or * for all. If empty, the "
+                "autoscaler's own namespace."
+            ),
         ),
     ] = ()
     tags: Annotated[
         tuple[Text, ...],
-        Field(max_length=NAMES_MAX, description="Only jobs with one of these: pool:etl."),
+        Field(
+            max_length=NAMES_MAX,
+            description=("Count only jobs with one of these tags, such as pool:etl."),
+        ),
     ] = ()
     target: Annotated[
         str,
         Field(
             max_length=500,
-            description="Only jobs that call this, as the page Targets names it, such as "
-            "etl.example.com:443.",
+            description=(
+                "Count only jobs that call this target, as named on the Targets page, such "
+                "as etl.example.com:443."
+            ),
         ),
     ] = ""
     strategy: Annotated[
         Literal["predictive", "reactive", "scheduled", "cost_optimized"],
         Field(
-            description="What the number follows: the plan, and more where more runs than "
-            "foreseen; what runs and waits; the plan alone; or the plan as far as it is worth its "
-            "price."
+            description=(
+                "How the worker count is computed. predictive: from the forecast, with more "
+                "if the load exceeds it. reactive: from running and waiting runs. scheduled: "
+                "from the forecast alone. cost_optimized: from the forecast, as far as "
+                "workers are worth their price."
+            )
         ),
     ] = "predictive"
     runs_per_worker: Annotated[
-        int, Field(ge=1, le=100_000, description="So many runs a worker takes at once.")
+        int,
+        Field(
+            ge=1,
+            le=100_000,
+            description=("The number of runs that one worker handles concurrently."),
+        ),
     ] = 1
     min_workers: Annotated[int, Field(ge=0, le=WORKERS_MAX)] = 0
     max_workers: Annotated[int, Field(ge=1, le=WORKERS_MAX)] = 100
     wait: Annotated[
         Duration,
-        Field(description="How long a run may wait for a worker, up to 1h; short runs share one."),
+        Field(
+            description=(
+                "How long a run may wait for a worker, up to 1h. This lets short runs share a "
+                "worker."
+            )
+        ),
     ] = "1m"
     startup: Annotated[
-        Duration, Field(description="How long a worker takes to be there, up to 30m.")
+        Duration, Field(description="How long a worker takes to start, up to 30m.")
     ] = "1m"
     cooldown: Annotated[
         Duration,
-        Field(description="A worker is kept that is needed again within this time, up to 1h."),
+        Field(
+            description=(
+                "Keep an idle worker if it will be needed again within this time, up to 1h."
+            )
+        ),
     ] = "5m"
     price: Annotated[
-        float, Field(ge=0, le=1e6, description="Of a worker for an hour, for cost_optimized.")
+        float,
+        Field(
+            ge=0,
+            le=1e6,
+            description=(
+                "The price of one worker for an hour, used by the cost_optimized strategy."
+            ),
+        ),
     ] = 0.0
     wait_price: Annotated[
         float,
-        Field(ge=0, le=1e6, description="What it costs when a run waits for an hour, likewise."),
+        Field(
+            ge=0,
+            le=1e6,
+            description=(
+                "The cost of one run waiting for an hour, used by the cost_optimized strategy."
+            ),
+        ),
     ] = 1.0
     connection: Annotated[
         str,
         Field(
             max_length=257,
-            description="Of the Kubernetes API, or of the server that is told. Without one, and "
-            "without a url, the number is there for KEDA and for whoever asks.",
+            description=(
+                "The connection to the Kubernetes API, or to the server that receives the "
+                "worker count. Without a connection or url, the count is only published for "
+                "KEDA and other clients to query."
+            ),
             json_schema_extra=names("connection"),
         ),
     ] = ""
@@ -91,7 +131,7 @@ class ScalerSpec(Connected, Spec):
         str,
         Field(
             pattern=rf"^({_NAME}/(deployments|statefulsets|replicasets)/{_NAME})?$",
-            description="What is scaled in Kubernetes, such as etl/deployments/worker.",
+            description="The Kubernetes workload to scale, such as etl/deployments/worker.",
         ),
     ] = ""
     url: Annotated[
@@ -99,10 +139,15 @@ class ScalerSpec(Connected, Spec):
         Field(
             max_length=2_000,
             pattern=r"^\S*$",
-            description="Where each new number is posted to; with a connection, a path at it.",
+            description=(
+                "The URL to which each new worker count is posted. With a connection, a path "
+                "on that server."
+            ),
         ),
     ] = ""
-    enabled: Annotated[bool, Field(description="Whether anybody is told.")] = True
+    enabled: Annotated[
+        bool, Field(description="Whether the autoscaler applies its worker count.")
+    ] = True
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     @field_validator(*BOUNDS)
@@ -117,14 +162,16 @@ class ScalerSpec(Connected, Spec):
     @classmethod
     def _is_name(cls, text: str) -> str:
         if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            raise ValueError(f"{text[:40]!r} is no connection; write NAME, or NAMESPACE/NAME")
+            raise ValueError(
+                f"{text[:40]!r} is not a valid connection name; write NAME, or NAMESPACE/NAME"
+            )
         return text
 
     @field_validator("url")
     @classmethod
     def _has_no_credentials(cls, url: str) -> str:
         if redacted_url(url) != url:
-            raise ValueError("holds credentials; write them in a connection")
+            raise ValueError("contains credentials; put them in a connection instead")
         return url
 
     @model_validator(mode="after")
@@ -135,7 +182,8 @@ class ScalerSpec(Connected, Spec):
             self.wait_price * self.runs_per_worker
         ):
             raise ValueError(
-                "cost_optimized needs a price, and it is below what the waiting of its runs costs"
+                "cost_optimized needs a price that is above 0 and below wait_price times "
+                "runs_per_worker"
             )
         return self
 
@@ -144,18 +192,20 @@ class ScalerSpec(Connected, Spec):
         if self.workload and (self.url or not self.connection):
             raise ValueError("workload needs the connection of a Kubernetes API, and no url")
         if self.connection and not (self.workload or self.url):
-            raise ValueError("connection needs a workload, or the path that is told as url")
+            raise ValueError(
+                "connection needs a workload to scale, or a path in url to post the worker count to"
+            )
         if self.url and self.connection == "" and not self.url.startswith(("http://", "https://")):
-            raise ValueError("url begins with https:// where there is no connection")
+            raise ValueError("url must begin with https:// unless a connection is set")
         return self
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces of its jobs."""
+        """Return the namespaces whose jobs the autoscaler counts."""
         return ("",) if EVERYWHERE in self.namespaces else self.namespaces or (namespace,)
 
     def covers(self, job: Job, namespace: str) -> bool:
-        """Whether its workers run a job, itself being in a namespace; whatever that calls."""
-        places = self.namespaces or (namespace,)
-        if job.namespace not in places and EVERYWHERE not in places:
+        """Return whether an autoscaler in `namespace` serves a job, ignoring the job's target."""
+        namespaces = self.namespaces or (namespace,)
+        if job.namespace not in namespaces and EVERYWHERE not in namespaces:
             return False
-        return not self.tags or any(has_tag(job.spec.tags, split_tag(one)) for one in self.tags)
+        return not self.tags or any(has_tag(job.spec.tags, split_tag(tag)) for tag in self.tags)

@@ -1,4 +1,4 @@
-"""Schemas: what events of some types look like."""
+"""Event schemas: the required structure of events of given types."""
 
 from __future__ import annotations
 
@@ -14,20 +14,25 @@ TYPES_MAX: Final = 100
 
 @kind("schema", plural="schemas", is_global=True)
 class SchemaSpec(Spec):
-    """What the data of events looks like: others of their types are refused."""
+    """A JSON Schema for the data of some event types. Events that do not match are rejected."""
 
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             min_length=1,
             max_length=TYPES_MAX,
-            description="Events of these types, such as com.example.order.*.",
+            description=(
+                "The event types to which the schema applies, such as com.example.order.*."
+            ),
         ),
     ]
     definition: Annotated[
         dict[str, Any],
         Field(
-            description="A JSON Schema of their `data`, such as {type: object, required: [total]}."
+            description=(
+                "The JSON Schema for each event's `data`, such as {type: object, required: "
+                "[total]}."
+            )
         ),
     ]
     description: Annotated[str, Field(max_length=2_000)] = ""

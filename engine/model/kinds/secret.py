@@ -1,4 +1,4 @@
-"""Secrets: values that jobs name, and that nobody is shown."""
+"""Secrets: values that jobs refer to by name, and that are never shown."""
 
 from __future__ import annotations
 
@@ -15,16 +15,18 @@ HOSTS_MAX: Final = 100
 
 @kind("secret", plural="secrets")
 class SecretSpec(Spec):
-    """A value that a job's target needs: the job says `${secret:NAME}`."""
+    """A confidential value for a job's target. Jobs refer to it as `${secret:NAME}`."""
 
-    value: Annotated[SecretStr, Field(description="Written, and never shown.")]
+    value: Annotated[SecretStr, Field(description="The secret's value. Write-only.")]
     description: Annotated[str, Field(max_length=2_000)] = ""
     hosts: Annotated[
         tuple[str, ...],
         Field(
             max_length=HOSTS_MAX,
-            description="Where it may be sent, such as api.example.com, *.example.com or "
-            "10.0.0.1:8443; anywhere if none is named.",
+            description=(
+                "The hosts to which the secret may be sent, such as api.example.com, "
+                "*.example.com or 10.0.0.1:8443. If empty, any host."
+            ),
         ),
     ] = ()
 

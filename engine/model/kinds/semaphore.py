@@ -1,4 +1,4 @@
-"""Semaphores: what only so many runs may use at once."""
+"""Semaphores: limits on how many runs may use something at the same time."""
 
 from __future__ import annotations
 
@@ -11,9 +11,17 @@ from engine.model.kinds import Spec, kind
 
 @kind("semaphore", plural="semaphores")
 class SemaphoreSpec(Spec):
-    """What only so many runs may use at once; jobs name it under `semaphores`."""
+    """A limit on concurrent runs, shared by all jobs that list it under `semaphores`."""
 
     permits: Annotated[
-        int, Field(ge=1, le=100_000, description="How many runs; 1 lets them run one by one.")
+        int,
+        Field(
+            ge=1,
+            le=100_000,
+            description=(
+                "The number of runs that may hold the semaphore at once. With 1, they run one at "
+                "a time."
+            ),
+        ),
     ] = 1
     description: Annotated[str, Field(max_length=2_000)] = ""

@@ -1,4 +1,4 @@
-"""Subscriptions: programs to which events are delivered."""
+"""Event subscriptions: external programs to which events are delivered."""
 
 from __future__ import annotations
 
@@ -19,35 +19,49 @@ EVERYWHERE: Final = "*"
 
 @kind("subscription", plural="subscriptions")
 class SubscriptionSpec(Connected, Spec):
-    """Delivers events to a program: over HTTP, or through a broker."""
+    """A subscription that delivers events to a program over HTTP or through a message broker."""
 
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             min_length=1,
             max_length=TYPES_MAX,
-            description="Of which types, such as com.example.order.*; the cluster's own begin with "
-            "chronos., such as chronos.job.failed.",
+            description=(
+                "The event types to deliver, such as com.example.order.*. The cluster's own "
+                "types begin with chronos., such as chronos.job.failed."
+            ),
         ),
     ]
     filter: Annotated[
         Expression,
-        Field(max_length=LENGTH_MAX, description="Which of them, in CEL: event.data.total > 100."),
+        Field(
+            max_length=LENGTH_MAX,
+            description=(
+                "A CEL expression that selects the events to deliver, such as event.data.total > "
+                "100."
+            ),
+        ),
     ] = ""
     namespaces: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=128)], ...],
         Field(
             max_length=TYPES_MAX,
-            description="Whose runs and findings, where these are wanted; * for all and the "
-            "cluster, and without any those of its own.",
+            description=(
+                "The namespaces whose run and anomaly events are delivered, if those types "
+                "are selected. * includes all namespaces and cluster events. If empty, the "
+                "subscription's own namespace."
+            ),
         ),
     ] = ()
     key: Annotated[
         Expression,
         Field(
             max_length=LENGTH_MAX,
-            description="Events for which this is equal arrive one after the other, such as "
-            "event.data.customer. Without it, several arrive at once.",
+            description=(
+                "An expression, such as event.data.customer, that orders delivery: events "
+                "with the same value are delivered one at a time. Without it, events are "
+                "delivered concurrently."
+            ),
         ),
     ] = ""
     url: Annotated[
@@ -55,20 +69,25 @@ class SubscriptionSpec(Connected, Spec):
         Field(
             max_length=2_000,
             pattern=r"^(https?://[^\s]+)?$",
-            description="Where each event is posted to.",
+            description="The URL to which each event is posted.",
         ),
     ] = ""
     secret: Annotated[
         SecretStr,
         Field(
-            description="By which what is posted is signed, as in Standard Webhooks: whsec_ and a "
-            "key in base64."
+            description=(
+                "The secret that signs each request, in Standard Webhooks format: whsec_ "
+                "followed by a base64 key."
+            )
         ),
     ] = SecretStr("")
     connection: Annotated[
         str,
         Field(
-            description="Or a server: Kafka, NATS, RabbitMQ, Redis, MQTT, or HTTP with a login.",
+            description=(
+                "The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, "
+                "Redis, MQTT, or authenticated HTTP."
+            ),
             json_schema_extra=names("connection"),
         ),
     ] = ""
@@ -77,8 +96,10 @@ class SubscriptionSpec(Connected, Spec):
         Field(
             max_length=500,
             pattern=r"^[^\x00-\x1f\x7f]*$",
-            description="Where to there: a topic (Kafka, MQTT), a subject (NATS), a queue "
-            "(RabbitMQ), a stream (Redis) or a path, such as /events (HTTP).",
+            description=(
+                "The destination on the connection: a topic (Kafka, MQTT), a subject (NATS), "
+                "a queue (RabbitMQ), a stream (Redis) or a path such as /events (HTTP)."
+            ),
         ),
     ] = ""
     retries: Annotated[
@@ -86,11 +107,19 @@ class SubscriptionSpec(Connected, Spec):
         Field(
             ge=0,
             le=100,
-            description="So often an event is sent again that is refused, before it is given up.",
+            description=(
+                "How many times a rejected event is retried before its delivery is abandoned."
+            ),
         ),
     ] = 10
     enabled: Annotated[
-        bool, Field(description="While it is off, events wait for it in the history.")
+        bool,
+        Field(
+            description=(
+                "Whether events are delivered. While the subscription is disabled, they wait in "
+                "the history."
+            )
+        ),
     ] = True
     description: Annotated[str, Field(max_length=2_000)] = ""
 
@@ -98,7 +127,7 @@ class SubscriptionSpec(Connected, Spec):
     @classmethod
     def _is_name(cls, text: str, about: ValidationInfo) -> str:
         if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            reason = f"{text[:40]!r} is no name of a {about.field_name}"
+            reason = f"{text[:40]!r} is not a valid {about.field_name} name"
             raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
         return text
 
@@ -106,31 +135,34 @@ class SubscriptionSpec(Connected, Spec):
     @classmethod
     def _has_no_credentials(cls, url: str) -> str:
         if redacted_url(url) != url:
-            raise ValueError("holds credentials; write them in a connection")
+            raise ValueError("contains credentials; put them in a connection instead")
         return url
 
     @model_validator(mode="after")
     def _leads_somewhere(self) -> Self:
         if bool(self.url) == bool(self.connection):
-            raise ValueError("needs one of url and connection")
+            raise ValueError("needs exactly one of url and connection")
         if self.topic and not self.connection:
-            raise ValueError("topic belongs to a connection")
+            raise ValueError("topic is only valid with a connection")
         if self.secret.get_secret_value() and not self.url:
-            raise ValueError("secret belongs to a url; a connection has its own")
+            raise ValueError(
+                "secret is only valid with a url; a connection has its own credentials"
+            )
         return self
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """The namespaces of whose runs it tells."""
-        if not any(one.startswith(OWN) for one in self.event_types):
+        """Return the namespaces about whose runs the subscription delivers events."""
+        if not any(event_type.startswith(OWN) for event_type in self.event_types):
             return ()
         return ("",) if EVERYWHERE in self.namespaces else self.namespaces or (namespace,)
 
-    def hears(self, own: str, type_: str, namespace: str) -> bool:
-        """Whether it wants events of a type and a namespace, itself being in `own`.
+    def hears(self, own_namespace: str, type_: str, namespace: str) -> bool:
+        """Return whether this subscription accepts events of a type from a namespace.
 
-        The cluster's own are of no namespace. What comes from outside was sent to its own one.
+        The cluster's own events have no namespace. External events must have been sent to the
+        subscription's own namespace.
         """
         if not is_wanted(type_, self.event_types):
             return False
-        wanted = (type_.startswith(OWN) and self.namespaces) or (own,)
-        return namespace in wanted or EVERYWHERE in wanted
+        accepted_namespaces = (type_.startswith(OWN) and self.namespaces) or (own_namespace,)
+        return namespace in accepted_namespaces or EVERYWHERE in accepted_namespaces

@@ -1,4 +1,4 @@
-"""Limits of targets: what all jobs together may do to what they call."""
+"""Target limits: rate, concurrency and circuit breaker settings shared by a target's jobs."""
 
 from __future__ import annotations
 
@@ -13,39 +13,83 @@ from engine.model.kinds import Spec, kind
 
 @kind("target", plural="targets", is_global=True)
 class TargetSpec(Spec):
-    """What all jobs together may do to a target; one that nobody describes has the defaults."""
+    """Rate, concurrency and circuit breaker limits for a target, replacing the defaults."""
 
     address: Annotated[
         str,
         Field(
             min_length=1,
             max_length=500,
-            description="As the page Targets names it, such as api.example.com:443, or a "
-            "connection as namespace/name. Without a port all of the host's are meant; * stands "
-            "for any text. The longest that fits holds, for each target by itself.",
+            description=(
+                "The target as named on the Targets page, such as api.example.com:443, or a "
+                "connection as namespace/name. Without a port, it matches all ports of the "
+                "host; * matches any text. The longest match applies, to each target "
+                "separately."
+            ),
         ),
     ]
-    rate: Annotated[str, Field(description="Attempts at most, such as 10/s or 600/m.")] = OFF
+    rate: Annotated[
+        str,
+        Field(description=("The maximum rate of attempts to the target, such as 10/s or 600/m.")),
+    ] = OFF
     concurrency: Annotated[
-        int, Field(ge=0, le=100_000, description="Attempts at once; 0: as many as a node allows.")
+        int,
+        Field(
+            ge=0,
+            le=100_000,
+            description=(
+                "The maximum number of concurrent attempts to the target. With 0, only the "
+                "node's limit applies."
+            ),
+        ),
     ] = 0
-    breaker: Annotated[bool, Field(description="Whether runs wait while it does not answer.")] = (
-        True
-    )
+    breaker: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether a circuit breaker makes runs wait while the target is not responding."
+            )
+        ),
+    ] = True
     errors: Annotated[
         float,
-        Field(ge=1, le=100, description="Percent of its jobs that must fail for that, within 60s."),
+        Field(
+            ge=1,
+            le=100,
+            description=(
+                "The percentage of the target's jobs that must fail within 60s to open the "
+                "circuit breaker."
+            ),
+        ),
     ] = 75.0
     slow_after: Annotated[
-        Duration, Field(description="An answer that takes longer counts as none, such as 10s.")
+        Duration,
+        Field(
+            description=(
+                "Count a response that takes longer than this as a failure to respond, such as 10s."
+            )
+        ),
     ] = ""
     probes: Annotated[
-        int, Field(ge=1, le=1_000, description="So many runs try whether it is well again.")
+        int,
+        Field(
+            ge=1,
+            le=1_000,
+            description=("The number of runs that probe whether the target has recovered."),
+        ),
     ] = 3
     retries: Annotated[
-        float, Field(ge=0, le=100, description="Percent of its attempts that may be retries.")
+        float,
+        Field(
+            ge=0,
+            le=100,
+            description=("The percentage of attempts to the target that may be retries."),
+        ),
     ] = 10.0
-    wait: Annotated[Duration, Field(description="So long a run waits for it at most.")] = "1h"
+    wait: Annotated[
+        Duration,
+        Field(description=("The longest that a run waits for the target to accept runs again.")),
+    ] = "1h"
     description: Annotated[str, Field(max_length=2_000)] = ""
 
     @field_validator("rate")

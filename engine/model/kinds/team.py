@@ -1,4 +1,4 @@
-"""Teams: people who share namespaces."""
+"""Teams: groups of users who share namespaces."""
 
 from __future__ import annotations
 
@@ -11,16 +11,24 @@ from engine.model.kinds import Spec, kind
 
 @kind("team", plural="teams", is_global=True)
 class TeamSpec(Spec):
-    """People who share namespaces, each with a role there."""
+    """A group of users who share namespaces, each with a role in them."""
 
     title: Annotated[str, Field(max_length=200)] = ""
     namespaces: Annotated[
-        tuple[str, ...], Field(max_length=1_000, description="What the team works in.")
+        tuple[str, ...],
+        Field(max_length=1_000, description=("The namespaces in which the team works.")),
     ] = ()
     members: Annotated[
-        dict[str, str], Field(max_length=10_000, description="People by name, each with a role.")
+        dict[str, str],
+        Field(max_length=10_000, description=("The team's members: a map of user names to roles.")),
     ] = Field(default_factory=dict)
     groups: Annotated[
         dict[str, str],
-        Field(max_length=1_000, description="Groups of the identity provider, each with a role."),
+        Field(
+            max_length=1_000,
+            description=(
+                "The identity provider's groups that belong to the team: a map of group names to "
+                "roles."
+            ),
+        ),
     ] = Field(default_factory=dict)

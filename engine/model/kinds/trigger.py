@@ -1,4 +1,4 @@
-"""Triggers: jobs that start when something happens."""
+"""Triggers: start jobs in response to events."""
 
 from __future__ import annotations
 
@@ -34,13 +34,16 @@ STEPS_MAX: Final = 10
 
 @kind("trigger", plural="triggers")
 class TriggerSpec(Connected, Spec):
-    """Starts a job when something happens: by each event that fits, or by several together."""
+    """A trigger that starts a job for each matching event, or for a batch or sequence of events."""
 
     job: Annotated[
         str,
         Field(
             min_length=1,
-            description="Whose runs it starts. Its request may have `${{ event.data.id }}`.",
+            description=(
+                "The job that the trigger starts. Its request can use event data, such as "
+                "`${{ event.data.id }}`."
+            ),
             json_schema_extra=names("job"),
         ),
     ]
@@ -48,73 +51,119 @@ class TriggerSpec(Connected, Spec):
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             max_length=TYPES_MAX,
-            description="Events of these types, such as com.example.order.*; without any, of all.",
+            description=(
+                "The event types to accept, such as com.example.order.*. If empty, all types."
+            ),
         ),
     ] = ()
     filter: Annotated[
         Expression,
         Field(
             max_length=LENGTH_MAX,
-            description="Which of them, in CEL: event.data.total > 100 && event.source == '/shop'.",
+            description=(
+                "A CEL expression that selects events, such as event.data.total > 100 && "
+                "event.source == '/shop'."
+            ),
         ),
     ] = ""
     key: Annotated[
         Expression,
         Field(
             max_length=LENGTH_MAX,
-            description="Only events for which this is equal are gathered together, such as "
-            "event.data.customer.",
+            description=(
+                "An expression, such as event.data.customer, that groups events: only those "
+                "with the same value are batched together."
+            ),
         ),
     ] = ""
     debounce: Annotated[
-        Duration, Field(description="Start once none came for so long, with all that came.")
+        Duration,
+        Field(
+            description=(
+                "Wait until no event has arrived for this long, then start one run with all "
+                "events received."
+            )
+        ),
     ] = ""
     batch: Annotated[
-        int, Field(ge=0, le=EVENTS_MAX, description="Start as soon as there are so many.")
+        int,
+        Field(
+            ge=0,
+            le=EVENTS_MAX,
+            description=("Start a run as soon as this many events have arrived."),
+        ),
     ] = 0
     within: Annotated[
-        Duration, Field(description="Start so long after the first at the latest, however many.")
+        Duration,
+        Field(
+            description=(
+                "Start a run at most this long after the first event, however many events have "
+                "arrived."
+            )
+        ),
     ] = ""
     throttle: Annotated[
         Duration,
-        Field(description="So long between two runs; what comes meanwhile starts the next."),
+        Field(
+            description=(
+                "The minimum time between two runs. Events that arrive meanwhile start the next "
+                "run."
+            )
+        ),
     ] = ""
     sequence: Annotated[
         tuple[Annotated[Expression, Field(min_length=1, max_length=LENGTH_MAX)], ...],
         Field(
             max_length=STEPS_MAX,
-            description="Start once such events came one after the other, within that time: "
-            "event.type == 'a', event.type == 'b'.",
+            description=(
+                "Start a run once events that match these expressions have arrived in order, "
+                "in the time set by `within`. For example: event.type == 'a', event.type == "
+                "'b'."
+            ),
         ),
     ] = ()
     without: Annotated[
         Expression,
         Field(
             max_length=LENGTH_MAX,
-            description="Such an event calls the sequence off; so it starts when `within` is over.",
+            description=(
+                "An expression for events that cancel the sequence. If set, the run starts "
+                "only when `within` has elapsed."
+            ),
         ),
     ] = ""
     between: Annotated[
         str,
-        Field(description="Only at that time of day, such as 02:00-03:00; else it waits for it."),
+        Field(
+            description=(
+                "Start runs only during this time of day, such as 02:00-03:00. Events at other "
+                "times wait."
+            )
+        ),
     ] = ""
     timezone: TimeZone = "UTC"
     webhook: Annotated[
         Literal[""] | SenderName,
         Field(
-            description="Who calls this trigger's own address, /hooks/NAMESPACE/NAME; token: "
-            "whoever shows the secret as a bearer token. Then it takes no other events."
+            description=(
+                "The webhook sender that calls this trigger's own URL, "
+                "/hooks/NAMESPACE/NAME. With token, any caller that presents the secret as a "
+                "bearer token. The trigger then accepts no other events."
+            )
         ),
     ] = ""
     secret: Annotated[
-        SecretStr, Field(description="By which the webhook is signed; as its sender has it.")
+        SecretStr,
+        Field(description=("The secret that signs the webhook, as configured at the sender.")),
     ] = SecretStr("")
     files: Annotated[
         str,
         Field(
             max_length=1_000,
-            description="Files that appear, such as /data/in/*.csv, in a folder that the nodes' "
-            "settings name. Then it takes no other events.",
+            description=(
+                "Watch for new files, such as /data/in/*.csv, in a directory that the nodes' "
+                "settings allow. The trigger then accepts no other events."
+            ),
         ),
     ] = ""
     settle: Annotated[
@@ -127,8 +176,10 @@ class TriggerSpec(Connected, Spec):
     connection: Annotated[
         str,
         Field(
-            description="The server whose messages it reads: Kafka, NATS, RabbitMQ, Redis, MQTT or "
-            "S3. Then it takes no other events.",
+            description=(
+                "The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, "
+                "MQTT or S3. The trigger then accepts no other events."
+            ),
             json_schema_extra=names("connection"),
         ),
     ] = ""
@@ -137,12 +188,16 @@ class TriggerSpec(Connected, Spec):
         Field(
             max_length=500,
             pattern=r"^[^\x00-\x1f\x7f]*$",
-            description="What is read there: a topic (Kafka, MQTT), a subject (NATS), a queue "
-            "(RabbitMQ), a stream (Redis), or objects, such as bucket/in/*.csv (S3).",
+            description=(
+                "What to read from the connection: a topic (Kafka, MQTT), a subject (NATS), "
+                "a queue (RabbitMQ), a stream (Redis), or objects such as bucket/in/*.csv "
+                "(S3)."
+            ),
         ),
     ] = ""
     silence: Annotated[
-        Duration, Field(description="Raise an alarm once no event came for so long.")
+        Duration,
+        Field(description=("Raise an alarm if the trigger receives no event for this long.")),
     ] = ""
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""
@@ -151,7 +206,7 @@ class TriggerSpec(Connected, Spec):
     @classmethod
     def _is_name(cls, text: str, about: ValidationInfo) -> str:
         if text and not all(NAME.fullmatch(part) for part in text.split("/", 1)):
-            reason = f"{text[:40]!r} is no name of a {about.field_name}"
+            reason = f"{text[:40]!r} is not a valid {about.field_name} name"
             raise ValueError(f"{reason}; write NAME, or NAMESPACE/NAME")
         return text
 
@@ -159,14 +214,14 @@ class TriggerSpec(Connected, Spec):
     @classmethod
     def _is_short(cls, text: str) -> str:
         if text and not 0 < parse_duration(text) <= WAIT_US_MAX:
-            raise ValueError("is more than nothing, and 24h at most")
+            raise ValueError("must be greater than zero and 24h at most")
         return text
 
     @field_validator("silence")
     @classmethod
     def _is_time(cls, text: str) -> str:
         if text and not parse_duration(text):
-            raise ValueError("is more than nothing")
+            raise ValueError("must be greater than zero")
         return text
 
     @field_validator("between")
@@ -177,19 +232,23 @@ class TriggerSpec(Connected, Spec):
     @model_validator(mode="after")
     def _is_sequence(self) -> Self:
         if self.without and not self.sequence:
-            raise ValueError("without calls a sequence off, and there is none")
+            raise ValueError("the field without cancels a sequence, but there is none")
         if self.sequence and not self.within:
-            raise ValueError("a sequence needs within: the time in which all must come")
+            raise ValueError(
+                "a sequence needs within, the time in which all of its events must arrive"
+            )
         if self.sequence and (self.debounce or self.batch or self.throttle):
-            raise ValueError("a sequence goes with key and within, and gathers nothing else")
+            raise ValueError("a sequence cannot be combined with debounce, batch or throttle")
         return self
 
     @model_validator(mode="after")
     def _ends(self) -> Self:
         if self.batch and not (self.debounce or self.within):
-            raise ValueError("a batch needs within: else its last events would wait for ever")
+            raise ValueError("a batch needs within; otherwise its last events would wait forever")
         if self.key and not (self.debounce or self.within or self.throttle):
-            raise ValueError("a key needs debounce, within or throttle: else nothing is gathered")
+            raise ValueError(
+                "a key needs debounce, within or throttle; otherwise no events are batched"
+            )
         return self
 
     @field_validator("files")
@@ -198,20 +257,20 @@ class TriggerSpec(Connected, Spec):
         if "\0" in text:
             raise ValueError("contains a NUL character, which no path can contain")
         if text and (not text.startswith("/") or "**" in text or ".." in text.split("/")):
-            raise ValueError("is a whole path without .. and **, such as /data/in/*.csv")
+            raise ValueError("must be an absolute path without .. or **, such as /data/in/*.csv")
         return text
 
     @property
     def has_own_source(self) -> bool:
-        """Whether it takes only what comes to itself."""
+        """Whether the trigger reads only from its own webhook, files or connection."""
         return bool(self.webhook or self.files or self.connection)
 
     @model_validator(mode="after")
     def _has_one_source(self) -> Self:
         if sum(map(bool, (self.webhook, self.files, self.connection))) > 1:
-            raise ValueError("webhook, files and connection are for a trigger each")
+            raise ValueError("a trigger can have only one of webhook, files and connection")
         if bool(self.connection) != bool(self.topic):
-            raise ValueError("connection and topic belong together")
+            raise ValueError("connection and topic must be set together")
         if self.settle and not self.files:
             raise ValueError("settle applies only to a trigger with files")
         return self
@@ -219,11 +278,11 @@ class TriggerSpec(Connected, Spec):
     @model_validator(mode="after")
     def _is_signed(self) -> Self:
         if bool(self.webhook) != bool(self.secret.get_secret_value()):
-            raise ValueError("webhook and secret belong together")
+            raise ValueError("webhook and secret must be set together")
         return self
 
     def intake(self, trigger: str) -> Intake:
-        """How it gathers events, but for the job and `from_us`."""
+        """Return the trigger's batching settings, leaving the job and `from_us` unset."""
         debounce_us, within_us, throttle_us = (
             parse_duration(text) if text else 0
             for text in (self.debounce, self.within, self.throttle)
@@ -240,7 +299,7 @@ class TriggerSpec(Connected, Spec):
         )
 
     def opens(self, now: Instant) -> Instant:
-        """When the time of day is next at which it starts jobs; 0 while it is."""
+        """Return when the trigger's `between` window next opens; 0 if it is open now."""
         if not self.between:
             return 0
         zone, span = find_zone(self.timezone), span_of(self.between)
@@ -251,13 +310,17 @@ class TriggerSpec(Connected, Spec):
         return landing(zone, (day + (minute >= span[0])) * DAY_US + span[0] * MINUTE_US)
 
     def reads(self, namespace: str) -> tuple[str, ...]:
-        """That of which it hears how runs end."""
-        return (namespace,) if any(one.startswith(OWN) for one in self.event_types) else ()
+        """Return the trigger's own namespace if it receives the cluster's own events."""
+        return (
+            (namespace,)
+            if any(event_type.startswith(OWN) for event_type in self.event_types)
+            else ()
+        )
 
     def starts(self, namespace: str) -> tuple[str, ...]:
-        """The namespace of its job."""
+        """Return the namespace of the job that the trigger starts."""
         return (self.job_in(namespace).partition("/")[0],)
 
     def job_in(self, namespace: str) -> str:
-        """The job as `namespace/name`, as somebody in a namespace names it."""
+        """Return the trigger's job as `namespace/name`, defaulting to the given namespace."""
         return self.job if "/" in self.job else f"{namespace}/{self.job}"

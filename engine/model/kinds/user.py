@@ -1,4 +1,4 @@
-"""People: who they are, and which roles they have everywhere."""
+"""Users: their identities and the roles that they hold outside of teams."""
 
 from __future__ import annotations
 
@@ -12,10 +12,18 @@ from engine.core.value import Record
 from engine.model.kinds import Spec, kind
 
 Roles = Annotated[
-    tuple[str, ...], Field(max_length=100, description="Such as viewer, developer or an own role.")
+    tuple[str, ...],
+    Field(
+        max_length=100,
+        description=("The roles granted, such as viewer, developer or a custom role."),
+    ),
 ]
 Namespaces = Annotated[
-    tuple[str, ...], Field(max_length=1_000, description="Where they hold; everywhere if none is.")
+    tuple[str, ...],
+    Field(
+        max_length=1_000,
+        description=("The namespaces in which the roles apply. If empty, they apply everywhere."),
+    ),
 ]
 
 
@@ -23,7 +31,7 @@ _SHA_256: Final = re.compile(r"[0-9a-f]{64}")
 
 
 def _as_shown(text: str) -> str:
-    """What a certificate says; a SHA-256 without the colons and capitals of `openssl x509`."""
+    """Normalize a SHA-256 from `openssl x509` to lower case without colons; keep names."""
     plain = text.replace(":", "").lower()
     return plain if _SHA_256.fullmatch(plain) else text
 
@@ -33,8 +41,10 @@ Certificate = Annotated[
     AfterValidator(_as_shown),
     Field(
         max_length=500,
-        description="Who shows it needs no key: its common name, one of its other names (DNS, "
-        "e-mail, URI), or its SHA-256.",
+        description=(
+            "A client certificate that authenticates instead of an API key. Identify it by "
+            "its common name, an alternative name (DNS, email, URI) or its SHA-256."
+        ),
     ),
 ]
 
@@ -44,11 +54,11 @@ Account = Annotated[str, Field(max_length=200, pattern=r"^(slack|teams):[\w-]+/[
 
 @kind("user", plural="users", is_global=True, guard="admin:users")
 class UserSpec(Spec):
-    """A person who logs in; teams give further roles."""
+    """A person who can log in. Team membership grants additional roles."""
 
-    also_in_names: ClassVar[str] = "@+"  # many identity providers call people by their address
+    also_in_names: ClassVar[str] = "@+"  # many identity providers use email addresses as user names
 
-    title: Annotated[str, Field(max_length=200, description="The name in full.")] = ""
+    title: Annotated[str, Field(max_length=200, description="The user's full name.")] = ""
     email: Annotated[str, Field(max_length=320)] = ""
     roles: Roles = ()
     namespaces: Namespaces = ()
@@ -57,8 +67,11 @@ class UserSpec(Spec):
         tuple[Account, ...],
         Field(
             max_length=100,
-            description="From which accounts they command Chronos, such as slack:T0123/U0456. The "
-            "chat tells who is not known there what to write here.",
+            description=(
+                "The chat accounts from which the user runs Chronos commands, such as "
+                "slack:T0123/U0456. Chronos replies to unknown chat users with the value to "
+                "enter here."
+            ),
         ),
     ] = ()
     sso_subject: Annotated[
@@ -74,8 +87,10 @@ class UserSpec(Spec):
         Field(
             ge=0,
             le=1_000_000_000,
-            description="Increase it to reset the binding, so that the next login with this name "
-            "is bound.",
+            description=(
+                "Increase this number to reset the single sign-on binding, so that the next "
+                "login with this name is bound."
+            ),
         ),
     ] = 0
     enabled: bool = True

@@ -1,4 +1,4 @@
-"""Vaults: stores of other makers whose secrets jobs may name, too."""
+"""Vaults: external secret stores whose secrets jobs can refer to."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ NEEDS: Final[dict[str, tuple[str, ...]]] = {
     "azure": ("url",),
     "kubernetes": ("password",),
 }
-"""What each provider cannot do without."""
+"""The fields that each vault provider requires."""
 if TYPE_CHECKING:
     Provider: TypeAlias = str
 else:
     Provider = Literal[(*NEEDS, *names_in("chronos.vaults"))]
 REFRESH_US_MIN: Final = 10_000_000
-"""Less would be over before a burst of jobs was sent."""
+"""The minimum refresh interval. A shorter one could expire during a single burst of jobs."""
 _URLS: Final = {
     "aws": "https://secretsmanager.{region}.amazonaws.com",
     "google": "https://secretmanager.googleapis.com",
@@ -45,44 +45,55 @@ _URLS: Final = {
 
 @kind("vault", plural="vaults", is_global=True)
 class VaultSpec(Spec):
-    """A store of secrets elsewhere: jobs name what it has as `${secret:VAULT/PATH#FIELD}`."""
+    """An external secret store. Jobs refer to its secrets as `${secret:VAULT/PATH#FIELD}`."""
 
     provider: Annotated[
         Provider,
         Field(
-            description="vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google: Secret "
-            "Manager. azure: Key Vault. kubernetes: its Secrets."
+            description=(
+                "The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets "
+                "Manager. google: Secret Manager. azure: Key Vault. kubernetes: Kubernetes "
+                "Secrets."
+            )
         ),
     ]
     url: Annotated[
         str,
         Field(
             max_length=2_000,
-            description="Such as https://vault.example.com:8200 or https://NAME.vault.azure.net; "
-            "the others have one of their own.",
+            description=(
+                "The vault's URL, such as https://vault.example.com:8200 or "
+                "https://NAME.vault.azure.net. The other providers have a default."
+            ),
         ),
     ] = ""
     auth: Annotated[
         Auth,
         Field(
-            description="How to log in. approle (vault): username is the role id, password the "
-            "secret id. kubernetes (vault, aws): username is the role, of aws its ARN, and "
-            "password the token of a service account."
+            description=(
+                "The authentication method. approle (vault): username is the role ID and "
+                "password the secret ID. kubernetes (vault, aws): username is the role, or "
+                "its ARN for aws, and password is a service account token."
+            )
         ),
     ] = "token"
     username: Annotated[
         str,
         Field(
             max_length=500,
-            description="Who logs in: a role (vault), an access key id (aws), a client id (azure).",
+            description=(
+                "The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."
+            ),
         ),
     ] = ""
     password: Annotated[
         SecretStr,
         Field(
-            description="By what: a token (vault, kubernetes), a secret access key (aws), a client "
-            "secret (azure), the JSON key of a service account (google). Or ${file:/path} or "
-            "${env:NAME} of the node that sends. Never shown."
+            description=(
+                "The login credential: a token (vault, kubernetes), a secret access key "
+                "(aws), a client secret (azure) or a service account JSON key (google). "
+                "${file:/path} or ${env:NAME} reads it on the sending node. Write-only."
+            )
         ),
     ] = SecretStr("")
     mount: Annotated[
@@ -90,7 +101,10 @@ class VaultSpec(Spec):
         Field(
             max_length=500,
             pattern=r"^[\w./-]*$",
-            description="Where the way to log in is mounted (vault), if not under its own name.",
+            description=(
+                "The mount path of the authentication method (vault), if it differs from the "
+                "method's name."
+            ),
         ),
     ] = ""
     vault_namespace: Annotated[
@@ -98,21 +112,35 @@ class VaultSpec(Spec):
         Field(
             max_length=500,
             pattern=r"^[\w./-]*$",
-            description="Within HashiCorp Vault or OpenBao, such as admin.",
+            description="The namespace within HashiCorp Vault or OpenBao, such as admin.",
         ),
     ] = ""
     region: Annotated[
-        str, Field(max_length=60, pattern=r"^[a-z0-9-]*$", description="Such as eu-west-1 (aws).")
+        str,
+        Field(
+            max_length=60,
+            pattern=r"^[a-z0-9-]*$",
+            description=("The AWS region of the secret store, such as eu-west-1."),
+        ),
     ] = ""
     project: Annotated[
-        str, Field(max_length=100, pattern=r"^[\w.:-]*$", description="Whose secrets (google).")
+        str,
+        Field(
+            max_length=100,
+            pattern=r"^[\w.:-]*$",
+            description=("The Google Cloud project that contains the secrets."),
+        ),
     ] = ""
-    ca: Annotated[Pem, Field(description="Authorities that are trusted besides, as PEM.")] = ""
+    ca: Annotated[Pem, Field(description="Additional trusted certificate authorities, as PEM.")] = (
+        ""
+    )
     namespaces: Annotated[
         tuple[str, ...],
         Field(
             max_length=HOSTS_MAX,
-            description="Whose jobs may name its secrets; all if none is named.",
+            description=(
+                "The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."
+            ),
             json_schema_extra=names("namespace"),
         ),
     ] = ()
@@ -120,17 +148,29 @@ class VaultSpec(Spec):
         tuple[str, ...],
         Field(
             max_length=HOSTS_MAX,
-            description="Where its secrets may be sent, as of a secret; anywhere if none is named.",
+            description=(
+                "The hosts to which the vault's secrets may be sent, in the same format as "
+                "for a secret. If empty, any host."
+            ),
         ),
     ] = ()
     refresh: Annotated[
-        Duration, Field(description="It is asked again for what is older than this.")
+        Duration,
+        Field(
+            description=("How long a value is cached before it is fetched from the vault again.")
+        ),
     ] = "5m"
     keep: Annotated[
         Duration,
-        Field(description="So much longer the last value serves while the store does not answer."),
+        Field(
+            description=(
+                "How much longer a cached value is used while the vault is not responding."
+            )
+        ),
     ] = "1h"
-    description: Annotated[str, Field(max_length=2_000, description="What is there.")] = ""
+    description: Annotated[
+        str, Field(max_length=2_000, description="A description of the vault.")
+    ] = ""
 
     @field_validator("url")
     @classmethod
@@ -138,10 +178,13 @@ class VaultSpec(Spec):
         if not url:
             return url
         if place_of(url) is None:
-            raise ValueError("is no address; write https://host:port")
+            raise ValueError("is not a valid address; write https://host:port")
         parts = urlsplit(url)
         if "@" in parts.netloc or parts.query or parts.fragment:
-            raise ValueError("has more than an address; credentials stand under password")
+            raise ValueError(
+                "has more than an address; remove any query or fragment, and put credentials "
+                "in password"
+            )
         return url.rstrip("/")
 
     @field_validator("hosts")
@@ -155,16 +198,16 @@ class VaultSpec(Spec):
     @classmethod
     def _is_bearable(cls, text: str) -> str:
         if not text or parse_duration(text) < REFRESH_US_MIN:
-            raise ValueError("is 10 seconds or more, such as 5m")
+            raise ValueError("must be at least 10 seconds, such as 5m")
         return text
 
     def new_problems(self) -> list[Problem]:
-        """As in `Spec`: a password with a reference that would be sent as text."""
+        """Return a problem if the password has a reference that would be sent as literal text."""
         password = self.password.get_secret_value()
         reference = REFERENCE.fullmatch(password)
         if (reference and reference[4]) or not looks_like_reference(password):
             return []
-        reason = "has a reference that is not a valid reference to a variable or file of the node"
+        reason = "contains a reference that is not a valid reference to a node's variable or file"
         return [Problem("password", reason, "write ${env:NAME}, ${file:/PATH} or the value itself")]
 
     @model_validator(mode="after")
@@ -180,18 +223,18 @@ class VaultSpec(Spec):
 
 
 def vault_of(name: str, body: Document, password: str) -> Vault:
-    """A vault as the cluster keeps it, which was checked when it was written."""
+    """Build a `Vault` from a stored resource, which was validated when it was saved."""
     return _vault_of(name, msgspec.json.encode(body), password)
 
 
 @lru_cache(maxsize=256)
 def _vault_of(name: str, body: bytes, password: str) -> Vault:
-    """Made once: each attempt that names one of its secrets asks for it."""
-    said: dict[str, Any] = {
-        field: tuple(one) if isinstance(one, list) else one
-        for field, one in msgspec.json.decode(body).items()
+    """Build and cache a `Vault`, since every attempt that uses one of its secrets needs it."""
+    fields: dict[str, Any] = {
+        field: tuple(value) if isinstance(value, list) else value
+        for field, value in msgspec.json.decode(body).items()
     }
-    spec = VaultSpec.model_construct(None, **said)
+    spec = VaultSpec.model_construct(None, **fields)
     access = Access(
         provider=spec.provider,
         url=spec.url or _URLS.get(spec.provider, "").format(region=spec.region),

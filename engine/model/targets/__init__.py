@@ -1,9 +1,9 @@
-"""What a job's fires do beside calls and reports: each protocol is declared in a module here.
+"""Job protocols other than HTTP and reports, with one module declaring each protocol.
 
-Its options are a frozen pydantic model, from which document, checks and schema follow. How it is
-carried is a module of `engine/dispatch/protocols` of the same name. What the log keeps is a
-`Target`, whose options a node need not understand. Calls and reports stand in fields of their own
-(`JobSpec.webhook`, `JobSpec.report`), as in all logs since the first.
+A protocol's options are a frozen pydantic model, from which its document format, validation and
+schema are derived. The dispatcher has a module of the same name that sends the requests. The log
+stores a `Target`, whose options a node does not need to understand. HTTP calls and reports have
+their own fields (`JobSpec.webhook`, `JobSpec.report`), as they have in every log format.
 """
 
 from __future__ import annotations
@@ -28,24 +28,24 @@ OPTIONS_KEPT: Final = 65_536
 
 
 class Options(Checked):
-    """Base of what a protocol wants to know."""
+    """Base class for the options of a job protocol."""
 
     METHOD: ClassVar[str] = ""
-    """What stands for the method in the history."""
+    """The name that the history records instead of an HTTP method."""
     TYPED: ClassVar[tuple[str, ...]] = ()
     """Options in which a lone expression keeps a null or boolean value instead of becoming text."""
     COMMAND_LINES: ClassVar[tuple[str, ...]] = ()
-    """Options that can be a list of arguments, or a line that is split into one."""
+    """Options that accept either a list of arguments or a command line that is split into one."""
 
     @classmethod
     def expands_dollars(cls, field: str) -> bool:
-        """Whether the target expands `$(NAME)` in the string at this dotted path."""
+        """Return whether the target expands `$(NAME)` in the string at this dotted path."""
         return False
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
-        """The options as they are sent, with these secrets and without escapes.
+        """Return the options to send, with secret references resolved and escapes removed.
 
-        The server's address is left as it is.
+        The server's address is left unchanged.
         """
 
         def fill(field: str, text: str) -> str:
@@ -65,28 +65,28 @@ class Options(Checked):
 
     @property
     def address(self) -> str:
-        """What stands for the URL in the history; no secret is in it."""
+        """The address that the history records instead of a URL. It never contains a secret."""
         return ""
 
     @property
     def is_login(self) -> bool:
-        """Whether who writes such a job may do what a login on some machine lets them do."""
+        """Whether the job gives its author the same access as a login on some machine."""
         return False
 
 
 D = TypeVar("D", bound=type[Options])
 _APART: Final = ("http", "report")
-"""What jobs have fields of their own for."""
+"""The protocols that have their own fields in a job, and whose names are reserved."""
 PROTOCOLS: Final[dict[str, type[Options]]] = {}
-"""The options of every protocol by its name."""
+"""The options class of every registered protocol, by name."""
 
 
 def protocol(name: str) -> Callable[[D], D]:
-    """Declare a protocol."""
+    """Return a decorator that registers a protocol's options class under a name."""
 
     def keep(options: D) -> D:
         if name in (*_APART, *PROTOCOLS):
-            raise ValueError(f"the protocol {name} is there already")
+            raise ValueError(f"the protocol {name} is already registered")
         PROTOCOLS[name] = options
         return options
 
@@ -94,39 +94,41 @@ def protocol(name: str) -> Callable[[D], D]:
 
 
 class Words(NamedTuple):
-    """What people call a protocol, and what it does."""
+    """A protocol's display title and one-line description."""
 
     title: str
     about: str
 
 
 def words_of(name: str) -> Words:
-    """The words for a protocol, of the first line of its module: `Title: what it does`.
+    """Read a protocol's title and description from its module docstring.
+
+    The docstring's first line has the form `Title: what it does`.
 
     >>> words_of("nats").title
     'NATS'
     """
-    said = str(sys.modules[PROTOCOLS[name].__module__].__doc__).partition("\n")[0]
-    title, colon, about = said.partition(": ")
-    return Words(title, about) if colon else Words(name, said)
+    first_line = str(sys.modules[PROTOCOLS[name].__module__].__doc__).partition("\n")[0]
+    title, colon, about = first_line.partition(": ")
+    return Words(title, about) if colon else Words(name, first_line)
 
 
 def read_options(name: str, written: Any, path: str, problems: list[Problem]) -> Target | None:
-    """The target of a protocol with these options; faults go to `problems`."""
+    """Validate a protocol's options and return the target; errors go to `problems`."""
     kind = PROTOCOLS[name]
     try:
         options = kind.model_validate({} if written is None else written)
     except ValidationError as error:
-        problems += [problem_of(fault, kind, path) for fault in error.errors()]
+        problems += [problem_of(detail, kind, path) for detail in error.errors()]
         return None
-    said = options.model_dump(mode="json", exclude_defaults=True)
-    return Target(protocol=name, options=said, address=options.address, method=kind.METHOD)
+    non_default = options.model_dump(mode="json", exclude_defaults=True)
+    return Target(protocol=name, options=non_default, address=options.address, method=kind.METHOD)
 
 
 def options_document(target: Target) -> Document:
-    """The options of a target, its defaults written out.
+    """Return a target's options with defaults filled in.
 
-    As they are kept, where a newer node wrote them and this one does not understand them.
+    Options that a newer node wrote, and that this node does not understand, are returned as stored.
     """
     try:
         return options_of(target).model_dump(mode="json")
@@ -135,12 +137,12 @@ def options_document(target: Target) -> Document:
 
 
 def options_of(target: Target) -> Options:
-    """The options of a target as its protocol reads them."""
+    """Parse a stored target's options into its protocol's options class."""
     return _options(target.protocol, msgspec.json.encode(target.options))
 
 
 def is_login(target: Target | None) -> bool:
-    """Whether a target takes `command:run`; so does what only a newer node understands."""
+    """Return whether a target requires `command:run`; unrecognized targets always do."""
     try:
         return target is not None and options_of(target).is_login
     except (KeyError, ValidationError):
@@ -153,11 +155,11 @@ def _options(name: str, text: bytes) -> Options:
 
 
 def _add(name: str, options: Any) -> None:
-    """Take a protocol that another package has declared."""
-    known = PROTOCOLS.get(name)
-    if known is None or known is not options or not issubclass(known, Options):
+    """Validate a protocol that a third-party package has declared."""
+    registered = PROTOCOLS.get(name)
+    if registered is None or registered is not options or not issubclass(registered, Options):
         raise Unfit(f"cannot be loaded: it has no Options under @protocol({name!r})")
-    known.model_json_schema()  # forms are made of it
+    registered.model_json_schema()  # must not fail, because forms are generated from it
 
 
 import_all(__name__, __path__)

@@ -1,4 +1,4 @@
-"""AWS: what has an ARN gets a message: a queue, a topic, an event bus, a stream, a function."""
+"""AWS: sends a message to a queue, topic, event bus, stream or function, given its ARN."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ _EVENT: Final = ("Source", "DetailType")
 
 
 class Service(NamedTuple):
-    """What can be told to a service beside the message.
+    """What an AWS service accepts in addition to the message body.
 
-    `resource` is how its ARNs end. `needs` are parameters that it cannot do without, `takes` all
-    that it knows. `has_attributes` where headers have a place, `wants_json` where the message must
-    be an object of JSON.
+    `resource` is the pattern for the last part of its ARNs. `needs` lists its required parameters
+    and `takes` all that it supports. `has_attributes` is set if it can carry headers, and
+    `wants_json` if the message must be a JSON object.
     """
 
     resource: str
@@ -43,12 +43,12 @@ SERVICES: Final[Mapping[str, Service]] = {
     "lambda": Service(r"function:[\w-]+(?::[\w$-]+)?", wants_json=True),
     "states": Service(r"stateMachine:[\w-]+(?::[\w-]+)?", wants_json=True),
 }
-"""What can be sent to, by the name that ARNs have for it."""
+"""The supported AWS services, by their name in ARNs."""
 _ARN: Final = re.compile(r"arn:aws[a-z-]*:([a-z0-9-]*):([a-z0-9-]*):(\d{12}|):(.+)")
 
 
 class Arn(NamedTuple):
-    """The name of something at AWS."""
+    """A parsed Amazon Resource Name (ARN)."""
 
     service: str
     region: str
@@ -57,32 +57,35 @@ class Arn(NamedTuple):
 
     @property
     def name(self) -> str:
-        """What it is called in its service: `orders` of `stream/orders`."""
+        """The resource's name within its service, such as `orders` for `stream/orders`."""
         return self.resource.partition("/")[2] or self.resource
 
     def schedule(self, namespace: str, job: str) -> str:
-        """What clients of AWS call a job that sends there."""
+        """Return the schedule ARN by which AWS clients know a job that sends to this resource."""
         return f"arn:aws:scheduler:{self.region}:{self.account}:schedule/{namespace}/{job}"
 
 
 def arn_of(text: str) -> Arn:
-    """What an ARN says.
+    """Parse the ARN of an AWS resource that can receive messages.
 
     >>> arn_of("arn:aws:sqs:eu-west-1:123456789012:orders")
     Arn(service='sqs', region='eu-west-1', account='123456789012', resource='orders')
 
     Raises:
-        ValueError: it is none, or of something that takes no message.
+        ValueError: the text is not an ARN, or the resource cannot receive messages.
     """
-    found = _ARN.fullmatch(text)
-    if found is None:
-        raise ValueError("is no ARN, such as arn:aws:sqs:eu-west-1:123456789012:orders")
-    arn = Arn(*found.groups())
+    match = _ARN.fullmatch(text)
+    if match is None:
+        raise ValueError("is not an ARN, such as arn:aws:sqs:eu-west-1:123456789012:orders")
+    arn = Arn(*match.groups())
     service = SERVICES.get(arn.service)
     if service is None:
-        raise ValueError(f"is of {arn.service or 'no service'}; known are {', '.join(SERVICES)}")
+        raise ValueError(
+            f"belongs to {arn.service or 'no service'}; the supported services are "
+            f"{', '.join(SERVICES)}"
+        )
     if not (arn.region and arn.account and re.fullmatch(service.resource, arn.resource)):
-        raise ValueError(f"names nothing of {arn.service} that takes a message")
+        raise ValueError(f"does not name a resource of {arn.service} that accepts messages")
     return arn
 
 
@@ -93,7 +96,7 @@ def _is_arn(text: str) -> str:
 
 @protocol("aws")
 class Aws(Message):
-    """What gets the message, and what its service wants to know besides."""
+    """Options for sending a message to an AWS resource."""
 
     METHOD: ClassVar[str] = "SEND"
     PORTS: ClassVar[Mapping[str, int]] = WEB
@@ -103,35 +106,43 @@ class Aws(Message):
         AfterValidator(_is_arn),
         Field(
             max_length=1_600,
-            description="Of a queue (SQS), a topic (SNS), an event bus, a stream (Kinesis, "
-            "Firehose), a function (Lambda) or a state machine (Step Functions).",
+            description=(
+                "The ARN of a queue (SQS), topic (SNS), event bus, stream (Kinesis, "
+                "Firehose), function (Lambda) or state machine (Step Functions)."
+            ),
         ),
     ]
     body: Annotated[
         str,
         Field(
             max_length=BODY_MAX,
-            description="The message; <aws.scheduler.scheduled-time>, .execution-id, "
-            ".attempt-number and .schedule-arn in it become those of the run. Without any, an "
-            "event that says which job fired.",
+            description=(
+                "The message body. The placeholders <aws.scheduler.scheduled-time>, "
+                ".execution-id, .attempt-number and .schedule-arn are replaced with the "
+                "run's values. If empty, an event that names the job is sent."
+            ),
         ),
     ] = ""
     parameters: Annotated[
         dict[str, str],
         Field(
-            description="MessageGroupId of a queue or a topic, Source and DetailType of an event, "
-            "PartitionKey of a stream."
+            description=(
+                "Service parameters: MessageGroupId for a queue or topic, Source and "
+                "DetailType for an event bus, PartitionKey for a stream."
+            )
         ),
     ] = Field(default_factory=dict)
     max_age: Annotated[
-        Duration, Field(description="So long after its first attempt a run is not tried again.")
+        Duration, Field(description="Stop retrying a run this long after its first attempt.")
     ] = ""
     role: Annotated[
         str,
         Field(
             max_length=1_600,
-            description="The role that clients of EventBridge Scheduler name. It is kept for them; "
-            "the connection logs in.",
+            description=(
+                "The IAM role that EventBridge Scheduler clients specify. It is only stored "
+                "for them; the connection provides the credentials."
+            ),
         ),
     ] = ""
 
@@ -139,20 +150,26 @@ class Aws(Message):
     def _fits_its_service(self) -> Self:
         name = arn_of(self.arn).service
         service = SERVICES[name]
-        if lacking := [one for one in service.needs if not self.parameters.get(one)]:
-            raise ValueError(f"has no {' and no '.join(lacking)}, which {name} needs")
-        if unknown := [one for one in self.parameters if one not in service.takes]:
-            raise ValueError(f"has {unknown[0][:60]!r}, which {name} does not know")
+        if missing := [
+            parameter for parameter in service.needs if not self.parameters.get(parameter)
+        ]:
+            raise ValueError(f"has no {' and no '.join(missing)}, which {name} needs")
+        if unknown := [
+            parameter for parameter in self.parameters if parameter not in service.takes
+        ]:
+            raise ValueError(f"has {unknown[0][:60]!r}, which {name} does not support")
         is_binary = self.cloudevent and self.cloudevent.get(MODE) != STRUCTURED
         if (self.headers or is_binary) and not service.has_attributes:
-            raise ValueError(f"has headers, for which {name} has no place; events are structured")
+            raise ValueError(
+                f"has headers, which {name} cannot carry; CloudEvents must use structured mode"
+            )
         if service.wants_json and self.body and not _is_object(self.body):
-            raise ValueError(f"has a body that is no object of JSON, which {name} needs")
+            raise ValueError(f"has a body that is not a JSON object, which {name} needs")
         return self
 
     @property
     def place(self) -> str:
-        """What gets the message."""
+        """The AWS service and resource that receive the message."""
         arn = arn_of(self.arn)
         return f"{arn.service}/{arn.name}"
 

@@ -1,4 +1,4 @@
-"""AWS Lambda: a function is called, and waited for if you like."""
+"""AWS Lambda: invokes a function, and optionally waits for its result."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.model.targets.server import HEADERS_MAX, WEB, JsonBody, Message
 
 @protocol("lambda")
 class Lambda(Message):
-    """Which function is called, and with what."""
+    """Options for invoking an AWS Lambda function."""
 
     METHOD: ClassVar[str] = "INVOKE"
     PORTS: ClassVar[Mapping[str, int]] = WEB
@@ -24,23 +24,35 @@ class Lambda(Message):
         Field(
             pattern=r"^[A-Za-z0-9_.:$-]+$",
             max_length=256,
-            description="Its name or ARN, perhaps with a version or an alias: nightly:prod.",
+            description=(
+                "The function's name or ARN, optionally with a version or alias: nightly:prod."
+            ),
         ),
     ]
     wait: Annotated[
         bool,
         Field(
-            description="For its answer, up to the job's time-out. Else the run succeeds once AWS "
-            "has taken the event, and AWS repeats a call that fails."
+            description=(
+                "Whether to wait for the function's response, up to the job's timeout. "
+                "Otherwise the run succeeds once AWS accepts the event, and AWS retries "
+                "failed calls."
+            )
         ),
     ] = True
-    body: Annotated[JsonBody, Field(description="The event as JSON; without it an empty one.")] = ""
+    body: Annotated[
+        JsonBody,
+        Field(
+            description=("The event to pass to the function, as JSON. Defaults to an empty event.")
+        ),
+    ] = ""
     headers: Annotated[
         dict[str, str],
         Field(
             max_length=HEADERS_MAX,
-            description="Given to a function that is waited for as client_context.custom, beside "
-            "what names the run.",
+            description=(
+                "Values passed as client_context.custom, along with the run's identifiers. "
+                "Requires wait."
+            ),
         ),
     ] = Field(default_factory=dict)
 
@@ -49,13 +61,18 @@ class Lambda(Message):
         if self.wait:
             return self
         if self.headers:
-            raise ValueError("has headers, which reach no such function; write wait: true")
+            raise ValueError(
+                "has headers, which an asynchronous invocation cannot carry; write wait: true"
+            )
         if self.cloudevent and self.cloudevent.get(MODE) != STRUCTURED:
-            reason = "has a cloudevent, of which only the mode structured reaches such a function"
-            raise ValueError(f"{reason}; or write wait: true")
+            reason = (
+                "has a cloudevent, which an asynchronous invocation can carry only in "
+                "structured mode"
+            )
+            raise ValueError(f"{reason}; use that mode, or write wait: true")
         return self
 
     @property
     def place(self) -> str:
-        """The function."""
+        """The function's name or ARN."""
         return self.function

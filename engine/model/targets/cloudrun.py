@@ -1,4 +1,4 @@
-"""Google Cloud Run: a job there is run, and followed to its end."""
+"""Google Cloud Run: runs a Cloud Run job and waits for it to finish."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from engine.model.targets.server import WEB, Server
 TEXT_MAX: Final = 32_768
 MANY: Final = 100
 _SEEN: Final = (
-    "holds a secret, which all could read who may see the execution; have the job there take it "
-    "from Secret Manager"
+    "holds a secret, which anyone who can view the execution could read; have the Cloud "
+    "Run job read it from Secret Manager"
 )
 
 Texts = TypeVar("Texts", tuple[str, ...], dict[str, str])
@@ -24,7 +24,7 @@ Texts = TypeVar("Texts", tuple[str, ...], dict[str, str])
 
 @protocol("cloudrun")
 class CloudRun(Server):
-    """Which job is run, and what is other than it says itself."""
+    """Options for running a Google Cloud Run job, with overrides of its own settings."""
 
     METHOD: ClassVar[str] = "RUN"
     PORTS: ClassVar[Mapping[str, int]] = WEB
@@ -34,32 +34,57 @@ class CloudRun(Server):
         Field(
             pattern=r"^projects/[A-Za-z0-9.:-]+/locations/[a-z0-9-]+/jobs/[a-z0-9-]+$",
             max_length=300,
-            description="Such as projects/shop/locations/europe-west1/jobs/nightly.",
+            description=(
+                "The Cloud Run job's full name, such as "
+                "projects/shop/locations/europe-west1/jobs/nightly."
+            ),
         ),
     ]
     args: Annotated[
         tuple[Annotated[str, Field(max_length=TEXT_MAX)], ...],
-        Field(max_length=MANY, description="Instead of the job's own."),
+        Field(max_length=MANY, description="Arguments that replace those of the Cloud Run job."),
     ] = ()
     env: Annotated[
         dict[
             Annotated[str, Field(pattern=r"^[^=\s]+$", max_length=500)],
             Annotated[str, Field(coerce_numbers_to_str=True, max_length=TEXT_MAX)],
         ],
-        Field(max_length=MANY, description="Beside the job's own, and what names the run."),
+        Field(
+            max_length=MANY,
+            description=(
+                "Environment variables added to the Cloud Run job's own and to those that "
+                "identify the run."
+            ),
+        ),
     ] = Field(default_factory=dict)
     tasks: Annotated[
-        int | None, Field(ge=1, le=10_000, description="How many; as the job says if empty.")
+        int | None,
+        Field(
+            ge=1,
+            le=10_000,
+            description=(
+                "The number of tasks to run. If empty, the Cloud Run job's setting applies."
+            ),
+        ),
     ] = None
     container: Annotated[
         str,
-        Field(max_length=63, description="Which one gets args and env, if the job has several."),
+        Field(
+            max_length=63,
+            description=(
+                "The container that receives args and env, if the Cloud Run job has several."
+            ),
+        ),
     ] = ""
 
     @field_validator("args", "env")
     @classmethod
     def _tell_no_secrets(cls, written: Texts) -> Texts:
-        pairs = written.items() if isinstance(written, dict) else (("", one) for one in written)
+        pairs = (
+            written.items()
+            if isinstance(written, dict)
+            else (("", argument) for argument in written)
+        )
         for name, value in pairs:
             if REFERENCE.search(value) or holds_secret(name, value):
                 raise ValueError(f"{name!r} {_SEEN}" if name else _SEEN)
@@ -67,5 +92,5 @@ class CloudRun(Server):
 
     @property
     def place(self) -> str:
-        """The job."""
+        """The Cloud Run job's full name."""
         return self.job

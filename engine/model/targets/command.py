@@ -1,4 +1,4 @@
-"""Commands: what most crontabs are, a line for the shell of a machine."""
+"""Commands: runs a shell command on a machine, as a crontab entry does."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.model.targets.line import NAMES_MAX, Line, is_path
 
 _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
 MACHINE: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
-"""Where a machine's devices and the sockets of its services are."""
+"""The directories with a host's devices and service sockets, which sandboxes may not mount."""
 
 Mode = Literal["host", "sandbox"]
 Path = Annotated[str, Field(max_length=4_000)]
@@ -22,57 +22,74 @@ Path = Annotated[str, Field(max_length=4_000)]
 
 @protocol("command")
 class Command(Line):
-    """A line for the shell, where it runs, and what it may do there."""
+    """Options for a shell command: what to run, where, and with which restrictions."""
 
     labels: Annotated[
         dict[str, str],
         Field(
             max_length=NAMES_MAX,
-            description="Of the worker that runs it, such as host: db1. Without any, the node "
-            "that leads the cluster does.",
+            description=(
+                "The labels of the worker that runs the command, such as host: db1. If "
+                "empty, the cluster's leader runs it."
+            ),
         ),
     ] = Field(default_factory=dict)
     user: Annotated[
         str,
         Field(
             pattern=r"^([A-Za-z_][A-Za-z0-9_.-]{0,63}\$?)?$",
-            description="As whom it runs; if left out, as whoever runs the node or worker.",
+            description=(
+                "The user to run the command as. Defaults to the user that runs the node or worker."
+            ),
         ),
     ] = ""
     mode: Annotated[
         Mode,
         Field(
-            description="host: as cron runs it. sandbox: sees the machine's programs and what is "
-            "named here, and nothing else."
+            description=(
+                "How the command is isolated. host: not at all, as with cron. sandbox: it "
+                "sees only the machine's programs and the paths listed here."
+            )
         ),
     ] = "host"
-    network: Annotated[bool, Field(description="In a sandbox: whether it has the network.")] = False
+    network: Annotated[
+        bool, Field(description="Whether a sandboxed command has network access.")
+    ] = False
     read: Annotated[
         tuple[Path, ...],
-        Field(max_length=NAMES_MAX, description="In a sandbox: paths that it may read."),
+        Field(max_length=NAMES_MAX, description="The paths that a sandboxed command may read."),
     ] = ()
     write: Annotated[
         tuple[Path, ...],
-        Field(max_length=NAMES_MAX, description="In a sandbox: paths that it may change."),
+        Field(max_length=NAMES_MAX, description="The paths that a sandboxed command may modify."),
     ] = ()
     cpus: Annotated[
-        float, Field(gt=0, le=1024, description="In a sandbox: how many processors it may use.")
+        float,
+        Field(gt=0, le=1024, description=("The number of CPUs that a sandboxed command may use.")),
     ] = 1.0
     memory: Annotated[
-        int, Field(ge=8, le=1 << 24, description="In a sandbox: how many MiB it may use.")
+        int,
+        Field(
+            ge=8, le=1 << 24, description=("The memory that a sandboxed command may use, in MiB.")
+        ),
     ] = 512
     processes: Annotated[
-        int, Field(ge=1, le=100_000, description="In a sandbox: how many processes and threads.")
+        int,
+        Field(
+            ge=1,
+            le=100_000,
+            description=("The maximum number of processes and threads in a sandboxed command."),
+        ),
     ] = 64
 
     @property
     def address(self) -> str:
-        """Where it runs, and the name of its program; of the line itself nothing is shown."""
-        where = ",".join(f"{name}={value}" for name, value in sorted(self.labels.items()))
-        return f"command://{where}/{program_of(self.run)}"
+        """The worker's labels and the program's name, without the rest of the command line."""
+        selector = ",".join(f"{name}={value}" for name, value in sorted(self.labels.items()))
+        return f"command://{selector}/{program_of(self.run)}"
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
-        """As in `Options`, with secrets only in the options that the process list does not show."""
+        """Resolve secrets only in `env` and `input`, which the process list does not show."""
         resolved = super().filled(namespace, values)
         private = {"env": resolved.env, "input": resolved.input}
         return super().filled(namespace, {}).model_copy(update=private)
@@ -80,9 +97,11 @@ class Command(Line):
     @field_validator("labels")
     @classmethod
     def _are_labels(cls, labels: dict[str, str]) -> dict[str, str]:
-        for one in (*labels, *labels.values()):
-            if not _LABEL.fullmatch(one):
-                raise ValueError(f"{one[:60]!r} is no label; use letters, digits and . _ / -")
+        for label in (*labels, *labels.values()):
+            if not _LABEL.fullmatch(label):
+                raise ValueError(
+                    f"{label[:60]!r} is not a valid label; use letters, digits and . _ / -"
+                )
         return labels
 
     @field_validator("read", "write")
@@ -90,9 +109,12 @@ class Command(Line):
     def _are_files(cls, paths: tuple[str, ...]) -> tuple[str, ...]:
         for path in paths:
             if not is_path(path) or ".." in path.split("/") or not path.strip("/"):
-                raise ValueError(f"{path[:60]!r} is no absolute path of a file or folder")
-            if any(f"{path}/".startswith(f"{own}/") for own in MACHINE):
-                raise ValueError(f"{path[:60]!r} is the machine's, which no sandbox is given")
+                raise ValueError(f"{path[:60]!r} is not an absolute path of a file or directory")
+            if any(f"{path}/".startswith(f"{system_path}/") for system_path in MACHINE):
+                raise ValueError(
+                    f"{path[:60]!r} is one of the machine's system paths, which a sandbox may "
+                    "not access"
+                )
         return paths
 
     @model_validator(mode="after")
@@ -100,7 +122,7 @@ class Command(Line):
         if self.mode == "host":
             for name in ("network", "read", "write", "cpus", "memory", "processes"):
                 if name in self.model_fields_set and getattr(self, name) != _default(name):
-                    raise ValueError(f"{name} bounds a sandbox only; write mode: sandbox")
+                    raise ValueError(f"{name} applies only to a sandbox; write mode: sandbox")
         return self
 
 

@@ -1,4 +1,4 @@
-"""Container: runs an image by Docker or Podman."""
+"""Container: runs an image with Docker or Podman."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _IMAGE: Final = re.compile(
     r"(?::[A-Za-z0-9_][A-Za-z0-9_.-]*)?(?:@sha256:[0-9a-f]{64})?"
 )
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*")
-"""Programs in containers read names that no shell could set, such as `discovery.type`."""
+"""Variable names in containers, which include names no shell can set, like `discovery.type`."""
 _VOLUME: Final = re.compile(r"(/[^:]*|[A-Za-z0-9][A-Za-z0-9_.-]*):(/[^:]*)(?::(?:ro|rw|z|Z|,)+)?")
 _OF_SHELLS: Final = frozenset({"|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"})
 
@@ -40,70 +40,94 @@ CommandLine: TypeAlias = (
 
 @protocol("container")
 class Container(Server):
-    """An image, what runs in it, and what that may use."""
+    """Options for running a container: its image, command and resource limits."""
 
     METHOD: ClassVar[str] = "RUN"
     PORTS: ClassVar[Mapping[str, int]] = {"docker": 2376, "docker+tcp": 2375}
     SECURED: ClassVar[str] = "docker"
     COMMAND_LINES: ClassVar[tuple[str, ...]] = ("command", "entrypoint")
 
-    model_config = ConfigDict(coerce_numbers_to_str=True)  # as Compose has `user: 1000`
+    model_config = ConfigDict(coerce_numbers_to_str=True)  # allows `user: 1000`, as Compose does
 
     connection: Annotated[
         str,
         Field(
             max_length=257,
-            description="The name of one to an engine. Without it, and without url, it is that of "
-            "the node that leads.",
+            description=(
+                "The name of a connection to a container engine. Without a connection or "
+                "url, the engine on the leader node is used."
+            ),
             json_schema_extra=names("connection"),
         ),
     ] = ""
     image: Annotated[
-        str, Field(max_length=500, description="Such as ghcr.io/acme/report:3 or alpine.")
+        str,
+        Field(
+            max_length=500,
+            description=("The container image, such as ghcr.io/acme/report:3 or alpine."),
+        ),
     ]
     command: Annotated[
         CommandLine,
         Field(
-            description="Program and arguments, as a line or a list; if left out, the image's. No "
-            "shell reads them: for one, write sh -c '...'."
+            description=(
+                "The program and its arguments, as a line or a list. Defaults to the image's "
+                "command. No shell is involved; to use one, write sh -c '...'."
+            )
         ),
     ] = ""
     entrypoint: Annotated[
-        CommandLine, Field(description="What the command is given to; if left out, the image's.")
+        CommandLine,
+        Field(
+            description=(
+                "The entry point that receives the command. Defaults to the image's entry point."
+            )
+        ),
     ] = ""
     env: Annotated[
         dict[str, str],
         Field(
             max_length=NAMES_MAX,
-            description="Its environment. A secret is written as ${secret:NAME}; who may use the "
-            "engine can read it there.",
+            description=(
+                "The container's environment variables. Write a secret as ${secret:NAME}; "
+                "anyone with access to the container engine can read its value."
+            ),
         ),
     ] = Field(default_factory=dict)
     input: Annotated[
         str,
         Field(
             max_length=TEXT_MAX,
-            description="What it reads from standard input, at most 64 KiB.",
+            description="The container's standard input, at most 64 KiB.",
         ),
     ] = ""
     directory: Annotated[
         str,
-        Field(max_length=4_000, description="Where it begins; if left out, where the image says."),
+        Field(
+            max_length=4_000,
+            description=("The container's working directory. Defaults to the image's setting."),
+        ),
     ] = ""
     user: Annotated[
         str,
         Field(
             pattern=r"^([A-Za-z0-9_][A-Za-z0-9_.-]*(:[A-Za-z0-9_][A-Za-z0-9_.-]*)?)?$",
             max_length=200,
-            description="As whom it runs, such as 1000:1000; if left out, as the image says.",
+            description=(
+                "The user to run the container as, such as 1000:1000. Defaults to the "
+                "image's setting."
+            ),
         ),
     ] = ""
     volumes: Annotated[
         tuple[str, ...],
         Field(
             max_length=NAMES_MAX,
-            description="Such as data:/data, or /srv/reports:/reports:ro for a folder of the "
-            "engine's machine, which takes the permission command:run.",
+            description=(
+                "The volumes to mount, such as data:/data. Mounting a directory of the "
+                "engine's host, such as /srv/reports:/reports:ro, requires the permission "
+                "command:run."
+            ),
         ),
     ] = ()
     network: Annotated[
@@ -111,42 +135,65 @@ class Container(Server):
         Field(
             pattern=r"^([A-Za-z0-9][A-Za-z0-9_.-]*)?$",
             max_length=200,
-            description="The name of one, none, or host, which takes the permission command:run; "
-            "if left out, the engine's usual one.",
+            description=(
+                "The container's network: a network name, none, or host, which requires the "
+                "permission command:run. Defaults to the engine's default network."
+            ),
         ),
     ] = ""
     cpus: Annotated[
         float | None,
-        Field(gt=0, le=1024, description="How many processors it may use; all if empty."),
+        Field(
+            gt=0,
+            le=1024,
+            description=(
+                "The number of CPUs that the container may use. If empty, there is no limit."
+            ),
+        ),
     ] = None
     memory: Annotated[
-        int | None, Field(ge=8, le=1 << 24, description="How many MiB it may use; all if empty.")
+        int | None,
+        Field(
+            ge=8,
+            le=1 << 24,
+            description=(
+                "The memory that the container may use, in MiB. If empty, there is no limit."
+            ),
+        ),
     ] = None
     pull: Annotated[
         Literal["missing", "always", "never"],
-        Field(description="When its image is fetched from the registry."),
+        Field(description="When to pull the image from the registry."),
     ] = "missing"
     registry_user: Annotated[
-        str, Field(max_length=500, description="Who fetches the image, where that takes a login.")
+        str,
+        Field(
+            max_length=500,
+            description=("The user name for pulling the image, if the registry requires a login."),
+        ),
     ] = ""
     registry_password: Annotated[
-        str, Field(max_length=500, description="Or a token, written as ${secret:NAME}.")
+        str,
+        Field(
+            max_length=500,
+            description=("The registry password or token, written as ${secret:NAME}."),
+        ),
     ] = ""
     success_codes: SuccessCodes = (0,)
     output: Kept = 16 * 1024
 
     @model_validator(mode="after")
     def _names_one_server(self) -> Self:
-        """In place of the rule for servers: without one, it is the engine of the node."""
+        """Allow neither `connection` nor `url`, which selects the node's own engine."""
         if self.connection and self.url:
-            raise ValueError("has a connection and a url; one says where the engine is")
+            raise ValueError("has both a connection and a url; set only one of them")
         return self
 
     @field_validator("image")
     @classmethod
     def _is_an_image(cls, image: str) -> str:
         if not _IMAGE.fullmatch(image):
-            raise ValueError(f"{image[:60]!r} is no image; write name:tag, in small letters")
+            raise ValueError(f"{image[:60]!r} is not a valid image; write name:tag, in lower case")
         return image
 
     @field_validator("command", "entrypoint", mode="before")
@@ -154,7 +201,7 @@ class Container(Server):
     def _is_a_line(cls, written: Any) -> Any:
         words = written if isinstance(written, list | tuple) else [written]
         if not all(isinstance(word, str | int | float) for word in words):
-            raise ValueError("is neither a line nor a list of words")
+            raise ValueError("is neither a line nor a list of arguments")
         return written
 
     @field_validator("command", "entrypoint")
@@ -163,17 +210,20 @@ class Container(Server):
         try:
             words = arguments_of(line)
         except ValueError:
-            raise ValueError("has a quotation mark without a second one") from None
+            raise ValueError("has an unclosed quotation mark") from None
         for word in words:
             if REFERENCE.search(word):
                 raise ValueError(
-                    "names a secret, which every user of that machine could read in the list of "
-                    "processes; name it under env"
+                    "names a secret, which every user of that machine could read in the "
+                    "list of processes; pass it in env instead"
                 )
             if "\x00" in word:
-                raise ValueError("holds a NUL, which no program can be given")
+                raise ValueError("contains a NUL character, which cannot be passed to a program")
             if isinstance(line, str) and word in _OF_SHELLS:
-                raise ValueError(f"has a {word}, which no shell reads here; write sh -c '...'")
+                raise ValueError(
+                    f"has the shell operator {word}, but no shell runs the command; write sh "
+                    "-c '...'"
+                )
         return line
 
     @field_validator("env")
@@ -184,9 +234,11 @@ class Container(Server):
     @field_validator("input")
     @classmethod
     def _fits_a_pipe(cls, text: str) -> str:
-        """A container has it all once it runs, whatever becomes of the node."""
+        """Limit the input to one pipe buffer, so the container gets all of it if the node dies."""
         if len(text.encode()) > TEXT_MAX:
-            raise ValueError(f"is longer than {TEXT_MAX:,} bytes; mount a volume that has it")
+            raise ValueError(
+                f"is longer than {TEXT_MAX:,} bytes; mount a volume with the data instead"
+            )
         return text
 
     @field_validator("directory")
@@ -197,11 +249,11 @@ class Container(Server):
     @field_validator("volumes")
     @classmethod
     def _are_volumes(cls, volumes: tuple[str, ...]) -> tuple[str, ...]:
-        for one in volumes:
-            if not _VOLUME.fullmatch(one) or not one.isprintable():
+        for volume in volumes:
+            if not _VOLUME.fullmatch(volume) or not volume.isprintable():
                 raise ValueError(
-                    f"{one[:60]!r} is no volume; write name:/path or /folder:/path, and :ro after "
-                    "it for one that is only read"
+                    f"{volume[:60]!r} is not a valid volume; write name:/path or "
+                    "/folder:/path, followed by :ro for read-only access"
                 )
         return volumes
 
@@ -209,33 +261,33 @@ class Container(Server):
     @classmethod
     def _is_kept_apart(cls, password: str) -> str:
         if password and not refers(password):
-            raise ValueError("is a secret; keep it apart, and write ${secret:NAME}")
+            raise ValueError("is a secret; store it separately, and write ${secret:NAME}")
         return password
 
     @property
     def place(self) -> str:
-        """The image."""
+        """The container's image."""
         return self.image
 
     @property
     def address(self) -> str:
-        """As in `Server`; without one, it is the engine of the node."""
+        """The engine's address and the image; `docker:///IMAGE` for the node's own engine."""
         return super().address if self.has_server else f"docker:///{self.image}"
 
     @property
     def is_login(self) -> bool:
-        """Whether it reaches the machine itself: its files, its network, or an engine of a node."""
-        has_folders = any(one.startswith("/") for one in self.volumes)
+        """Whether the container can reach the host's files or network, or uses a node's engine."""
+        has_folders = any(volume.startswith("/") for volume in self.volumes)
         return not self.connection or has_folders or self.network == "host"
 
 
 def arguments_of(line: CommandLine) -> list[str]:
-    """What a program is given, as Compose reads it.
+    """Split a container's command line into arguments, as Compose does.
 
     >>> arguments_of("sh -c 'date; id'"), arguments_of(("date", "-u"))
     (['sh', '-c', 'date; id'], ['date', '-u'])
 
     Raises:
-        ValueError: a quotation has no end.
+        ValueError: a quotation mark is not closed.
     """
     return shlex.split(line) if isinstance(line, str) else list(line)

@@ -1,4 +1,4 @@
-"""gRPC: a unary call of any method."""
+"""gRPC: makes a unary call to any method."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _KEY: Final = re.compile(r"(?!grpc-)[a-z0-9_.-]+", re.IGNORECASE)
 
 @protocol("grpc")
 class Grpc(Message):
-    """What is called, and with what."""
+    """Options for a unary gRPC call."""
 
     METHOD: ClassVar[str] = "CALL"
     PORTS: ClassVar[Mapping[str, int]] = {"grpc": 443, "grpcs": 443}
@@ -28,22 +28,28 @@ class Grpc(Message):
         Field(
             pattern=r"^[A-Za-z_][A-Za-z0-9_.]*/[A-Za-z_][A-Za-z0-9_]*$",
             max_length=500,
-            description="Such as package.Service/Method.",
+            description="The gRPC method to call, such as package.Service/Method.",
         ),
     ]
     body: Annotated[
-        JsonBody, Field(description="The message as JSON; without it an empty one.")
+        JsonBody, Field(description="The request message, as JSON. Defaults to an empty message.")
     ] = ""
     headers: Annotated[
         dict[str, str],
-        Field(max_length=HEADERS_MAX, description="Metadata, beside what names the run."),
+        Field(
+            max_length=HEADERS_MAX,
+            description=("The gRPC metadata to send, in addition to the run's identifiers."),
+        ),
     ] = Field(default_factory=dict)
     descriptors: Annotated[
         Base64,
         Field(
             max_length=BODY_MAX,
-            description="For a server without reflection whose connection has none: the file that "
-            "protoc --include_imports --descriptor_set_out writes, as base64.",
+            description=(
+                "The descriptor set, as base64, if the server has no reflection and the "
+                "connection provides none. Create it with protoc --include_imports "
+                "--descriptor_set_out."
+            ),
         ),
     ] = ""
 
@@ -52,12 +58,14 @@ class Grpc(Message):
     def _are_metadata(cls, headers: dict[str, str]) -> dict[str, str]:
         for name, value in headers.items():
             if not _KEY.fullmatch(name):
-                raise ValueError(f"{name[:60]!r} is no key of metadata; letters, digits, _ - and .")
+                raise ValueError(
+                    f"{name[:60]!r} is not a valid metadata key; use letters, digits, _ - and ."
+                )
             if not value.isascii():
-                raise ValueError(f"{name!r} has other characters than those of ASCII")
+                raise ValueError(f"{name!r} has a value with non-ASCII characters")
         return headers
 
     @property
     def place(self) -> str:
-        """The method."""
+        """The gRPC method that is called."""
         return self.method

@@ -1,4 +1,4 @@
-"""Heartbeats: jobs of another machine, which report each run by one curl that their page shows."""
+"""Heartbeats: monitors an external job, which reports each run with one curl command."""
 
 from __future__ import annotations
 
@@ -16,34 +16,49 @@ from engine.timing.interval import shortest_interval
 from engine.timing.schedule import Schedule
 
 UNREPORTED: Final = "nobody reported its end"
-"""What the error of such a run says; the history counts pings by it."""
+"""Part of the error of a run that never reported its end. The history counts pings by it."""
 LENGTH_US_MAX: Final = 366 * 86_400_000_000
 
 
 @protocol("heartbeat")
 class Heartbeat(Options):
-    """When a run that reports by itself is late, and when it was too quick."""
+    """Options for a heartbeat monitor: when an external run is late, too short or too long."""
 
     METHOD: ClassVar[str] = "PING"
 
     grace: Annotated[
-        Duration, Field(description="How long after its fire time the first ping may come.")
+        Duration, Field(description="How long after the fire time the first ping may arrive.")
     ] = "5m"
     shortest: Annotated[
-        Duration, Field(description="A run that ends sooner after its start has failed.")
+        Duration,
+        Field(
+            description=("The minimum duration of a run. A run that ends sooner counts as failed.")
+        ),
     ] = ""
     longest: Annotated[
-        Duration, Field(description="A run whose end nobody reported by then has failed.")
+        Duration,
+        Field(
+            description=(
+                "The maximum duration of a run. A run that has not reported its end by then "
+                "counts as failed."
+            )
+        ),
     ] = "1h"
     key: Annotated[
-        str, Field(description="Keeps the UUID by which another service knows it already.")
+        str,
+        Field(
+            description=(
+                "The UUID for the ping URL, to keep one that another monitoring service already "
+                "assigned."
+            )
+        ),
     ] = ""
 
     @field_validator("grace", "longest")
     @classmethod
     def _is_bounded(cls, text: str) -> str:
         if not text or parse_duration(text) > LENGTH_US_MAX:
-            raise ValueError("is a length of time up to 366d, such as 5m")
+            raise ValueError("must be a duration up to 366d, such as 5m")
         return text
 
     @field_validator("key")
@@ -52,26 +67,26 @@ class Heartbeat(Options):
         try:
             return str(UUID(text)) if text else ""
         except ValueError:
-            raise ValueError("is no UUID; leave it out, and one is made") from None
+            raise ValueError("is not a UUID; leave it out to have one generated") from None
 
     @property
     def grace_us(self) -> int:
-        """The grace in microseconds."""
+        """The grace period for the first ping, in microseconds."""
         return parse_duration(self.grace)
 
     @property
     def shortest_us(self) -> int:
-        """The shortest run in microseconds; 0 where any will do."""
+        """The minimum duration of a run in microseconds; 0 if there is none."""
         return parse_duration(self.shortest) if self.shortest else 0
 
     @property
     def longest_us(self) -> int:
-        """The longest run in microseconds."""
+        """The maximum duration of a run in microseconds."""
         return parse_duration(self.longest)
 
 
 def heartbeat_of(spec: JobSpec) -> Heartbeat | None:
-    """The options of a job that runs elsewhere; None where it runs here."""
+    """Return a heartbeat job's options, or None for any other job."""
     if not spec.runs_elsewhere or spec.target is None:
         return None
     options = options_of(spec.target)
@@ -80,15 +95,16 @@ def heartbeat_of(spec: JobSpec) -> Heartbeat | None:
 
 
 def key_of(job: Job) -> str:
-    """The UUID by which a job is pinged; empty where it runs here."""
+    """Return the UUID in a heartbeat job's ping URL, or "" for any other job."""
     heartbeat = heartbeat_of(job.spec)
     return (heartbeat.key or job.ping_key or ping_key(job.id)) if heartbeat else ""
 
 
 def accepts_key(job: Job, key: str) -> bool:
-    """Whether a ping with this UUID counts for a job.
+    """Return whether a ping with this UUID counts for a job.
 
-    A job without a random key also accepts the UUID derived from its id, which may be deployed.
+    A job without a random key also accepts the UUID derived from its ID, which may still be
+    deployed.
     """
     if not job.spec.runs_elsewhere:
         return False
@@ -96,7 +112,10 @@ def accepts_key(job: Job, key: str) -> bool:
 
 
 def period_of(spec: JobSpec, schedule: Schedule) -> int | None:
-    """How long after a run elsewhere the next is expected; None where the clock says when."""
+    """Return the expected interval between the runs of an `@every` heartbeat job.
+
+    Return None for other jobs, whose runs are expected at fixed times.
+    """
     if not spec.runs_elsewhere or not spec.schedule.strip().lower().startswith("@every"):
         return None
     return shortest_interval(schedule)

@@ -1,4 +1,4 @@
-"""Kafka: a message of a topic, stored by all replicas that are in step."""
+"""Kafka: writes a message to a topic and waits for all in-sync replicas to store it."""
 
 from __future__ import annotations
 
@@ -17,26 +17,30 @@ MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
 
 def mechanism_of(server: Connection) -> str:
-    """How a password is shown to a server: what its URL says, otherwise as it is.
+    """Return the SASL mechanism in a Kafka server's URL; the default is PLAIN.
 
     >>> mechanism_of(Connection("kafka://a,b?sasl_mechanism=scram-sha-512"))
     'SCRAM-SHA-512'
 
     Raises:
-        ValueError: it says something else, or what no server here knows.
+        ValueError: the URL has another parameter, or an unsupported mechanism.
     """
-    said = dict(parse_qsl(split_url(server.url).query, keep_blank_values=True))
-    mechanism = said.pop(MECHANISM, MECHANISMS[0]).upper()
-    if said:
-        raise ValueError(f"has the parameter {next(iter(said))[:40]!r}; it knows {MECHANISM} only")
+    parameters = dict(parse_qsl(split_url(server.url).query, keep_blank_values=True))
+    mechanism = parameters.pop(MECHANISM, MECHANISMS[0]).upper()
+    if parameters:
+        raise ValueError(
+            f"has the parameter {next(iter(parameters))[:40]!r}; only {MECHANISM} is supported"
+        )
     if mechanism not in MECHANISMS:
-        raise ValueError(f"has the {MECHANISM} {mechanism[:40]!r}; one of {', '.join(MECHANISMS)}")
+        raise ValueError(
+            f"has the unknown {MECHANISM} {mechanism[:40]!r}; use one of {', '.join(MECHANISMS)}"
+        )
     return mechanism
 
 
 @protocol("kafka")
 class Kafka(Message):
-    """What is written, and where in its topic."""
+    """Options for writing a message to a Kafka topic."""
 
     METHOD: ClassVar[str] = "PRODUCE"
     PORTS: ClassVar[Mapping[str, int]] = {"kafka": 9092, "kafka+ssl": 9092}
@@ -46,11 +50,21 @@ class Kafka(Message):
     topic: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")]
     key: Annotated[
         str,
-        Field(max_length=1_000, description="Messages of one key stay in one partition."),
+        Field(
+            max_length=1_000,
+            description=("The message key. Messages with the same key go to the same partition."),
+        ),
     ] = ""
     partition: Annotated[
         int | None,
-        Field(ge=0, le=2**31 - 1, description="From 0; by the key, if left out, or any."),
+        Field(
+            ge=0,
+            le=2**31 - 1,
+            description=(
+                "The partition number, from 0. If empty, the key selects it, or any partition is "
+                "used."
+            ),
+        ),
     ] = None
 
     @field_validator("url")
@@ -62,5 +76,5 @@ class Kafka(Message):
 
     @property
     def place(self) -> str:
-        """The topic."""
+        """The Kafka topic."""
         return self.topic

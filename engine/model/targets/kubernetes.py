@@ -1,4 +1,4 @@
-"""Kubernetes: a Job in a cluster, followed to its end."""
+"""Kubernetes: runs a Job in a Kubernetes cluster and waits for it to finish."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ Quantity = Annotated[str, Field(max_length=60, coerce_numbers_to_str=True)]
 
 @protocol("kubernetes")
 class Kubernetes(Server):
-    """What runs in the cluster: an image, a manifest, or what a CronJob there runs."""
+    """Options for a Kubernetes Job, defined by an image, a manifest or an existing CronJob."""
 
     METHOD: ClassVar[str] = "RUN"
     PORTS: ClassVar[Mapping[str, int]] = {"https": 443, "http": 80}
@@ -42,7 +42,9 @@ class Kubernetes(Server):
         str,
         Field(
             pattern=f"^({_NAME})?$",
-            description="Of the cluster; if left out, that of the manifest, or default.",
+            description=(
+                "The Kubernetes namespace. Defaults to the manifest's namespace, or else default."
+            ),
         ),
     ] = ""
     image: Annotated[
@@ -50,48 +52,70 @@ class Kubernetes(Server):
         Field(
             pattern=r"^\S*$",
             max_length=1_000,
-            description="Such as registry.example.com/etl:2. This and what follows describe one "
-            "container; beside a manifest or a CronJob they change its first.",
+            description=(
+                "The container image, such as registry.example.com/etl:2. This and the "
+                "following fields describe one container. With a manifest or a CronJob, they "
+                "override its first container."
+            ),
         ),
     ] = ""
     command: Annotated[
         tuple[Text, ...],
-        Field(max_length=NAMES_MAX, description="In place of the image's entry point."),
+        Field(
+            max_length=NAMES_MAX, description=("The command that replaces the image's entry point.")
+        ),
     ] = ()
     args: Annotated[
-        tuple[Text, ...], Field(max_length=NAMES_MAX, description="Given to the command.")
+        tuple[Text, ...],
+        Field(
+            max_length=NAMES_MAX, description=("The arguments passed to the container's command.")
+        ),
     ] = ()
     env: Annotated[
         dict[str, str],
         Field(
             max_length=NAMES_MAX,
-            description="Its environment. A secret is written as ${secret:NAME}; whoever may read "
-            "pods of that namespace can read it there.",
+            description=(
+                "The container's environment variables. Write a secret as ${secret:NAME}; "
+                "anyone who can read pods in that namespace can read its value."
+            ),
         ),
     ] = Field(default_factory=dict)
     resources: Annotated[
         dict[Literal["requests", "limits"], dict[str, Quantity]],
-        Field(description="As in Kubernetes, such as limits: {cpu: 500m, memory: 1Gi}."),
+        Field(
+            description=(
+                "The container's resource requests and limits, such as limits: {cpu: 500m, "
+                "memory: 1Gi}."
+            )
+        ),
     ] = Field(default_factory=dict)
     service_account: Annotated[
-        str, Field(pattern=f"^({_NAME})?$", description="Of the pod, within its namespace.")
+        str,
+        Field(
+            pattern=f"^({_NAME})?$", description=("The pod's service account, in its namespace.")
+        ),
     ] = ""
     cronjob: Annotated[
         str,
         Field(
             pattern=f"^({_NAME})?$",
-            description="The name of a CronJob of that namespace: run what it would run.",
+            description=(
+                "The name of an existing CronJob in the namespace, whose job template is run."
+            ),
         ),
     ] = ""
     manifest: Annotated[
         dict[str, JsonValue],
-        Field(description="A Job, a CronJob or a PodTemplate, as kubectl takes it."),
+        Field(description="The manifest of a Job, CronJob or PodTemplate, as kubectl accepts it."),
     ] = Field(default_factory=dict)
     keep: Annotated[
         Duration,
         Field(
-            description="How long an ended Job stays in the cluster, such as 1d; if left out, as "
-            "its manifest says, or an hour."
+            description=(
+                "How long a finished Job stays in the Kubernetes cluster, such as 1d. "
+                "Defaults to the manifest's setting, or else one hour."
+            )
         ),
     ] = ""
     output: Annotated[
@@ -99,13 +123,15 @@ class Kubernetes(Server):
         Field(
             ge=0,
             le=OUTPUT_MAX,
-            description="How many characters of its log are kept, from the beginning and the end.",
+            description=(
+                "How many characters of the pod's log are stored, taken from its beginning and end."
+            ),
         ),
     ] = 16 * 1024
 
     @classmethod
     def expands_dollars(cls, field: str) -> bool:
-        """As in `Options`: the fields of a container that the kubelet expands."""
+        """Return whether the kubelet expands `$(NAME)` in this field of a container."""
         return _EXPANDED.fullmatch(field) is not None
 
     @field_validator("env")
@@ -122,19 +148,19 @@ class Kubernetes(Server):
         if not manifest:
             return manifest
         if manifest.get("kind") not in KINDS:
-            raise ValueError(f"has another kind than {', '.join(KINDS)}")
+            raise ValueError(f"must have one of the kinds {', '.join(KINDS)}")
         if len(msgspec.json.encode(manifest)) > BODY_MAX:
             raise ValueError(f"is longer than {BODY_MAX} bytes")
         try:
             containers = [*containers_of(template_in(manifest))]
-            given = [
-                (str(one["name"]), one.get("value"))
+            variables = [
+                (str(variable["name"]), variable.get("value"))
                 for container in (containers[0], *containers[1:])
-                for one in container.get("env") or ()
+                for variable in container.get("env") or ()
             ]
         except (AttributeError, IndexError, KeyError, TypeError):
-            raise ValueError("does not say its containers where a pod has them") from None
-        for name, value in given:
+            raise ValueError("does not have a pod template with valid containers") from None
+        for name, value in variables:
             if isinstance(value, str) and holds_secret(name, value):
                 raise ValueError(f"holds a secret as {name[:60]!r}; {_APART}")
         return manifest
@@ -142,14 +168,14 @@ class Kubernetes(Server):
     @model_validator(mode="after")
     def _says_what_runs(self) -> Self:
         if self.manifest and self.cronjob:
-            raise ValueError("has a manifest and a cronjob; keep one of them")
+            raise ValueError("has both a manifest and a cronjob; keep only one of them")
         if not (self.image or self.manifest or self.cronjob):
             raise ValueError("needs an image, a manifest or a cronjob")
         return self
 
     @property
     def place(self) -> str:
-        """The namespace, and what runs there."""
+        """The Kubernetes namespace, and the name or image of what runs there."""
         if not self.manifest:
             return f"{self.space}/{self.cronjob or self.image}"
         image = next(containers_of(template_in(self.manifest))).get("image")
@@ -157,30 +183,30 @@ class Kubernetes(Server):
 
     @property
     def space(self) -> str:
-        """The namespace in which it runs."""
+        """The Kubernetes namespace in which the Job runs."""
         return self.namespace or self._about("namespace") or "default"
 
     @property
     def has_valid_namespace(self) -> bool:
-        """Whether the namespace is a name; a manifest can take it from a run-time value."""
+        """Whether the namespace is a valid name; a manifest can take it from a run-time value."""
         return re.fullmatch(_NAME, self.space) is not None
 
     def _about(self, name: str) -> str:
-        """What the metadata of the manifest say."""
+        """Return a string field of the manifest's metadata, or "" if it is absent."""
         about = self.manifest.get("metadata")
-        found = about.get(name) if isinstance(about, dict) else ""
-        return found if isinstance(found, str) else ""
+        value = about.get(name) if isinstance(about, dict) else ""
+        return value if isinstance(value, str) else ""
 
     @property
     def address(self) -> str:
-        """As in `Options`: no path of HTTP."""
+        """The Kubernetes cluster and the workload, in a form that is not a real HTTP path."""
         if self.connection:
             return f"kubernetes:{self.connection}/{self.place}"
         return f"{connection_of(self.url).url.rstrip('/')}/{self.place}"
 
 
 def template_in(manifest: Json) -> Json:
-    """Metadata and spec of the Job that a manifest describes."""
+    """Return the metadata and spec of the Job that a manifest describes."""
     if manifest["kind"] == "PodTemplate":
         return {"spec": {"template": manifest["template"]}}
     template: Json = manifest["spec"]["jobTemplate"] if manifest["kind"] == "CronJob" else manifest
@@ -188,7 +214,7 @@ def template_in(manifest: Json) -> Json:
 
 
 def containers_of(job: Json) -> Iterator[Json]:
-    """Those of a Job's pods: the first that it is about, and those that prepare it at the end."""
+    """Yield the containers of a Job's pod: the main one first, and init containers last."""
     pod = job["spec"]["template"]["spec"]
     yield from pod["containers"]
     yield from pod.get("initContainers") or ()

@@ -1,4 +1,4 @@
-"""What protocols have in common that run a line of a shell, wherever that is."""
+"""Options shared by the protocols that run a shell command."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ from engine.model.targets import Options
 
 TEXT_MAX: Final = 64 * 1024
 OUTPUT_MAX: Final = 64 * 1024
-"""Each run's output goes through the log of the cluster."""
+"""The most output that a run may store, since it is replicated through the cluster's log."""
 NAMES_MAX: Final = 100
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _SEEN: Final = (
-    "names a secret, which every user of that machine could read in the list of processes; "
-    "name it under env or input, or write ${! instead of ${ to leave the text to the shell"
+    "names a secret, which every user of that machine could read in the list of "
+    "processes; pass it in env or input, or write ${! instead of ${ to leave the text to "
+    "the shell"
 )
-_APART: Final = "keep it apart, and write ${secret:NAME}"
+_APART: Final = "store it separately, and write ${secret:NAME}"
 _FOLDERS: Final = ("PWD", "OLDPWD")
 
 SuccessCodes: TypeAlias = Annotated[
@@ -33,13 +34,15 @@ Kept: TypeAlias = Annotated[
     Field(
         ge=0,
         le=OUTPUT_MAX,
-        description="How many bytes of what it writes are kept, from the beginning and the end.",
+        description=(
+            "How many bytes of the command's output are stored, taken from its beginning and end."
+        ),
     ),
 ]
 
 
 class Line(Options):
-    """Base of what runs a line: the line itself, what it gets, and when it counts as success."""
+    """Base options for a shell command: the command, its inputs and its success codes."""
 
     METHOD: ClassVar[str] = "RUN"
 
@@ -48,24 +51,33 @@ class Line(Options):
         Field(
             min_length=1,
             max_length=TEXT_MAX,
-            description="Given to the shell as it stands; it may have several lines.",
+            description="The command, passed to the shell unchanged. It may span several lines.",
         ),
     ]
     directory: Annotated[
-        str, Field(max_length=4_000, description="Where it begins; if left out, the user's home.")
+        str,
+        Field(
+            max_length=4_000,
+            description=("The command's working directory. Defaults to the user's home directory."),
+        ),
     ] = ""
     env: Annotated[
         dict[str, str],
         Field(
             max_length=NAMES_MAX,
-            description="Its environment. A secret is written as ${secret:NAME}.",
+            description="The command's environment variables. Write a secret as ${secret:NAME}.",
         ),
     ] = Field(default_factory=dict)
     input: Annotated[
-        str, Field(max_length=TEXT_MAX, description="What it reads from standard input.")
+        str, Field(max_length=TEXT_MAX, description="The command's standard input.")
     ] = ""
     shell: Annotated[
-        str, Field(pattern=r"^/[^\x00-\x20]+$", max_length=500, description="Run with -c.")
+        str,
+        Field(
+            pattern=r"^/[^\x00-\x20]+$",
+            max_length=500,
+            description=("The shell that runs the command, invoked with -c."),
+        ),
     ] = "/bin/sh"
     success_codes: SuccessCodes = (0,)
     output: Kept = 16 * 1024
@@ -94,37 +106,37 @@ class Line(Options):
 
     @property
     def is_login(self) -> bool:
-        """As in `Options`: whoever may run any line is as good as logged in."""
+        """Always true, because running any shell command is equivalent to logging in."""
         return True
 
 
 def absolute(path: str) -> str:
-    """A path as it is, if it is an absolute one or none at all.
+    """Return a path unchanged if it is absolute or empty.
 
     Raises:
-        ValueError: it is not.
+        ValueError: the path is not absolute.
     """
     if path and not is_path(path):
-        raise ValueError("is no absolute path, such as /srv/app")
+        raise ValueError("is not an absolute path, such as /srv/app")
     return path
 
 
 def checked_variables(env: dict[str, str], names: re.Pattern[str]) -> dict[str, str]:
-    """Variables as they are, if all have such names, and none holds a secret itself.
+    """Validate environment variables and return them unchanged.
 
     Raises:
-        ValueError: one does not.
+        ValueError: a name does not match `names`, or a value is a literal secret.
     """
     for name, value in env.items():
         if not names.fullmatch(name):
-            raise ValueError(f"{name[:60]!r} is no name of a variable")
+            raise ValueError(f"{name[:60]!r} is not a valid variable name")
         if holds_secret(name, _text(value)):
             raise ValueError(f"{name!r} holds a secret; {_APART}")
     return env
 
 
 def holds_secret(name: str, value: str) -> bool:
-    """Whether a variable holds a secret itself, by its name or as the password of a URL.
+    """Return whether a variable holds a literal secret, judging by its name or URL password.
 
     >>> holds_secret("PGPASSWORD", "x"), holds_secret("DB", "postgres://ann:x@db/a")
     (True, True)
@@ -133,7 +145,7 @@ def holds_secret(name: str, value: str) -> bool:
     """
     try:
         password = connection_of(value).password
-    except ValueError:  # no URL
+    except ValueError:  # not a URL
         password = ""
     if password and not refers(password):
         return True
@@ -141,11 +153,11 @@ def holds_secret(name: str, value: str) -> bool:
 
 
 def is_path(path: str) -> bool:
-    """Whether a text is an absolute path."""
+    """Return whether a string is an absolute path."""
     return path.startswith("/") and "\x00" not in path
 
 
 def _text(text: str) -> str:
     if "\x00" in text:
-        raise ValueError("holds a NUL, which no command can be given")
+        raise ValueError("contains a NUL character, which cannot be passed to a command")
     return text

@@ -1,4 +1,4 @@
-"""MQTT 5: a message for who subscribes to its topic."""
+"""MQTT 5: publishes a message to the subscribers of a topic."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ TOPIC_BYTES_MAX: Final = 65_535
 
 def _is_topic(text: str) -> str:
     if any(mark in text for mark in "+#\0"):
-        raise ValueError("holds + or #, which stand for topics where somebody subscribes")
+        raise ValueError("contains + or #, which are wildcards for subscribing only")
     if len(text.encode()) > TOPIC_BYTES_MAX:
         raise ValueError(f"is longer than {TOPIC_BYTES_MAX} bytes")
     return text
@@ -25,36 +25,51 @@ def _is_topic(text: str) -> str:
 
 @protocol("mqtt")
 class Mqtt(Message):
-    """What is published, and how surely."""
+    """Options for publishing an MQTT message."""
 
     METHOD: ClassVar[str] = "PUBLISH"
     PORTS: ClassVar[Mapping[str, int]] = {"mqtt": 1883, "mqtts": 8883}
     SECURED: ClassVar[str] = "mqtts"
 
     topic: Annotated[
-        str, Field(min_length=1, description="Such as plant/7/pump."), AfterValidator(_is_topic)
+        str,
+        Field(min_length=1, description=("The MQTT topic to publish to, such as plant/7/pump.")),
+        AfterValidator(_is_topic),
     ]
     qos: Annotated[
         Literal[0, 1, 2],
         Field(
-            description="0: the server has read it. 1: it has accepted it. 2: it has accepted it, "
-            "and gives it to each subscriber once."
+            description=(
+                "The quality of service. 0: the broker has read the message. 1: the broker "
+                "has accepted it. 2: the broker has accepted it and delivers it to each "
+                "subscriber exactly once."
+            )
         ),
     ] = 1
     retain: Annotated[
-        bool, Field(description="Whether who subscribes later gets it, too, if it is the last.")
+        bool,
+        Field(
+            description=(
+                "Whether the broker retains the latest message for clients that subscribe later."
+            )
+        ),
     ] = False
     expiration: Annotated[
         Duration,
-        Field(description="So long it is kept for who is away, such as 5m; for ever if empty."),
+        Field(
+            description=(
+                "How long the broker keeps the message for offline subscribers, such as 5m. If "
+                "empty, it never expires."
+            )
+        ),
     ] = ""
 
     @property
     def expiration_s(self) -> int | None:
-        """The expiration in whole seconds, at least one; None where it has none."""
+        """The message's expiration in whole seconds, at least one; None if it never expires."""
         return -(-parse_duration(self.expiration) // 1_000_000) if self.expiration else None
 
     @property
     def place(self) -> str:
-        """The topic."""
+        """The MQTT topic."""
         return self.topic

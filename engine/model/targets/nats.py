@@ -1,4 +1,4 @@
-"""NATS: a message for whoever listens, a question to a service, or an entry of a stream."""
+"""NATS: publishes a message, sends a request to a service, or appends to a stream."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.model.targets.server import Message
 
 @protocol("nats")
 class Nats(Message):
-    """What is published, and what counts as delivered."""
+    """Options for publishing a NATS message."""
 
     METHOD: ClassVar[str] = "PUBLISH"
     PORTS: ClassVar[Mapping[str, int]] = {"nats": 4222, "tls": 4222}
@@ -21,17 +21,25 @@ class Nats(Message):
     PLACE: ClassVar[str] = "subject"
 
     subject: Annotated[
-        str, Field(pattern=r"^[^\s*>.]+(\.[^\s*>.]+)*$", max_length=500, description="Such as a.b.")
+        str,
+        Field(
+            pattern=r"^[^\s*>.]+(\.[^\s*>.]+)*$",
+            max_length=500,
+            description=("The NATS subject to publish to, such as a.b."),
+        ),
     ]
     delivery: Annotated[
         Literal["jetstream", "request", "core"],
         Field(
-            description="jetstream: a stream has stored it, once for all attempts of a run. "
-            "request: a service has answered it. core: the server has it, and nobody may listen."
+            description=(
+                "What counts as delivered. jetstream: a stream has stored the message, once "
+                "for all attempts of a run. request: a service has replied. core: the server "
+                "has received it, even if there are no subscribers."
+            )
         ),
     ] = "jetstream"
 
     @property
     def place(self) -> str:
-        """The subject."""
+        """The NATS subject."""
         return self.subject

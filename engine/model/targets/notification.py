@@ -1,4 +1,4 @@
-"""Notification: a message to people, by a channel."""
+"""Notification: sends a message to people through a notification channel."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.model.targets import Options, protocol
 
 @protocol("notification")
 class Notification(Options):
-    """What is said, and where."""
+    """Options for sending a notification: its channel and content."""
 
     METHOD: ClassVar[str] = "TELL"
 
@@ -19,16 +19,21 @@ class Notification(Options):
         str,
         Field(
             pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$",
-            description="A channel of the job's namespace, or else of `default`.",
+            description=(
+                "The channel to notify, looked up in the job's namespace and then in `default`."
+            ),
         ),
     ]
     title: Annotated[str, Field(min_length=1, max_length=200)]
     text: Annotated[str, Field(max_length=10_000)] = ""
     urgent: Annotated[
-        bool, Field(description="Whether it may wake people, where the channel can.")
+        bool,
+        Field(
+            description=("Whether the notification may wake people, if the channel supports that.")
+        ),
     ] = False
 
     @property
     def address(self) -> str:
-        """The channel's name."""
+        """The name of the notification channel, as `channel:NAME`."""
         return f"channel:{self.channel}"

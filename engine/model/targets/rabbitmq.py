@@ -1,4 +1,4 @@
-"""RabbitMQ: a message for an exchange, and so for the queues that are bound to it."""
+"""RabbitMQ: publishes a message to an exchange, which routes it to the bound queues."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def _is_short(text: str) -> str:
 
 @protocol("rabbitmq")
 class RabbitMq(Message):
-    """What is published, and where."""
+    """Options for publishing a RabbitMQ message."""
 
     METHOD: ClassVar[str] = "PUBLISH"
     PORTS: ClassVar[Mapping[str, int]] = {"amqp": 5672, "amqps": 5671}
@@ -35,23 +35,37 @@ class RabbitMq(Message):
         Field(
             pattern=r"^[A-Za-z0-9_.:@#,/+ -]*$",
             max_length=127,
-            description="Empty for the default one, whose routing keys are names of queues.",
+            description=(
+                "The exchange to publish to. If empty, the default exchange, whose routing "
+                "keys are queue names."
+            ),
         ),
     ] = ""
     routing_key: Annotated[
-        str, AfterValidator(_is_short), Field(description="By which the exchange finds queues.")
+        str,
+        AfterValidator(_is_short),
+        Field(description=("The routing key by which the exchange selects queues.")),
     ] = ""
     mandatory: Annotated[
         bool, Field(description="Whether a message that reaches no queue is a failure.")
     ] = True
     persistent: Annotated[
-        bool, Field(description="Whether a durable queue has it after a restart of the server.")
+        bool,
+        Field(description=("Whether the message survives a server restart in a durable queue.")),
     ] = True
     priority: Annotated[
-        int | None, Field(ge=0, le=255, description="In queues that have priorities.")
+        int | None,
+        Field(
+            ge=0, le=255, description=("The message's priority, in queues that support priorities.")
+        ),
     ] = None
     expiration: Annotated[
-        Duration, Field(description="So long it waits in a queue, such as 5m; for ever if empty.")
+        Duration,
+        Field(
+            description=(
+                "How long the message may wait in a queue, such as 5m. If empty, it never expires."
+            )
+        ),
     ] = ""
 
     @model_validator(mode="after")
@@ -62,7 +76,7 @@ class RabbitMq(Message):
 
     @property
     def expiration_ms(self) -> int | None:
-        """The expiration in milliseconds; None where it has none."""
+        """The message's expiration in milliseconds; None if it never expires."""
         return parse_duration(self.expiration) // 1_000 if self.expiration else None
 
     @property

@@ -1,4 +1,4 @@
-"""Redis: an entry of a stream or a list, or a message for who listens to a channel."""
+"""Redis: appends to a stream or a list, or publishes a message to a channel."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from engine.model.targets.server import Message
 
 
 def database_of(server: Connection) -> int:
-    """The number of the database that a server's URL names; 0 where it names none.
+    """Return the database number in a Redis server's URL, or 0 if there is none.
 
     >>> database_of(Connection("redis://host/3")), database_of(Connection("redis://host"))
     (3, 0)
 
     Raises:
-        ValueError: what follows the host is none.
+        ValueError: the host is followed by something other than a database number.
     """
     parts = urlsplit(server.url)
     number = parts.path.strip("/")
@@ -29,13 +29,13 @@ def database_of(server: Connection) -> int:
         or parts.fragment
         or not ((number.isdecimal() and number.isascii()) or not number)
     ):
-        raise ValueError("has more after its host than the number of a database; write /0")
+        raise ValueError("may have only the number of a database after its host, such as /0")
     return int(number or 0)
 
 
 @protocol("redis")
 class Redis(Message):
-    """What is added where."""
+    """Options for writing a message to a Redis stream, list or channel."""
 
     METHOD: ClassVar[str] = "PUBLISH"
     PORTS: ClassVar[Mapping[str, int]] = {"redis": 6379, "rediss": 6379}
@@ -44,18 +44,31 @@ class Redis(Message):
 
     key: Annotated[
         str,
-        Field(min_length=1, max_length=500, description="Of the stream, the list or the channel."),
+        Field(
+            min_length=1,
+            max_length=500,
+            description=("The name of the Redis stream, list or channel."),
+        ),
     ]
     delivery: Annotated[
         Literal["stream", "list", "channel"],
         Field(
-            description="stream: an entry with the headers and the body as fields. list: the body "
-            "at its end. channel: the body for who listens now, and that may be nobody."
+            description=(
+                "How the message is written. stream: as an entry with the headers and body "
+                "as fields. list: the body is appended. channel: the body is published to "
+                "current subscribers, even if there are none."
+            )
         ),
     ] = "stream"
     max_length: Annotated[
         int | None,
-        Field(ge=1, description="About so many entries a stream keeps, the latest; all if empty."),
+        Field(
+            ge=1,
+            description=(
+                "The approximate number of latest entries that the stream retains. If empty, it "
+                "retains all."
+            ),
+        ),
     ] = None
 
     @field_validator("url")
@@ -68,10 +81,10 @@ class Redis(Message):
     @model_validator(mode="after")
     def _cuts_streams_only(self) -> Self:
         if self.max_length is not None and self.delivery != "stream":
-            raise ValueError("has a max_length, which only streams know")
+            raise ValueError("has a max_length, which only streams support")
         return self
 
     @property
     def place(self) -> str:
-        """The key."""
+        """The name of the Redis stream, list or channel."""
         return self.key

@@ -1,4 +1,4 @@
-"""What protocols have in common that reach a server of their own kind, and send it a message."""
+"""Options shared by the protocols that connect to a server and send it a message."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ from engine.model.targets import PROTOCOLS, Options
 BODY_MAX: Final = 64 * 1024
 HEADERS_MAX: Final = 100
 HEADERS_BYTES_MAX: Final = 64 * 1024
-"""Of all names and values together, also once secrets are filled in."""
+"""The size limit of all header names and values together, also after secrets are resolved."""
 HEADER_NAME_BYTES_MAX: Final = 255
 WEB: Final = {"https": 443, "http": 80}
-"""Where the APIs of clouds are."""
-_APART: Final = "keep it apart, and write ${secret:NAME}"
+"""The default ports of web APIs, such as those of cloud providers."""
+_APART: Final = "store it separately, and write ${secret:NAME}"
 
 
 class Server(Options):
-    """Base of what needs a server: a connection that the cluster knows, or a URL of its own."""
+    """Base options for protocols that reach a server through a stored connection or a URL."""
 
     PORTS: ClassVar[Mapping[str, int]] = {}
-    """By the schemes of its URLs, where servers listen whose URL names no port.
+    """The default port for each of the protocol's URL schemes.
 
-    The first scheme stands for a connection, too.
+    The first scheme is also used in the address of a job that uses a connection.
     """
     SECURED: ClassVar[str] = "https"
-    """The scheme of servers to whom nobody else can listen."""
+    """The URL scheme of the protocol's encrypted connections."""
 
     connection: Annotated[
         str,
         Field(
             max_length=257,
-            description="The name of a connection, which says where the server is.",
+            description="The name of the connection that provides the server's address.",
             json_schema_extra=names("connection"),
         ),
     ] = ""
@@ -49,8 +49,10 @@ class Server(Options):
         str,
         Field(
             max_length=2_000,
-            description="Where the server is, if no connection says it; a password in it is "
-            "written as ${secret:NAME}.",
+            description=(
+                "The server's URL, if no connection is set. Write a password in it as "
+                "${secret:NAME}."
+            ),
         ),
     ] = ""
 
@@ -67,30 +69,33 @@ class Server(Options):
             return url
         server = connection_of(url)
         if server.scheme not in cls.PORTS:
-            known = " or ".join(f"{one}://" for one in cls.PORTS)
-            raise ValueError(f"begins with {server.scheme}://, not with {known}")
+            schemes = " or ".join(f"{scheme}://" for scheme in cls.PORTS)
+            raise ValueError(f"begins with {server.scheme}://, not with {schemes}")
         if server.password and not refers(server.password):
             raise ValueError(f"holds a password; {_APART}")
         return url
 
     @classmethod
     def is_encrypted(cls, server: Connection) -> bool:
-        """Whether nobody on the way to a server can read what is sent there."""
+        """Return whether traffic to a server is encrypted."""
         return server.is_secured(cls.SECURED)
 
     @property
     def has_server(self) -> bool:
-        """Whether it says where its server is; what need not may have one on the node."""
+        """Whether a connection or URL is set.
+
+        Some protocols otherwise use the node's own server.
+        """
         return bool(self.connection or self.url)
 
     @property
     def place(self) -> str:
-        """What is reached at the server, such as a queue."""
+        """The destination on the server, such as a queue."""
         return ""
 
     @property
     def address(self) -> str:
-        """As in `Options`: the server without credentials, and the place there."""
+        """The server's address without credentials, followed by the destination on it."""
         if self.connection:
             return f"{next(iter(self.PORTS))}:{self.connection}/{self.place}"
         url = connection_of(self.url).url.partition("?")[0]
@@ -98,7 +103,7 @@ class Server(Options):
 
 
 def port_of(scheme: str) -> int:
-    """Where servers listen whose URL names no port; 0 where that is not known."""
+    """Return the default port of a URL scheme, or 0 if it is unknown."""
     ports = dict(WEB)
     for options in PROTOCOLS.values():
         if issubclass(options, Server):
@@ -107,15 +112,15 @@ def port_of(scheme: str) -> int:
 
 
 def protocol_of(scheme: str) -> str:
-    """The protocol of servers whose URL begins so; empty where there is none, or several."""
+    """Return the protocol that uses a URL scheme; "" if there is none or it is ambiguous."""
     if scheme in WEB:
         return ""
-    servers = {name: one for name, one in PROTOCOLS.items() if issubclass(one, Server)}
-    return next((name for name, one in servers.items() if scheme in one.PORTS), "")
+    servers = {name: options for name, options in PROTOCOLS.items() if issubclass(options, Server)}
+    return next((name for name, options in servers.items() if scheme in options.PORTS), "")
 
 
 def hosts_of(server: Connection) -> list[Place]:
-    """Where a server listens; at the port of its scheme, where its URL names none.
+    """Return a server's hosts and ports, using the scheme's default for missing ports.
 
     >>> hosts_of(Connection("https://a")), hosts_of(Connection("kafka://b:1,c"))[1].port
     ([Place(host='a', port=443)], 9092)
@@ -132,21 +137,24 @@ def _is_json(body: str) -> str:
 
 
 JsonBody = Annotated[str, Field(max_length=BODY_MAX), AfterValidator(_is_json)]
-"""A message of JSON, in which names of secrets may stand for values; or an empty one."""
+"""A message body that is empty or JSON, in which secret references may replace values."""
 
 
 class Message(Server):
-    """Base of what puts a message somewhere."""
+    """Base options for protocols that send a message."""
 
     PLACE: ClassVar[str] = "topic"
-    """The option that says where to at the server."""
+    """The name of the option that selects the destination on the server."""
     KEY: ClassVar[str] = ""
-    """The one by which messages stay in order, if the server keeps them apart by it."""
+    """The name of the option that holds the ordering key, if the server partitions by one."""
 
-    body: Annotated[str, Field(max_length=BODY_MAX, description="The message itself.")] = ""
+    body: Annotated[str, Field(max_length=BODY_MAX, description="The message body.")] = ""
     headers: Annotated[
         dict[str, str],
-        Field(max_length=HEADERS_MAX, description="Sent beside those that name the run."),
+        Field(
+            max_length=HEADERS_MAX,
+            description=("The headers to send, in addition to those that identify the run."),
+        ),
     ] = Field(default_factory=dict)
     cloudevent: CloudEvent = Field(default_factory=dict)
 
@@ -165,11 +173,11 @@ class Message(Server):
         return headers
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
-        """As in `Options`; in a body of JSON a secret is written as JSON has it."""
+        """Resolve secret references in the options, JSON-escaping those in a JSON body."""
         body = with_values(self.body, namespace, values, writer_of(self.body, self.headers))
         return super().filled(namespace, values).model_copy(update={"body": body})
 
 
 def bytes_of(headers: Mapping[str, str]) -> int:
-    """How long headers are together."""
+    """Return the total size of header names and values, in bytes."""
     return sum(len(name.encode()) + len(value.encode()) for name, value in headers.items())

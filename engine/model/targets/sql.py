@@ -1,4 +1,4 @@
-"""SQL: a statement or a procedure on PostgreSQL, MySQL or MariaDB."""
+"""SQL: runs a statement or a procedure on PostgreSQL, MySQL or MariaDB."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from engine.model.targets import protocol
 from engine.model.targets.server import BODY_MAX, Server
 
 OWN: Final = ("execution_id", "job_id", "attempt", "scheduled_time", "traceparent")
-"""Parameters that every run has."""
+"""The SQL parameters that Chronos provides for every run."""
 PARAMETERS_MAX: Final = 100
 
 _MODES: Final = ("disable", "prefer", "require", "verify-ca", "verify-full")
 _ENCRYPTED: Final = _MODES[2:]
-"""With `prefer`, a server that speaks no TLS gets all in the clear."""
+"""The modes that guarantee TLS. With `prefer`, a server without TLS is used unencrypted."""
 _TLS: Final = {
     **{mode: mode for mode in _MODES},
     "disabled": "disable",
@@ -38,22 +38,22 @@ _TLS: Final = {
     "verify_ca": "verify-ca",
     "verify_identity": "verify-full",
 }
-"""The words of libpq, and what those of MySQL's own programs mean among them."""
+"""Maps the TLS mode names of libpq and of MySQL's clients to those of libpq."""
 
 
 def tls_mode(server: Connection) -> str:
-    """How a database is spoken to by TLS, in the words of libpq: as its address says.
+    """Return the TLS mode in a database's URL, as a libpq `sslmode` value.
 
     >>> tls_mode(Connection("mysql://db?ssl-mode=VERIFY_CA")), tls_mode(Connection("postgres://db"))
     ('verify-ca', 'prefer')
 
     Raises:
-        ValueError: it says something else.
+        ValueError: the URL has another parameter, or an unknown mode.
     """
     mode = "verify-full" if server.ca or server.certificate else "prefer"
     for name, value in parse_qsl(urlsplit(server.url).query, keep_blank_values=True):
         if name not in ("sslmode", "ssl-mode"):
-            raise ValueError(f"asks for {name[:60]!r}; only sslmode may follow the question mark")
+            raise ValueError(f"has the parameter {name[:60]!r}; only sslmode is supported")
         if value.lower() not in _TLS:
             raise ValueError(f"has an unknown sslmode; one of {', '.join(_MODES)}")
         mode = _TLS[value.lower()]
@@ -76,7 +76,7 @@ Parameter: TypeAlias = Annotated[
 
 @protocol("sql")
 class Sql(Server):
-    """A statement, and the values that go with it."""
+    """Options for running a SQL statement with parameters."""
 
     METHOD: ClassVar[str] = "EXECUTE"
     TYPED: ClassVar[tuple[str, ...]] = ("parameters",)
@@ -92,7 +92,10 @@ class Sql(Server):
         Field(
             min_length=1,
             max_length=BODY_MAX,
-            description="One statement, such as CALL clean_up(:days). Of each run it can name "
+            description=(
+                "One SQL statement, such as CALL clean_up(:days). It can also use these "
+                "parameters of the run: "
+            )
             + ", ".join(f":{name}" for name in OWN)
             + ".",
         ),
@@ -104,20 +107,25 @@ class Sql(Server):
         ],
         Field(
             max_length=PARAMETERS_MAX,
-            description="Values by their names: days stands for :days. They are sent apart from "
-            "the statement. A null is sent as NULL.",
+            description=(
+                "The statement's parameter values by name: days is bound to :days. Values "
+                "are sent separately from the statement, and a null is sent as NULL."
+            ),
         ),
     ] = Field(default_factory=dict)
     search_path: Annotated[
-        str, Field(max_length=500, description="Schemas of PostgreSQL, with commas between them.")
+        str,
+        Field(
+            max_length=500, description=("The PostgreSQL schemas to search, separated by commas.")
+        ),
     ] = ""
-    read_only: Annotated[bool, Field(description="Have the server refuse to change anything.")] = (
-        False
-    )
+    read_only: Annotated[
+        bool, Field(description=("Whether the database server must reject any change to data."))
+    ] = False
 
     @classmethod
     def is_encrypted(cls, server: Connection) -> bool:
-        """As in `Server`: where its TLS is not left to chance."""
+        """Return whether the database's TLS mode guarantees encryption."""
         return tls_mode(server) in _ENCRYPTED
 
     @field_validator("url")
@@ -130,32 +138,36 @@ class Sql(Server):
     @classmethod
     def _is_sent_as_it_is(cls, statement: str) -> str:
         if REFERENCE.search(statement):
-            raise ValueError("names a secret; write it among the parameters, which are sent apart")
+            raise ValueError("names a secret; pass it in parameters, which are sent separately")
         if "\x00" in statement:
             raise ValueError("has a NUL character")
         return statement
 
     @model_validator(mode="after")
     def _uses_its_parameters(self) -> Self:
-        if taken := sorted(self.parameters.keys() & set(OWN)):
-            raise ValueError(f"parameters has {taken[0]}, which is the run's own")
-        # A connection may lead to either, and the two read comments and quotes in their own ways.
+        if reserved := sorted(self.parameters.keys() & set(OWN)):
+            raise ValueError(
+                f"parameters has {reserved[0]}, which is reserved for the run's own value"
+            )
+        # A connection may lead to either database, and they parse comments and quotes differently.
         used = {
             *for_postgresql(self.statement, self.parameters).names,
             *for_mysql(self.statement, self.parameters).names,
         }
         if unused := sorted(self.parameters.keys() - used):
-            raise ValueError(f"parameters has {unused[0]}, but its statement no :{unused[0]}")
+            raise ValueError(
+                f"parameters has {unused[0]}, but the statement does not use :{unused[0]}"
+            )
         return self
 
     @property
     def address(self) -> str:
-        """As in `Options`: the connection, or the server and its database."""
+        """The connection's name, or else the database server's URL without credentials."""
         if self.connection:
             return f"sql:{self.connection}"
         return re.split(r"[?#]", connection_of(self.url).url)[0]
 
     @property
     def body(self) -> str:
-        """What people are shown of it."""
+        """The SQL statement, shown to users as the request body."""
         return self.statement

@@ -1,4 +1,4 @@
-"""SSH: a command on a host that has no worker."""
+"""SSH: runs a command on a host that has no worker."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ _URL: Final = re.compile(r"ssh://[^/?#]+/?(?:\?fingerprint=([^&#]*))?")
 
 
 def host_keys_of(server: Connection) -> HostKeys:
-    """The keys by which a server is known: those of the connection, and of its URL.
+    """Return an SSH server's trusted host keys, from both its connection and its URL.
 
     >>> url = "ssh://db1?fingerprint=SHA256:" + "a+" * 21 + "a"
     >>> len(host_keys_of(Connection(url)).fingerprints)
     1
 
     Raises:
-        ValueError: its URL says something else, or they are none.
+        ValueError: the URL has anything else after the host and port, or a key is invalid.
     """
-    found = _URL.fullmatch(server.url)
-    if found is None:
+    match = _URL.fullmatch(server.url)
+    if match is None:
         raise ValueError("has more than a host and a port; only ?fingerprint=SHA256:... may follow")
-    return read_host_keys(f"{unquote(found[1] or '')}\n{server.host_keys}")
+    return read_host_keys(f"{unquote(match[1] or '')}\n{server.host_keys}")
 
 
 @protocol("ssh")
 class Ssh(Line, Server):
-    """A line for the shell of a user on another host."""
+    """Options for running a shell command on another host over SSH."""
 
     PORTS: ClassVar[Mapping[str, int]] = {"ssh": 22}
     SECURED: ClassVar[str] = "ssh"
@@ -54,5 +54,5 @@ class Ssh(Line, Server):
 
     @property
     def place(self) -> str:
-        """The program that is run there."""
+        """The name of the program that runs on the remote host."""
         return program_of(self.run)

@@ -1,4 +1,4 @@
-"""Workflow: steps that follow each other, run by the cluster itself."""
+"""Workflow: runs a graph of dependent steps, coordinated by the cluster."""
 
 from __future__ import annotations
 
@@ -30,69 +30,100 @@ NODE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{0,63}")
 _EDGE: Final = re.compile(r"\s*(\S+)\s*->\s*([^\s:]+)\s*(?::\s*(\w+))?\s*")
 _CYCLE_SHOWN: Final = 10
 CLEANUP_TIMEOUT: Final = (
-    "If set, a run that is cancelled or times out first runs its compensations and the steps "
-    "behind `complete` edges, for at most this long."
+    "If set, a run that is cancelled or times out first runs its compensations and the "
+    "steps after `complete` edges, for at most this long."
 )
 
 When: TypeAlias = Literal["success", "failure", "complete", "true", "false"]
 Join: TypeAlias = Literal["all_success", "all_complete", "any_success", "any_complete"]
 Inputs: TypeAlias = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")], Any]
-"""Values by name; texts may have expressions."""
+"""Input values by name. Strings may contain expressions."""
 
 
 class Position(Checked):
-    """Where a node stands on the canvas."""
+    """The position of a workflow step on the editor's canvas."""
 
     x: float
     y: float
 
 
 class Node(Checked):
-    """A step: what it does, and when it begins."""
+    """A workflow step: what it does, and when it starts."""
 
     type: Annotated[
         str,
         Field(
             pattern=r"^[a-z_]{1,40}$",
-            description="job, condition, approval, delay, transform, parallel, join, trigger, "
-            "sub_workflow, script, or a protocol of jobs: http, sql, kafka and so on.",
+            description=(
+                "The step's type: job, condition, approval, delay, transform, parallel, "
+                "join, trigger, sub_workflow, script, or a job protocol such as http, sql or "
+                "kafka."
+            ),
         ),
     ]
-    name: Annotated[str, Field(max_length=200, description="Its title.")] = ""
+    name: Annotated[str, Field(max_length=200, description="The step's title.")] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
-    config: Annotated[dict[str, Any], Field(description="What its type wants to know.")] = Field(
-        default_factory=dict
-    )
+    config: Annotated[
+        dict[str, Any], Field(description=("The step's settings, which depend on its type."))
+    ] = Field(default_factory=dict)
     condition: Annotated[
-        Join, Field(description="Of the steps before it: how many must end, and how.")
+        Join,
+        Field(
+            description=(
+                "When the step starts: after all or any of the preceding steps have succeeded or "
+                "completed."
+            )
+        ),
     ] = "all_success"
     each: Annotated[
         Expression,
-        Field(description="A list: it runs once for each entry, which is `item` there."),
+        Field(
+            description=(
+                "An expression that gives a list. The step runs once for each entry, available "
+                "as `item`."
+            )
+        ),
     ] = ""
     every_worker: Annotated[
         bool,
-        Field(description="Run a script once on every worker that has its labels."),
+        Field(description="Run a script step once on every worker that has the step's labels."),
     ] = False
     parallel: Annotated[
-        int, Field(ge=1, le=PARALLEL_MAX, description="How many of them run at once.")
+        int,
+        Field(
+            ge=1,
+            le=PARALLEL_MAX,
+            description=("How many of the step's entries or workers run at the same time."),
+        ),
     ] = 50
     compensates: Annotated[
         str,
-        Field(description="A step that this one undoes, if that succeeded and the run fails."),
+        Field(
+            description=(
+                "The step that this step undoes, if that step succeeded and the workflow run fails."
+            )
+        ),
     ] = ""
     position: Position | None = None
     timeout: Duration = ""
     retry_policy: dict[str, Any] | None = None
     guarantee: Annotated[
-        str, Field(description="at_least_once, at_most_once or effect_once, as of a job.")
+        str,
+        Field(
+            description=(
+                "The step's delivery guarantee: at_least_once, at_most_once or effect_once, as "
+                "for a job."
+            )
+        ),
     ] = ""
     semaphores: tuple[str, ...] = ()
-    on_full: Annotated[str, Field(description="wait or skip, where a semaphore is full.")] = ""
+    on_full: Annotated[
+        str, Field(description=("What the step does if a semaphore is full: wait or skip."))
+    ] = ""
 
     @model_serializer(mode="wrap")
     def _as_written(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Without what it says by default: a graph has many nodes, and people read them."""
+        """Serialize a step without its default values, to keep large workflows readable."""
         document: dict[str, Any] = write(self)
         usual = type(self).model_fields
         return {
@@ -104,7 +135,7 @@ class Node(Checked):
 
 
 class Edge(Checked):
-    """One step follows another, if that ended so."""
+    """A workflow edge: the target step follows if the source step ends as `condition` says."""
 
     source_node: str
     target_node: str
@@ -112,65 +143,77 @@ class Edge(Checked):
 
 
 class Condition(Checked):
-    """Says which way the run goes on: edges for `true` or for `false`."""
+    """A step that evaluates an expression and follows its `true` or `false` edges."""
 
     expression: Annotated[Expression, Field(min_length=1)]
 
 
 class Transform(Checked):
-    """Makes values of others."""
+    """A step that computes its output from other values."""
 
     output: Any
 
 
 class Delay(Checked):
-    """Waits so long, or until a time."""
+    """A step that waits for a duration or until a time."""
 
     duration: Duration = ""
-    until: Annotated[str, Field(description="RFC 3339; may be an expression as ${{ ... }}.")] = ""
+    until: Annotated[
+        str,
+        Field(
+            description=("The RFC 3339 time to wait until. It may be an expression, as ${{ ... }}.")
+        ),
+    ] = ""
 
     @model_validator(mode="after")
     def _says_how_long(self) -> Self:
         if bool(self.duration) == bool(self.until):
-            raise ValueError("takes duration or until")
+            raise ValueError("needs exactly one of duration and until")
         if self.duration and parse_duration(self.duration) > DELAY_US_MAX:
             raise ValueError("is longer than 366 days")
         return self
 
 
 class Approval(Checked):
-    """Waits for a person."""
+    """A step that waits for a person's approval."""
 
-    message: Annotated[str, Field(max_length=2_000, description="What they are asked.")] = ""
+    message: Annotated[
+        str, Field(max_length=2_000, description=("The question shown to the approvers."))
+    ] = ""
     approvers: Annotated[
         tuple[str, ...],
         Field(
             max_length=100,
-            description="People, keys as key:NAME, or teams; if none, who may approve there.",
+            description=(
+                "Who may approve: users, API keys as key:NAME, or teams. If empty, anyone "
+                "with permission to approve in the namespace."
+            ),
         ),
     ] = ()
-    timeout: Annotated[Duration, Field(description="It fails if nobody answered by then.")] = ""
+    timeout: Annotated[
+        Duration, Field(description=("How long to wait for a decision before the step fails."))
+    ] = ""
 
 
 class OtherJob(Checked):
-    """Runs a job, or another workflow."""
+    """A step that runs a job or another workflow."""
 
     job: Annotated[
         str,
         Field(
             max_length=257,
-            description="Its name, or namespace/name.",
+            description="The job to run, as name or namespace/name.",
             json_schema_extra=names("job"),
         ),
     ] = ""
     workflow: Annotated[str, Field(max_length=257, json_schema_extra=names("job"))] = ""
-    inputs: Annotated[Inputs, Field(description="What it gets as `inputs`.")] = Field(
-        default_factory=dict
-    )
+    inputs: Annotated[
+        Inputs, Field(description=("The values that the job or workflow receives as `inputs`."))
+    ] = Field(default_factory=dict)
 
     @property
     def ref(self) -> str:
-        """The job that it names."""
+        """The name of the job or workflow that the step runs."""
         return self.job or self.workflow
 
     @model_validator(mode="after")
@@ -181,7 +224,7 @@ class OtherJob(Checked):
 
 
 class Nothing(Checked):
-    """Needs to know nothing."""
+    """The configuration of step types that have no settings."""
 
 
 CONFIGS: Final[dict[str, type[Checked]]] = {
@@ -195,38 +238,48 @@ CONFIGS: Final[dict[str, type[Checked]]] = {
     "job": OtherJob,
     "sub_workflow": OtherJob,
 }
-"""Types whose steps are the cluster's own; all others are what a job does."""
+"""The configuration of each step type that the cluster handles itself; others are protocols."""
 PASSED: Final = ("trigger", "parallel", "join")
-"""Those that end as they begin."""
+"""The step types that finish as soon as they start."""
 
 
 @protocol("workflow")
 class WorkflowSteps(Options):
-    """Steps and what follows what."""
+    """A workflow's definition: its steps and the edges between them."""
 
     METHOD: ClassVar[str] = "STEPS"
 
     inputs: Annotated[
-        Inputs, Field(max_length=200, description="What a run can be given, with its defaults.")
+        Inputs,
+        Field(
+            max_length=200,
+            description=("The inputs that a workflow run accepts, with their default values."),
+        ),
     ] = Field(default_factory=dict)
-    variables: Annotated[Inputs, Field(max_length=200, description="What all steps know.")] = Field(
-        default_factory=dict
-    )
+    variables: Annotated[
+        Inputs,
+        Field(
+            max_length=200, description=("Values that are available to all steps of the workflow.")
+        ),
+    ] = Field(default_factory=dict)
     nodes: Annotated[
         dict[str, Node],
-        Field(min_length=1, max_length=NODES_MAX, description="The steps by their ids."),
+        Field(min_length=1, max_length=NODES_MAX, description="The workflow's steps, by ID."),
     ]
     edges: Annotated[tuple[Edge, ...], Field(max_length=EDGES_MAX)] = ()
     # It is not stored unless it is set, because nodes below level 4 would reject it.
     cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
     source: Annotated[
         str,
-        Field(max_length=SOURCE_MAX, description="Its text with comments, as an editor keeps it."),
+        Field(
+            max_length=SOURCE_MAX,
+            description=("The workflow's source text with comments, as saved by an editor."),
+        ),
     ] = ""
 
     @property
     def address(self) -> str:
-        """How many steps it has."""
+        """The number of steps in the workflow, as `workflow:N`."""
         return f"workflow:{len(self.nodes)}"
 
     @field_validator("cleanup_timeout")
@@ -246,9 +299,11 @@ class WorkflowSteps(Options):
     def _are_named(cls, nodes: dict[str, Node]) -> dict[str, Node]:
         for name, node in nodes.items():
             if not NODE.fullmatch(name):
-                raise ValueError(f"{name[:70]!r} is no id; use letters, digits, _ and -")
+                raise ValueError(
+                    f"{name[:70]!r} is not a valid step ID; use letters, digits, _ and -"
+                )
             if node.compensates and node.compensates not in nodes:
-                raise ValueError(f"{name} compensates {node.compensates}, which is not there")
+                raise ValueError(f"{name} compensates {node.compensates}, which does not exist")
             if node.compensates and nodes[node.compensates].compensates:
                 raise ValueError(f"{name} compensates a step that compensates another")
         return nodes
@@ -259,52 +314,54 @@ class WorkflowSteps(Options):
         for edge in self.edges:
             for end in (edge.source_node, edge.target_node):
                 if end not in self.nodes:
-                    raise ValueError(f"an edge names {end[:70]!r}, which is no node")
+                    raise ValueError(
+                        f"an edge names {end[:70]!r}, which is not a step of this workflow"
+                    )
                 if self.nodes[end].compensates:
-                    raise ValueError(f"{end} compensates another step, and has no edges")
+                    raise ValueError(f"{end} compensates another step, so it cannot have edges")
             if edge.condition in ("true", "false") and (
                 self.nodes[edge.source_node].type != "condition"
             ):
                 raise ValueError(
-                    f"{edge.source_node} is no condition: it is neither true nor false"
+                    f"{edge.source_node} is not a condition, so its edges cannot be true or false"
                 )
             if edge.source_node in before[edge.target_node]:
-                raise ValueError(f"{edge.source_node} -> {edge.target_node} stands there twice")
+                raise ValueError(f"the edge {edge.source_node} -> {edge.target_node} appears twice")
             before[edge.target_node].append(edge.source_node)
         if cycle := _cycle(before):
-            raise ValueError(f"the steps go in a circle: {' -> '.join(cycle)}")
+            raise ValueError(f"the steps form a cycle: {' -> '.join(cycle)}")
         return self
 
 
 def read_edge(written: Any) -> Any:
-    """An edge that may be written as `extract -> load`, and `load -> report: failure`.
+    """Parse an edge's shorthand, such as `extract -> load` or `load -> report: failure`.
 
-    YAML reads the second as an object, and `condition: true` as no text.
-
-    Raises:
-        ValueError: it is a text, and no edge.
+    YAML reads the second form as an object, and `condition: true` as a boolean.
 
     >>> read_edge({"load -> report": "failure"})
     {'source_node': 'load', 'target_node': 'report', 'condition': 'failure'}
+
+    Raises:
+        ValueError: a string is not a valid edge.
     """
     if isinstance(written, dict):
         edge = {
-            name: str(one).lower() if isinstance(one, bool) else one
-            for name, one in written.items()
+            name: str(value).lower() if isinstance(value, bool) else value
+            for name, value in written.items()
         }
         if len(edge) != 1 or "->" not in str(next(iter(edge))):
             return edge
         written = ": ".join(map(str, *edge.items()))
     if not isinstance(written, str):
         return written
-    if not (found := _EDGE.fullmatch(written)):
-        raise ValueError(f"{written[:60]!r} is no edge; write extract -> load")
-    edge = {"source_node": found[1], "target_node": found[2]}
-    return edge | ({"condition": found[3]} if found[3] else {})
+    if not (match := _EDGE.fullmatch(written)):
+        raise ValueError(f"{written[:60]!r} is not a valid edge; write extract -> load")
+    edge = {"source_node": match[1], "target_node": match[2]}
+    return edge | ({"condition": match[3]} if match[3] else {})
 
 
 def _cycle(before: dict[str, list[str]]) -> list[str]:
-    """Some steps that follow each other in a circle; empty where there are none."""
+    """Return steps that form a cycle, or an empty list if there is no cycle."""
     try:
         TopologicalSorter(before).prepare()
     except CycleError as error:
@@ -314,16 +371,16 @@ def _cycle(before: dict[str, list[str]]) -> list[str]:
 
 
 def texts_in(value: Any) -> Iterator[str]:
-    """All texts in a value of JSON."""
+    """Yield every string in a JSON value."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict | list | tuple):
-        for one in value.values() if isinstance(value, dict) else value:
-            yield from texts_in(one)
+        for child in value.values() if isinstance(value, dict) else value:
+            yield from texts_in(child)
 
 
 def expressions_of(node: Node) -> Iterator[str]:
-    """All expressions of a step."""
+    """Yield every expression in a workflow step."""
     if node.each:
         yield node.each
     if isinstance(expression := node.config.get("expression"), str):

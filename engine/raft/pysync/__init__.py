@@ -1,1 +1,1 @@
-"""PySyncObj as our Raft, hardened by subclassing. Start at `node.py`; the why is in DESIGN.md."""
+"""Chronos's Raft implementation: PySyncObj, hardened by subclassing. DESIGN.md explains why."""

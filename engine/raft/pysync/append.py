@@ -1,14 +1,16 @@
-"""Replication that never drops what was acknowledged.
+"""Raft log replication that never loses acknowledged entries.
 
-Defects of the library, and their cures:
-- R1: the library drops everything behind `prevLogIdx` on every message, even what matches. Here
-  only a real conflict cuts, and only from the first entry that differs.
-- R2: acknowledgements carry the term; one of an older leadership is not counted.
-- R13: a reset answers one message in flight; it carries that message's number, and a reset that
-  is older than the last one obeyed is ignored, so `nextIndex` no longer jumps for ever.
-- R17: a piece of a snapshot carries the leader's commit index but compares no entry; the library
-  then commits whatever tail the follower has, even one that was never agreed.
-- Acknowledged before durable: acknowledgements wait until the journal is flushed, once a tick.
+This fixes the following defects in PySyncObj:
+
+- R1: the library drops everything after `prevLogIdx` on every message, even matching entries. Here
+  only a real conflict truncates the log, starting at the first entry that differs.
+- R2: acknowledgements now carry the term, and those from an earlier term are not counted.
+- R13: a reset responds to one message in flight and now carries its sequence number. A reset older
+  than the last one applied is ignored, so `nextIndex` no longer jumps back and forth forever.
+- R17: a snapshot chunk carries the leader's commit index but compares no entry. The library then
+  commits whatever tail the follower has, even one that was never agreed.
+- The library acknowledges entries before they are durable. Here acknowledgements wait for the
+  journal's flush, once per tick.
 """
 
 from __future__ import annotations
@@ -20,24 +22,24 @@ from engine.raft.pysync.library import LEADER, SyncObj, now
 Message = dict[str, Any]
 
 
-class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
-    """How a follower takes entries and how a leader counts its answers."""
+class Append(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin that appends entries on a follower and counts acknowledgements on a leader."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        self._seq = 0  # number of the last message sent as leader
-        self._reset_seq: dict[Any, int] = {}  # per follower: number when the last reset was obeyed
-        self._echo = (0, 0.0)  # number and sending time of the leader's message in hand
-        self._acked_at: dict[Any, tuple[int, float]] = {}  # term and sending time last answered
+        self._seq = 0  # sequence number of the last message sent as leader
+        self._reset_seq: dict[Any, int] = {}  # per follower: `_seq` at the last applied reset
+        self._echo = (0, 0.0)  # sequence number and send time of the current leader message
+        self._acked_at: dict[Any, tuple[int, float]] = {}  # term and send time last acknowledged
         self._acks: list[tuple[Any, Message]] = []
         super().__init__(*args, **kwargs)
 
     @property
     def journal(self) -> Any:
-        """The library's log."""
+        """The Raft log, as stored by PySyncObj."""
         return self._SyncObj__raftLog
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
-        self.journal.sync()  # the leader counts itself in this tick: its entries must be durable
+        self.journal.sync()  # the leader counts itself in this tick, so its entries must be durable
         super()._onTick(timeToWait)
         if self._acks:
             self.journal.sync()
@@ -48,7 +50,7 @@ class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
 
     def _SyncObj__onBecomeLeader(self) -> None:  # noqa: N802  # the library's name
         super()._SyncObj__onBecomeLeader()
-        self.journal.sync()  # one node alone commits its no-op in this very tick
+        self.journal.sync()  # a single node commits its no-op in this same tick
 
     def _SyncObj__sendNextNodeIdx(  # noqa: N802  # the library's name
         self,
@@ -79,14 +81,14 @@ class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
             if "prevLogIdx" in message:
                 self._take(node, message)
             else:
-                # A piece of a snapshot compares nothing: it must not commit what is here.
+                # A snapshot chunk compares no entries, so it must not commit the local ones.
                 message["commit_index"] = self.raftCommitIndex
                 super()._SyncObj__onMessageReceived(node, message)
         else:
             super()._SyncObj__onMessageReceived(node, message)
 
     def _count(self, node: Any, message: Message) -> None:
-        """The leader's side of an answer."""
+        """Handle a follower's acknowledgement or reset on the leader."""
         term = self.raftCurrentTerm
         if message["term"] != term or self._SyncObj__raftState != LEADER:
             return
@@ -101,12 +103,12 @@ class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
                 self._reset_seq[node] = self._seq
         before = self._SyncObj__raftNextIndex[node]
         super()._SyncObj__onMessageReceived(node, message)
-        if not message["reset"]:  # what is in flight is not sent again
+        if not message["reset"]:  # do not resend entries that are in flight
             after = self._SyncObj__raftNextIndex[node]
             self._SyncObj__raftNextIndex[node] = max(before, after)
 
     def _take(self, node: Any, message: Message) -> None:
-        """The follower's side: skip what is here, cut only from the first difference."""
+        """Append entries on a follower, skipping known ones and truncating only at a conflict."""
         base = super()._SyncObj__onMessageReceived
         entries_at = self._SyncObj__getEntries
         index, term = message["prevLogIdx"], message["prevLogTerm"]
@@ -118,20 +120,20 @@ class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
         }
         before = entries_at(index, 1)
         if not before or before[0][2] != term:
-            # A gap, or a conflict: what is up to our commit index matches for sure.
+            # A gap or a conflict. Entries up to our commit index are certain to match.
             base(node, head)
             after = self.raftCommitIndex + 1 if before else None
             self._SyncObj__sendNextNodeIdx(node, reset=True, nextNodeIdx=after)
             return
-        known = 0
+        matched = 0
         for entry in entries:
-            mine = entries_at(entry[1], 1)
-            if not mine or mine[0][2] != entry[2]:
+            local_entry = entries_at(entry[1], 1)
+            if not local_entry or local_entry[0][2] != entry[2]:
                 break
             index, term = entry[1], entry[2]
-            known += 1
-        rest = entries[known:]
-        if rest or index == self._SyncObj__getCurrentLogIndex():
+            matched += 1
+        new_entries = entries[matched:]
+        if new_entries or index == self._SyncObj__getCurrentLogIndex():
             base(
                 node,
                 head
@@ -139,15 +141,15 @@ class Append(SyncObj):  # type: ignore[misc]  # the library carries no types
                     "commit_index": message["commit_index"],
                     "prevLogIdx": index,
                     "prevLogTerm": term,
-                    "entries": rest,
+                    "entries": new_entries,
                 },
             )
             return
-        # Nothing new: never cut, acknowledge and commit only what was compared.
+        # Nothing is new: do not truncate, and acknowledge and commit only what was compared.
         base(node, head | {"commit_index": min(message["commit_index"], index)})
         self._SyncObj__sendNextNodeIdx(node, nextNodeIdx=index + 1, success=True)
 
     def sent_mark(self) -> Message:
-        """Number and time for the next message of this leader; the follower echoes both."""
+        """Return the sequence number and time for the leader's next message, which are echoed."""
         self._seq += 1
         return {"seq": self._seq, "t": now()}

@@ -1,4 +1,4 @@
-"""How a node takes part: addresses, times, files."""
+"""A node's Raft configuration: addresses, timeouts and files."""
 
 from __future__ import annotations
 
@@ -11,21 +11,22 @@ _SECRET_CHARS_MIN = 16
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RaftConfig:
-    """How a node takes part.
+    """A node's Raft configuration.
 
     Attributes:
-        address: own "host:port", bound and unique in the group.
-        peers: the others; empty for one node alone.
-        data_dir: folder of the journal and the snapshot.
-        secret: shared by the group; required with peers beyond loopback.
-        previous_secret: what it replaces; members that still have that one are understood.
-        heartbeat_timeout_us: silence after which a follower stands for election, at least.
-        election_timeout_us: the same, at most.
+        address: the "host:port" that this node binds, unique in the cluster.
+        peers: the addresses of the other nodes; empty for a single node.
+        data_dir: the directory for the journal and the snapshot.
+        secret: the cluster's shared secret; required unless all nodes are on loopback.
+        previous_secret: the secret being replaced, still accepted from nodes that use it.
+        heartbeat_timeout_us: the shortest silence after which a follower stands for election.
+        election_timeout_us: the longest silence before a follower stands for election.
         snapshot_interval_us: a snapshot is taken at least this often, if anything changed.
-        snapshot_threshold: and whenever the log has more entries than this.
+        snapshot_threshold: a snapshot is also taken whenever the log has more entries than this.
 
     Raises:
-        ValueError: an address is no "host:port", the secret is missing or short, times disagree.
+        ValueError: an address is not "host:port", the secret is missing or too short, or the
+            timeouts are inconsistent.
     """
 
     address: str
@@ -45,18 +46,18 @@ class RaftConfig:
             if not host or not port.isdigit():
                 raise ValueError(f"raft address {address!r}: write host:port")
         if len(set(addresses)) != len(addresses):
-            raise ValueError("raft peers: every address once, and not the node's own")
+            raise ValueError("raft peers: list each address once, and not the node's own")
         if not 0 < self.heartbeat_timeout_us < self.election_timeout_us:
             raise ValueError("raft: the election timeout must exceed the heartbeat timeout")
         exposed = self.peers and not all(_loopback(a) for a in addresses)
         if exposed and not self.secret:
             raise ValueError("raft secret: required when peers are not all on loopback")
         if self.secret and len(self.secret) < _SECRET_CHARS_MIN:
-            raise ValueError(f"raft secret: at least {_SECRET_CHARS_MIN} random characters")
+            raise ValueError(f"raft secret: use at least {_SECRET_CHARS_MIN} random characters")
 
     @property
     def secrets(self) -> tuple[str, ...]:
-        """What members may have, the newest first."""
+        """The shared secrets that cluster members may use, newest first."""
         return tuple(filter(None, (self.secret, self.previous_secret)))
 
 

@@ -1,4 +1,4 @@
-"""What "durable" means, in one place, so that a simulation can lose power between the lines."""
+"""All durable disk operations, in one module so that simulations can cut power between them."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from pathlib import Path
 from engine.raft.pysync.library import DiskFault, now
 
 SHORT = (errno.EMFILE, errno.ENFILE)
-NO_DESCRIPTOR = "this node has as many files and connections open as it may"
+NO_DESCRIPTOR = "this node has reached its limit of open files and connections"
 
 SLOW_RUN = 3
-"""So many flushes in a row must be slow before the disk is called so."""
+"""The number of consecutive slow flushes after which the disk counts as slow."""
 
 
 def flush(fd: int) -> None:
-    """Wait until the file's bytes are on the disk."""
+    """Block until a file's data is on the disk."""
     os.fdatasync(fd)
 
 
 def flush_folder(folder: Path) -> None:
-    """Wait until the folder's names are on the disk: a rename is not durable before that."""
+    """Block until a directory's entries are on the disk, which makes a rename durable."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(fd)
@@ -32,31 +32,31 @@ def flush_folder(folder: Path) -> None:
 
 
 def replace(source: Path, target: Path) -> None:
-    """Give `source` (already flushed) the name of `target`, durably and atomically."""
+    """Rename the already flushed `source` to `target`, durably and atomically."""
     source.replace(target)
     flush_folder(target.parent)
 
 
 @contextlib.contextmanager
 def writing(path: Path) -> Iterator[None]:
-    """Tell a refusal of the disk as what it is.
+    """Convert an `OSError` raised in the block to a `DiskFault` that names the path.
 
     Raises:
-        DiskFault: no write or flush within the block may be tried again on the same pages.
+        DiskFault: a write or flush failed, and must not be retried on the same pages.
     """
     try:
         yield
-    except OSError as fault:
-        reason = NO_DESCRIPTOR if fault.errno in SHORT else fault.strerror or fault
-        raise DiskFault(f"{path}: {reason}") from fault
+    except OSError as error:
+        reason = NO_DESCRIPTOR if error.errno in SHORT else error.strerror or error
+        raise DiskFault(f"{path}: {reason}") from error
 
 
 class Flushes:
-    """How long the disk takes to flush; read by other threads.
+    """Measures how long disk flushes take. Other threads may read the results.
 
     Attributes:
-        slow_s: seconds from which a flush is slow.
-        last_s: how long the last one took.
+        slow_s: the duration, in seconds, above which a flush counts as slow.
+        last_s: the duration of the last flush.
     """
 
     def __init__(self) -> None:
@@ -67,7 +67,7 @@ class Flushes:
 
     @contextlib.contextmanager
     def timed(self) -> Iterator[None]:
-        """Around a flush."""
+        """Time the disk flush that runs inside the block."""
         self._began = began = now()
         try:
             yield
@@ -78,10 +78,10 @@ class Flushes:
 
     @property
     def slow(self) -> bool:
-        """Whether the last flushes were all slow."""
+        """Whether the most recent disk flushes were all slow."""
         return self._slow >= SLOW_RUN
 
     def waiting_s(self) -> float:
-        """How long the disk has not answered the flush that is under way; 0 if there is none."""
+        """Return how many seconds the current disk flush has taken so far; 0 if there is none."""
         began = self._began
         return 0.0 if began is None else now() - began

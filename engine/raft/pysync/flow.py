@@ -1,10 +1,11 @@
-"""Sending entries and snapshots no faster than a follower takes them.
+"""Raft flow control: sends entries and snapshots no faster than a follower accepts them.
 
-Defects of the library, and their cures:
-- R16: a snapshot is sent in pieces, never more than `SNAPSHOT_BYTES_MAX` waiting on a link, and the
-  follower answers each piece, so a transfer of any length does not look like a dead peer.
-- A frozen follower: at most `ENTRY_BYTES_MAX` wait for it; the leader keeps its pace.
-- Many commands of one tick leave as one message per follower.
+This fixes the following defects in PySyncObj:
+
+- R16: a snapshot is sent in chunks, with at most `SNAPSHOT_BYTES_MAX` queued on a link. The
+  follower acknowledges each chunk, so a long transfer does not make it look dead.
+- At most `ENTRY_BYTES_MAX` are queued for a frozen follower, so it does not slow the leader.
+- All commands of one tick are sent as one message per follower.
 """
 
 from __future__ import annotations
@@ -16,11 +17,11 @@ from engine.raft.pysync.library import SyncObj, now
 
 ENTRY_BYTES_MAX = 8 << 20
 SNAPSHOT_BYTES_MAX = 1 << 20
-ENTRIES_MAX = 512  # in one message
+ENTRIES_MAX = 512  # per message
 
 
-class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
-    """The leader's sending side."""
+class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin that sends entries and snapshots from the leader, with flow control."""
 
     handing_over: bool
 
@@ -30,7 +31,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
 
     def _checkCommandsToApply(self) -> None:  # noqa: N802  # the library's name
         if self.handing_over:
-            return  # they wait, and go to the successor
+            return  # commands stay queued, and go to the next leader
         self._defer = True
         try:
             super()._checkCommandsToApply()
@@ -54,7 +55,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
                 self._send_entries(node)
 
     def idle_s(self, most: float) -> float:
-        """How long a tick may wait for messages: heartbeats leave, and silence is seen, on time."""
+        """Return how long a tick may wait for messages without delaying heartbeats or timeouts."""
         if not self._SyncObj__otherNodes:
             return most
         most = min(most, self.conf.raftMinTimeout / 5)
@@ -72,14 +73,14 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
         }
 
     def _queued(self, node: Any) -> int:
-        """Bytes that wait on the link to `node`."""
+        """Return the number of bytes queued on the link to `node`."""
         return int(self._SyncObj__transport.queued(node))
 
     def _connected(self, node: Any) -> bool:
         return node in self._SyncObj__connectedNodes
 
     def _ship(self, node: Any) -> None:
-        """The follower is behind the compacted log: the snapshot, piece by piece."""
+        """Send the snapshot, in chunks, to a follower that is behind the compacted log."""
         transport, store = self._SyncObj__transport, self._SyncObj__serializer
         sent = False
         while self._connected(node) and (not sent or self._queued(node) < SNAPSHOT_BYTES_MAX):
@@ -89,7 +90,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
             transport.send(node, self.stamped(node, self._head() | {"serialized": piece}))
             sent = True
             if not piece:
-                return  # the snapshot is being written: this was a heartbeat
+                return  # the snapshot is still being written, so this was only a heartbeat
             if piece[2]:
                 self._SyncObj__raftNextIndex[node] = self.journal[1][1] + 1
                 return
@@ -107,8 +108,8 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
                 )
                 next_index = entries[-1][1] + 1
                 self._SyncObj__raftNextIndex[node] = next_index
-            place = {"prevLogIdx": before[1], "prevLogTerm": before[2], "entries": entries}
-            transport.send(node, self.stamped(node, self._head() | place))
+            payload = {"prevLogIdx": before[1], "prevLogTerm": before[2], "entries": entries}
+            transport.send(node, self.stamped(node, self._head() | payload))
             sent = True
             if not self._connected(node):
                 return
@@ -118,4 +119,4 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library carries no types
         if message["type"] == "append_entries":
             piece = message.get("serialized")
             if piece and not piece[2]:
-                self._SyncObj__sendNextNodeIdx(node)  # alive, while a snapshot is on its way
+                self._SyncObj__sendNextNodeIdx(node)  # show that we are alive during the transfer

@@ -1,4 +1,4 @@
-"""A hold on something that happens by itself, until released."""
+"""A handle that suspends automatic Raft snapshots until it is released."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from types import TracebackType
 
 
 class Hold:
-    """Keeps snapshots from starting until released; also a context manager."""
+    """Prevents Raft snapshots from starting until released. Also usable as a context manager."""
 
     def __init__(self, release: Callable[[], None]) -> None:
         self._release: Callable[[], None] | None = release
 
     def release(self) -> None:
-        """Lets snapshots start again; a second call does nothing."""
+        """Allow snapshots to start again. A second call does nothing."""
         release, self._release = self._release, None
         if release is not None:
             release()
@@ -24,7 +24,7 @@ class Hold:
     def __exit__(
         self,
         _kind: type[BaseException] | None,
-        _fault: BaseException | None,
+        _error: BaseException | None,
         _tb: TracebackType | None,
     ) -> None:
         self.release()

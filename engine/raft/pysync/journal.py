@@ -1,14 +1,16 @@
-"""The log on disk: one checksummed append-only file for entries, term, vote and commit index.
+"""The Raft journal: one checksummed append-only file for entries, term, vote and commit index.
 
-Defects of the library, and their cures:
-- R12, no flush and no checksum: every record carries a CRC; `sync` writes all that is waiting and
-  flushes once (group commit). A torn tail was never acknowledged and is cut off; damage in bytes
-  that *were* flushed refuses to start, since dropping them would lose what was acknowledged.
-- R11, compaction in place: the file is rewritten beside itself and renamed.
-- Vote forgotten: term and vote are records of the same file, flushed before any message leaves.
-- A flush that failed: the kernel calls the pages clean that the disk does not hold, and reads them
-  back until it drops them. So nothing is written behind a failure, and whatever a start finds is
-  written anew, into pages of its own, before it is trusted.
+This fixes the following defects in PySyncObj:
+
+- R12, no flush and no checksum: every record has a CRC, and `sync` writes all buffered records with
+  one flush (group commit). A torn tail was never acknowledged and is cut off. Damage in bytes that
+  *were* flushed prevents startup, because dropping them would lose acknowledged entries.
+- R11, compaction in place: a new file is written next to the old one and renamed.
+- Forgotten votes: the term and vote are records in the same file, flushed before any message is
+  sent.
+- Failed flushes: the kernel marks unwritten pages as clean and serves them from its cache until it
+  evicts them. Nothing is therefore written after a failure, and at startup the journal is rewritten
+  to new pages before it is trusted.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ RECORD_BYTES_MAX = 1 << 30
 
 
 class JournalDamaged(Damaged):
-    """Flushed bytes of the journal changed, or are gone."""
+    """Data that was flushed to the Raft journal is corrupt or missing."""
 
 
 def _record(body: bytes) -> bytes:
@@ -45,7 +47,7 @@ def _record(body: bytes) -> bytes:
 
 
 def _body_at(data: bytes, offset: int) -> bytes | None:
-    """The body of the record at `offset`, None where there is no whole and sound one."""
+    """Return the body of the journal record at `offset`; None if it is incomplete or corrupt."""
     if offset < 0 or offset + _FRAME.size > len(data):
         return None
     size, crc = _FRAME.unpack_from(data, offset)
@@ -56,8 +58,8 @@ def _body_at(data: bytes, offset: int) -> bytes | None:
     return body if zlib.crc32(body) == crc else None
 
 
-class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no types
-    """The library's journal over one write-ahead file; entries are also kept in memory."""
+class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type hints
+    """A PySyncObj journal backed by one write-ahead file, with its entries also in memory."""
 
     def __init__(self, path: Path | str) -> None:
         self.path = Path(path)
@@ -73,23 +75,23 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
         self.reset(self._entries)
 
     def _replay(self, data: bytes) -> None:
-        """Reads every sound record."""
+        """Load every valid record from the journal's contents."""
         offset = 0
         while (body := _body_at(data, offset)) is not None:
             self._absorb(body)
             offset += _FRAME.size + len(body)
         if offset < len(data):
             self._refuse_damage(data, offset)
-            log.warning("journal: %d torn bytes dropped", len(data) - offset)
+            log.warning("journal: dropped %d bytes of an incomplete write", len(data) - offset)
 
     def _refuse_damage(self, data: bytes, bad: int) -> None:
-        """A later mark that swears `bad` was flushed makes it damage, not a torn write."""
-        at = data.find(_MAGIC, bad)
-        while at != -1:
-            body = _body_at(data, at - 1 - _FRAME.size)
+        """Raise `JournalDamaged` if a later mark proves that the bad offset had been flushed."""
+        magic_offset = data.find(_MAGIC, bad)
+        while magic_offset != -1:
+            body = _body_at(data, magic_offset - 1 - _FRAME.size)
             if body is not None and body[0] == _MARK and _MARK_BODY.unpack(body)[2] > bad:
                 raise JournalDamaged(f"{self.path} is damaged at byte {bad} of {len(data)}")
-            at = data.find(_MAGIC, at + 1)
+            magic_offset = data.find(_MAGIC, magic_offset + 1)
 
     def _absorb(self, body: bytes) -> None:
         kind = body[0]
@@ -117,21 +119,21 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
 
     @property
     def dirty(self) -> bool:
-        """True while something waits for `sync`."""
+        """Whether any journal records are buffered and waiting for `sync`."""
         return bool(self._waiting)
 
     def sync(self) -> None:
-        """Writes and flushes all that waits: one flush, however many entries.
+        """Write all buffered journal records to disk with a single flush.
 
         Raises:
-            DiskFault: the disk refused, now or before; it is never tried again.
+            DiskFault: this or an earlier write failed; writes are never retried.
         """
         if self._failed:
             raise DiskFault(f"{self.path}: an earlier write failed")
         if not self._waiting or self._file is None:
             return
         if self._commit != self._commit_written:
-            # Last in the batch: a torn batch must not commit entries that it would have replaced.
+            # Written last, so that a torn batch cannot commit entries that it would have replaced.
             self._waiting.append(_record(_NUMBER.pack(_COMMIT, self._commit)))
             self._commit_written = self._commit
         self._failed = True
@@ -147,33 +149,33 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
     flush = sync
 
     def add(self, command: bytes, idx: int, term: int) -> None:
-        """Appends an entry; durable after `sync`."""
+        """Append an entry to the journal. It is durable after `sync`."""
         self._entries.append((command, idx, term))
         self._put(_ENTRY_HEAD.pack(_ENTRY, idx, term) + command)
 
     def deleteEntriesFrom(self, entryFrom: int) -> None:  # noqa: N802, N803  # the library's name
-        """Cuts the entries at position `entryFrom` and behind."""
+        """Delete the journal entries from position `entryFrom` onward."""
         if entryFrom < len(self._entries):
             self._put(_NUMBER.pack(_CUT, self._entries[entryFrom][1]))
             del self._entries[entryFrom:]
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803  # the library's name
-        """Drops the entries before position `entryTo`, atomically."""
+        """Atomically delete the journal entries before position `entryTo`."""
         self.reset(self._entries[entryTo:])
 
     def clear(self) -> None:
-        """Drops all entries, atomically."""
+        """Atomically delete all journal entries."""
         self.reset([])
 
     def reset(self, entries: Iterable[Entry]) -> None:
-        """Makes the journal hold exactly `entries`, with term, vote and commit index; durable."""
-        kept = list(entries)
+        """Durably rewrite the journal with only `entries`, the term, vote and commit index."""
+        retained = list(entries)
         fresh = self.path.with_suffix(".new")
         self._failed = True
         with disk.writing(self.path), self.flushes.timed():
             file = fresh.open("w+b")
             try:
-                self._write_all(file, kept)
+                self._write_all(file, retained)
                 disk.replace(fresh, self.path)
             except BaseException:
                 with contextlib.suppress(OSError):
@@ -183,17 +185,17 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
         self.fsyncs += 1
         if self._file is not None:
             self._file.close()
-        self._file, self._entries, self._flushed = file, kept, file.tell()
+        self._file, self._entries, self._flushed = file, retained, file.tell()
         self._commit_written = self._commit
         self._waiting.clear()
 
-    def _write_all(self, file: BufferedRandom, kept: list[Entry]) -> None:
+    def _write_all(self, file: BufferedRandom, entries: list[Entry]) -> None:
         file.write(_record(_NUMBER.pack(_VOTE, self._term) + self._vote.encode()))
         file.write(_record(_NUMBER.pack(_REJOIN, self.rejoining)))
-        for command, index, term in kept:
+        for command, index, term in entries:
             file.write(_record(_ENTRY_HEAD.pack(_ENTRY, index, term) + command))
         file.write(_record(_NUMBER.pack(_COMMIT, self._commit)))
-        file.write(_record(_MARK_BODY.pack(_MARK, _MAGIC, file.tell())))  # it appears whole
+        file.write(_record(_MARK_BODY.pack(_MARK, _MAGIC, file.tell())))  # the rename is atomic
         file.flush()
         disk.flush(file.fileno())
 
@@ -212,7 +214,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
     # Term, vote and commit index
 
     def setCurrentTerm(self, term: int, votedForNodeId: str | None) -> None:  # noqa: N802, N803  # the library's name
-        """Remembers term and vote, durably, before any message tells of them."""
+        """Durably store the term and vote, before any message reveals them."""
         if (term, votedForNodeId or "") == (self._term, self._vote):
             return
         self._term, self._vote = term, votedForNodeId or ""
@@ -220,24 +222,27 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
         self.sync()
 
     def getCurrentTerm(self) -> int:  # noqa: N802  # the library's name
-        """The term last remembered."""
+        """Return the latest stored Raft term."""
         return self._term
 
     def getVotedForNodeId(self) -> str | None:  # noqa: N802  # the library's name
-        """Whom this node voted for in that term."""
+        """Return the node that this node voted for in the current term, if any."""
         return self._vote or None
 
     def setRaftCommitIndex(self, raftCommitIndex: int) -> None:  # noqa: N802, N803  # the library's name
-        """Notes the commit index; it travels with the next flush, since replay can do without."""
+        """Set the commit index.
+
+        It is written with the next flush, since replay does not need it.
+        """
         self._commit = raftCommitIndex
 
     def getRaftCommitIndex(self) -> int:  # noqa: N802  # the library's name
-        """The commit index, never beyond the entries that are here."""
+        """Return the commit index, capped at the last entry in the journal."""
         return max(1, min(self._commit, self._entries[-1][1] if self._entries else 1))
 
     def onOneSecondTimer(self) -> None:  # noqa: N802  # the library's name
-        """Writes the commit index and a mark, so that damage is told from a torn tail."""
-        if self._commit != self._commit_written or self.flushes.slow:  # a slow disk is asked again
+        """Buffer the commit index and a mark, which distinguishes damage from a torn tail."""
+        if self._commit != self._commit_written or self.flushes.slow:  # probe a slow disk again
             self._note_commit()
 
     def _note_commit(self) -> None:
@@ -245,14 +250,14 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
         self._commit_written = self._commit
 
     def set_rejoining(self, rejoining: bool) -> None:
-        """Remembers, durably, whether this node has lost what it promised."""
+        """Durably record whether this node is rejoining after losing its votes and entries."""
         self.rejoining = rejoining
         self._put(_NUMBER.pack(_REJOIN, rejoining))
         self.sync()
 
     @property
     def blank(self) -> bool:
-        """Whether there is no past in it: no term, and no entry but the first."""
+        """Whether the journal has no history: no term, and no entry after the first."""
         return not self._term and (not self._entries or self._entries[-1][1] <= 1)
 
     def _destroy(self) -> None:
@@ -260,12 +265,12 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library carries no t
             return
         try:
             if not self._failed:
-                self._note_commit()  # behind it, a mark that swears to all before
+                self._note_commit()  # adds a mark that covers all earlier records
                 self.sync()
         finally:
-            with contextlib.suppress(OSError):  # what a failed write left in the buffer
+            with contextlib.suppress(OSError):  # a failed write may have left data in the buffer
                 self._file.close()
 
 
-# The library builds its journal inside its constructor, where no subclass can step in.
+# The library creates its journal in its constructor, where a subclass cannot intervene.
 pysyncobj.syncobj.createJournal = Journal

@@ -1,8 +1,8 @@
-"""The library as this layer knows it: its pinned version, its clock, its names for states.
+"""Adapts PySyncObj for Chronos: its pinned version, its clock and its state names.
 
-Everything here leans on private names of one exact version, so the version is checked at import.
-A subclass reaches the library's `__name` as `_SyncObj__name`; where no subclass reaches, a module
-global is replaced below, each with its reason.
+This package relies on private names of one exact version, so the version is checked at import. A
+subclass accesses the library's `__name` as `_SyncObj__name`. Where subclassing is not enough, a
+module global is replaced below, with the reason.
 """
 
 from __future__ import annotations
@@ -37,24 +37,27 @@ log = logging.getLogger("chronos.raft")
 
 
 class Fatal(ChronosError):
-    """The node cannot go on without risking what it promised; it stops and says why."""
+    """The node cannot continue without risking Raft's guarantees, so it stops and reports why."""
 
 
 class Damaged(Fatal):
-    """A file does not hold what was written, or is gone: set aside what there is, begin anew."""
+    """A Raft file is corrupt or missing; the node must quarantine its files and start over."""
 
 
 class DiskFault(Fatal):
-    """The disk refused: nothing more is written, since the kernel may have dropped the bytes."""
+    """A disk write failed. Nothing more is written, as the kernel may have dropped the data."""
 
 
 def now() -> float:
-    """Seconds of the library's monotonic clock; looked up late, so a simulation can replace it."""
+    """Return PySyncObj's monotonic clock in seconds; simulations can replace that clock."""
     return float(pysyncobj.syncobj.monotonicTime())
 
 
 class _NoGlobals(pickle.Unpickler):
-    """Plain values only. The library unpickles before it checks anything (remote code, S1)."""
+    """An unpickler that allows only plain values, to prevent remote code execution (S1).
+
+    The library unpickles data before it validates anything.
+    """
 
     def find_class(self, module: str, name: str) -> NoReturn:
         raise pickle.UnpicklingError(f"forbidden global {module}.{name}")
@@ -64,11 +67,11 @@ def _loads(data: bytes) -> Any:
     return _NoGlobals(io.BytesIO(pysyncobj.pickle.to_bytes(data))).load()
 
 
-# Nothing of ours is pickled (frames are msgpack, commands and snapshots are bytes). Should a path
-# of the library still unpickle, it gets plain values or an error, never a global.
+# Chronos pickles nothing: frames are msgpack, and commands and snapshots are bytes. If some library
+# code still unpickles, it gets plain values or an error, never a global.
 pysyncobj.pickle.loads = _loads
 pysyncobj.pickle.load = lambda file: _NoGlobals(file).load()
-# The notifier's pipe is never closed and raises in the caller when it is full; ours is an eventfd.
+# The library's notifier pipe is never closed and raises when full, so we use an eventfd instead.
 pysyncobj.syncobj.PIPE_NOTIFIER_ENABLED = False
-# It puts a function of Windows in the place of Python's own, which fails for everybody elsewhere.
+# The library replaces `inet_ntop` with a Windows function that fails on other systems; undo that.
 socket.inet_ntop = _socket.inet_ntop

@@ -1,7 +1,7 @@
-"""Links between nodes that are cut or slow on purpose, as experiments want it.
+"""Fault injection for chaos experiments: cuts or slows the Raft links between nodes.
 
-One end does it for both: a cut link is hung up and not taken again, a slow one holds back what goes
-and what comes.
+One end affects both directions. A cut link is closed and not accepted again, and a slow link delays
+both outgoing and incoming messages.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from engine.raft.pysync.wire import PeerTransport
 
 
 class Disturbed(NamedTuple):
-    """The links to these Raft addresses: slow by so many seconds each way, or cut (None)."""
+    """A fault on the links to some Raft peers: a one-way delay in seconds, or None for a cut."""
 
     peers: frozenset[str]
     delay_s: float | None = None
@@ -28,30 +28,33 @@ Links = Lasting[Disturbed]
 
 
 class DisturbedTransport(PeerTransport):
-    """`PeerTransport` over links that may be disturbed."""
+    """A `PeerTransport` whose links can be cut or slowed by chaos experiments."""
 
     def __init__(self, links: Links, *args: Any) -> None:
         self._links = links
         self._late: deque[tuple[float, Any, Callable[[], Any]]] = deque()
-        """What a slow link holds back: until when, of which node, and what passes it on."""
+        """The delayed messages, each as (release time, peer, function that delivers it)."""
         super().__init__(*args)
 
     def _is_cut(self, node: Any) -> bool:
-        found = self._links.value
-        if found is None or found.delay_s is not None or node.id not in found.peers:
+        link_fault = self._links.value
+        if link_fault is None or link_fault.delay_s is not None or node.id not in link_fault.peers:
             return False
         self._links.hits += 1
         return True
 
     def _holds_back(self, node: Any, act: Callable[[], Any]) -> bool:
-        """Whether a message waits, for its link, or behind others: none overtakes another."""
-        found = self._links.value
-        if found is None and not self._late:
+        """Queue a message if its link is slow or has delayed messages, and return whether it was.
+
+        Messages on one link never overtake each other.
+        """
+        link_fault = self._links.value
+        if link_fault is None and not self._late:
             return False
-        is_slow = found is not None and node.id in found.peers
+        is_slow = link_fault is not None and node.id in link_fault.peers
         if not is_slow and not any(late[1] is node for late in self._late):
             return False
-        delay_s = (found.delay_s or 0.0) if found is not None and is_slow else 0.0
+        delay_s = (link_fault.delay_s or 0.0) if link_fault is not None and is_slow else 0.0
         self._links.hits += delay_s > 0
         self._late.append((now() + delay_s, node, act))
         return True
@@ -67,7 +70,7 @@ class DisturbedTransport(PeerTransport):
         super()._onTick()
 
     def send(self, node: Any, message: Any) -> bool:
-        """As in `PeerTransport`; what a slow link holds back is taken for sent."""
+        """Send a message to a peer. One that a slow link delays counts as sent."""
         if self._is_cut(node):
             return False
         send = super().send
@@ -79,7 +82,7 @@ class DisturbedTransport(PeerTransport):
             take(node, message)
 
     def _onNodeDisconnected(self, node: Any) -> None:  # noqa: N802  # the library's name
-        self._late = deque(late for late in self._late if late[1] is not node)  # lost with its link
+        self._late = deque(late for late in self._late if late[1] is not node)  # lost with the link
         super()._onNodeDisconnected(node)
 
     def _connectIfNecessarySingle(self, node: Any) -> bool:  # noqa: N802  # the library's name
@@ -87,7 +90,7 @@ class DisturbedTransport(PeerTransport):
 
     def _onIncomingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
         if self._nodes and all(map(self._is_cut, self._nodes)):
-            conn.disconnect()  # before it says who it is: it hears nothing at all
+            conn.disconnect()  # before the peer identifies itself, so that it receives nothing
         else:
             super()._onIncomingMessageReceived(conn, message)
 

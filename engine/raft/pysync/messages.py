@@ -1,4 +1,4 @@
-"""The messages of the wire and the types of their fields: what is not listed is not heard."""
+"""The Raft wire messages and the types of their fields. Any other message is rejected."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _FIELDS: Final[dict[str, dict[str, _Type]]] = {
 
 
 def well_formed(message: Any) -> bool:
-    """True for a message of a known kind whose fields have their types."""
+    """Return whether a Raft message has a known type and correctly typed fields."""
     if not isinstance(message, dict):
         return False
     kind = message.get("type")
@@ -66,9 +66,9 @@ def _sound_entries(message: dict[str, Any]) -> bool:
         isinstance(e, list | tuple)
         and len(e) == 3  # command, index, term
         and isinstance(e[0], bytes)
-        and e[1] == before + 1 + at
+        and e[1] == before + 1 + offset
         and isinstance(e[2], int)
-        for at, e in enumerate(entries)
+        for offset, e in enumerate(entries)
     )
 
 

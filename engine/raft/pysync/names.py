@@ -1,7 +1,7 @@
-"""Where peers are, for those that are known by name.
+"""DNS resolution for Raft peers that are configured by host name.
 
-The library keeps an answer for ten minutes, but a container that is replaced comes back at another
-address. It also asks in the tick thread, where a name server that is away holds the heartbeats.
+PySyncObj caches results for ten minutes, but a replaced container comes back at a new address. It
+also resolves names in the tick thread, where an unreachable name server would block heartbeats.
 """
 
 from __future__ import annotations
@@ -14,38 +14,41 @@ import pysyncobj.node
 import pysyncobj.transport
 
 ANSWER_S = 0.02
-"""So long the tick thread waits for an answer; most come in time for the call that needs them."""
+"""How long the tick thread waits for a DNS lookup. Most finish within this time."""
 
 
 class Names:
-    """Looks a name up for each call, and gives the last address that was found."""
+    """Starts a background DNS lookup on each call, and returns the latest known address."""
 
     def __init__(self) -> None:
         self._known: dict[str, str] = {}
         self._asking: dict[str, threading.Thread] = {}
 
     def resolve(self, host: str) -> str | None:
-        """The address of a host; None while nobody has told it. The library's name."""
-        host = host.strip("[]")  # as IPv6 stands before a port
+        """Return a host's IP address, or None if no lookup has succeeded yet.
+
+        PySyncObj calls this method by name.
+        """
+        host = host.strip("[]")  # IPv6 addresses are bracketed before a port
         if _is_address(host):
             return host
-        asking = self._asking.get(host)
-        if asking is None or not asking.is_alive():
-            asking = threading.Thread(target=self._ask, args=(host,), name="names", daemon=True)
-            self._asking[host] = asking
-            asking.start()
-        asking.join(ANSWER_S)
+        lookup = self._asking.get(host)
+        if lookup is None or not lookup.is_alive():
+            lookup = threading.Thread(target=self._ask, args=(host,), name="names", daemon=True)
+            self._asking[host] = lookup
+            lookup.start()
+        lookup.join(ANSWER_S)
         return self._known.get(host)
 
     def _ask(self, host: str) -> None:
         try:
             self._known[host] = look_up(host)
-        except (OSError, UnicodeError):  # its pod is gone, or the name server: try the old address
+        except (OSError, UnicodeError):  # the pod or the name server is gone: keep the old address
             return
 
 
 def _is_address(host: str) -> bool:
-    """Whether there is nothing to look up."""
+    """Return whether a host is already an IP address."""
     try:
         ipaddress.ip_address(host)
     except ValueError:
@@ -54,26 +57,28 @@ def _is_address(host: str) -> bool:
 
 
 def look_up(host: str) -> str:
-    """The address of a host, of IPv4 if it has one; blocks.
+    """Resolve a host name, preferring IPv4. This call blocks.
 
     Raises:
-        OSError: nobody knows it.
+        OSError: the name cannot be resolved.
     """
-    found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    families = {family: str(where[0]) for family, _, _, _, where in reversed(found)}
+    records = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    families = {
+        family: str(socket_address[0]) for family, _, _, _, socket_address in reversed(records)
+    }
     return families.get(socket.AF_INET) or next(iter(families.values()))
 
 
 def located(address: str) -> str:
-    """An own "host:port" with the host's address, to listen on.
+    """Resolve the host in this node's own "host:port", to get the address to listen on.
 
     Raises:
-        OSError: nobody knows it.
+        OSError: the name cannot be resolved.
     """
     host, _, port = address.rpartition(":")
     return f"{look_up(host.strip('[]'))}:{port}"
 
 
 _names = Names()
-# Both modules name the library's own resolver.
+# Both modules import the library's own resolver by name.
 pysyncobj.node.globalDnsResolver = pysyncobj.transport.globalDnsResolver = lambda: _names

@@ -1,7 +1,7 @@
-"""One node of the Raft group: the facade that the rest of the engine sees.
+"""One node of the Raft cluster: the facade that the rest of the engine uses.
 
-The node owns its tick thread. Everything of the library runs there; `propose`, `status` and the
-lease may be used from any thread.
+The node owns the tick thread, in which all PySyncObj code runs. `propose`, `status` and the lease
+may be used from any thread.
 """
 
 from __future__ import annotations
@@ -41,30 +41,34 @@ __all__ = [
 
 IDLE_TICK_S = 0.05
 PROPOSE_TIMEOUT_S = 5.0
-SUBMIT_MAX = 1000  # commands taken into one tick
+SUBMIT_MAX = 1000  # commands submitted per tick
 COMMAND_BYTES_MAX = 16 << 20
 _US = 1_000_000
 
 
 class RaftNode:
-    """A member of the group.
+    """A member of the Raft cluster.
 
     Args:
-        config: addresses, times, files.
-        machine: what the log drives; called in the tick thread (its `snapshot` in a child).
-        cluster_time: of this node; kept by what peers say of their clocks.
-        on_role: told "leader", "follower" or "candidate" when it changes, in the tick thread.
-            "leader" comes before the machine is current: propose something and wait for it.
-        on_fatal: told why the node stopped by itself, in the tick thread, last of all.
+        config: the addresses, timeouts and files.
+        machine: the state machine that the log drives. It is called in the tick thread, and its
+            `snapshot` in a child process.
+        cluster_time: this node's cluster time, updated from its peers' timestamps.
+        on_role: called in the tick thread with "leader", "follower" or "candidate" when the role
+            changes. "leader" comes before the state machine is current, so propose something and
+            wait for it.
+        on_fatal: called last of all, in the tick thread, with the reason if the node stops itself.
 
     Attributes:
-        set_aside: files that were damaged, by their new names; their content comes from the peers.
-        fault: why the node stopped by itself; empty while it did not.
-        disk_failed: whether it stopped over its disk, so that it may begin anew once that is well.
-        links: those to peers that experiments disturb.
+        set_aside: the new names of damaged files that were quarantined; peers restore their
+            content.
+        fault: why the node stopped itself; empty if it has not.
+        disk_failed: whether a disk error stopped the node, so that it can restart once the disk
+            recovers.
+        links: the faults that chaos experiments inject into the links to peers.
 
     Raises:
-        Damaged: a file is, and there are no peers to bring back what it held.
+        Damaged: a file is damaged, and there are no peers to restore its content.
     """
 
     def __init__(
@@ -86,7 +90,7 @@ class RaftNode:
         self._inbox: deque[Proposal] = deque()
         self._orders: deque[Callable[[], None]] = deque()
         self._held: deque[Proposal] = deque()  # waiting for a leader
-        self._open: list[tuple[float, int, Proposal]] = []  # in the library's hands, by deadline
+        self._open: list[tuple[float, int, Proposal]] = []  # submitted to the library, by deadline
         self._stopping = threading.Event()
         self._stopped = False
         self._thread: threading.Thread | None = None
@@ -95,18 +99,19 @@ class RaftNode:
         self._take_replica(self._opened())
 
     def _opened(self) -> Replica:
-        """The replica over its files, or over none where those were damaged."""
+        """Open the replica from its files, or start empty if they are damaged."""
         try:
             return self._made()
         except Damaged as damage:
             return self._begun_anew(damage)
 
     def _begun_anew(self, damage: Damaged) -> Replica:
-        """Sets the files aside and begins as a node without a past, which peers give back."""
+        """Quarantine damaged Raft files and start with an empty log, which peers will refill."""
         if not self.config.peers:
             raise type(damage)(
-                f"{damage}. This node has no peers that could bring it back. Put a backup in its "
-                "place (chronos restore), or take the damaged files away to begin with what is left"
+                f"{damage}. This node has no peers to recover the data from. Restore a "
+                "backup (chronos restore), or remove the damaged files to start with "
+                "what is left"
             ) from damage
         folder = self.config.data_dir
         self.set_aside += set_aside(folder, "raft.*", self._time.now_us())
@@ -117,7 +122,7 @@ class RaftNode:
 
     def _take_replica(self, replica: Replica) -> None:
         self._replica = replica
-        self._poller = replica._poller  # the bell of our own poller
+        self._poller = replica._poller  # our own poller, which can be woken
         self._status, self._ticked = observe(replica), now()
 
     def _made(self) -> Replica:
@@ -150,23 +155,24 @@ class RaftNode:
         try:
             self._on_role(ROLES[new])
         except Exception:
-            log.exception("the role callback raised")
+            log.exception("raft role callback failed")
 
-    # Any thread
+    # Methods for any thread
 
     def start(self, *, least: int = 0) -> None:
-        """Has the machine restored from the snapshot, here, then starts the tick thread.
+        """Restore the state machine from the snapshot in this thread, then start the tick thread.
 
         Args:
-            least: an entry that is known to have been applied here; a log that ends before it
-                has lost its end.
+            least: the index of an entry known to have been applied on this node. A log that ends
+                before it has lost entries.
 
         Raises:
-            RuntimeError: started before.
-            Fatal: the files are damaged and there are no peers, or the machine refused the state.
+            RuntimeError: the node was already started.
+            Fatal: the files are damaged and there are no peers, or the state machine rejected the
+                snapshot.
         """
         if self._thread is not None:
-            raise RuntimeError("a raft node starts once")
+            raise RuntimeError("a raft node can be started only once")
         try:
             self._replica.load(0 if self.set_aside else least)
         except Damaged as damage:
@@ -179,22 +185,26 @@ class RaftNode:
         self._thread.start()
 
     def propose(self, raw: bytes, done: Done, *, timeout: float = PROPOSE_TIMEOUT_S) -> None:
-        """Puts a command before the group.
+        """Propose a command to the Raft cluster.
 
         Args:
             raw: the command, at most `COMMAND_BYTES_MAX` bytes.
-            done: called once, in the tick thread, with what `Machine.apply` returned here, or with
-                a `Failure`. It must be short.
-            timeout: seconds after which `done` gets `UNKNOWN`, or `NOT_READY` when no leader was
-                found and the command never left.
+            done: called once, in the tick thread, with this node's result of `Machine.apply` or
+                with a `Failure`. It must return quickly.
+            timeout: the seconds after which `done` gets `UNKNOWN`, or `NOT_READY` if no leader was
+                found and the command was never sent.
 
         Raises:
             ValueError: the command is too long.
         """
         if len(raw) > COMMAND_BYTES_MAX:
-            raise ValueError(f"a command of {len(raw)} bytes: at most {COMMAND_BYTES_MAX}")
-        at = now()
-        proposal = Proposal(raw, done, at + timeout, at + min(timeout, self._leader_wait))
+            raise ValueError(
+                f"a command of {len(raw)} bytes is too long: at most {COMMAND_BYTES_MAX}"
+            )
+        proposed_at = now()
+        proposal = Proposal(
+            raw, done, proposed_at + timeout, proposed_at + min(timeout, self._leader_wait)
+        )
         self._inbox.append(proposal)
         if self._stopped:
             self._refuse_inbox()
@@ -202,49 +212,49 @@ class RaftNode:
         self._wake()
 
     def status(self) -> RaftStatus:
-        """The node at the end of its last tick."""
+        """Return the node's Raft status as of the end of its last tick."""
         return self._status
 
     def silent_s(self) -> float:
-        """Seconds since the tick thread last came round: long where the disk or a CPU holds it."""
+        """Return the seconds since the last tick ended, which grow if disk or CPU stalls it."""
         return 0.0 if self._thread is None or self._stopped else now() - self._ticked
 
     def flushing_s(self) -> float:
-        """Seconds for which the disk has not answered the flush that is under way."""
+        """Return how many seconds the journal's current disk flush has taken so far."""
         return float(self._replica.journal.flushes.waiting_s())
 
     def lease_valid(self) -> bool:
-        """True while this node leads and no other node can have become leader."""
+        """Return whether this node leads and no other node can have become leader."""
         return not self._stopped and self._replica.lease_ok()
 
     def transfer(self, to: str | None) -> None:
-        """Asks to hand leadership to `to`, or to the most current follower; the leader only."""
+        """Ask to transfer leadership to `to`, or to the most up-to-date follower; leader only."""
         self._order(lambda: self._replica.transferLeadership(None if to is None else Node(to)))
 
     def force_snapshot(self) -> None:
-        """Takes a snapshot soon, whatever the thresholds."""
+        """Take a Raft snapshot soon, regardless of the thresholds."""
         self._order(self._replica.forceLogCompaction)
 
     def copy_snapshot(self, path: Path) -> int:
-        """Give the latest snapshot a second name, under which it stays; the entry it ends with.
+        """Hard-link the latest snapshot to `path`, and return the index of its last entry.
 
         Raises:
-            OSError: there is none yet, or the name is taken.
-            SnapshotDamaged: it cannot be read.
+            OSError: there is no snapshot yet, or `path` already exists.
+            SnapshotDamaged: the snapshot cannot be read.
         """
         path.hardlink_to(self._replica._store.path)  # our own class
         with opened(path) as (_, last, _):
             return last[1]
 
     def hold_snapshots(self) -> Hold:
-        """Keeps snapshots from starting until the hold is released; one under way still ends."""
+        """Block new snapshots until the returned hold is released; a running one still finishes."""
         store = self._replica._store  # our own class
         token = object()
         store.holds.add(token)
         return Hold(lambda: store.holds.discard(token))
 
     def stop(self, timeout: float = 10.0) -> None:
-        """Stops in order: flushes the journal, closes the sockets, joins the thread."""
+        """Stop the node cleanly: flush the journal, close the sockets and join the thread."""
         self._stopping.set()
         if self._thread is None:
             if not self._stopped:
@@ -264,7 +274,7 @@ class RaftNode:
         except OSError:
             self._refuse_inbox()  # the thread ended meanwhile
 
-    # The tick thread
+    # Methods for the tick thread
 
     def _run(self) -> None:
         try:
@@ -274,12 +284,12 @@ class RaftNode:
                 self._replica.doTick(0.0 if self._inbox else self._replica.idle_s(IDLE_TICK_S))
                 self._expire()
                 self._status, self._ticked = observe(self._replica), now()
-        except Fatal as fault:
-            self.disk_failed = isinstance(fault, DiskFault)
-            self.fault = f"{type(fault).__name__}: {fault}"
+        except Fatal as error:
+            self.disk_failed = isinstance(error, DiskFault)
+            self.fault = f"{type(error).__name__}: {error}"
             log.critical("raft stops: %s", self.fault)
-        except Exception as fault:
-            self.fault = f"{type(fault).__name__}: {fault}"
+        except Exception as error:
+            self.fault = f"{type(error).__name__}: {error}"
             log.exception("raft stops")
         finally:
             self._close()
@@ -291,14 +301,14 @@ class RaftNode:
             self._orders.popleft()()
 
     def _take_proposals(self) -> None:
-        waiting = self._replica._getLeader() is None  # the library's public answer
-        taken = 0
-        while self._held and not waiting and taken < SUBMIT_MAX:
+        waiting = self._replica._getLeader() is None  # public despite its name
+        count = 0
+        while self._held and not waiting and count < SUBMIT_MAX:
             self._submit(self._held.popleft())
-            taken += 1
-        while self._inbox and taken < SUBMIT_MAX:
+            count += 1
+        while self._inbox and count < SUBMIT_MAX:
             proposal = self._inbox.popleft()
-            taken += 1
+            count += 1
             if waiting or self._held:
                 self._held.append(proposal)
             else:
@@ -309,12 +319,12 @@ class RaftNode:
         self._replica.submit(proposal.raw, proposal.answer)
 
     def _expire(self) -> None:
-        at = now()
-        # The library drops a forwarded command with its link and never calls back.
-        for proposal in [p for p in self._held if p.leader_by <= at]:
+        current_time = now()
+        # The library drops a forwarded command when its link breaks, and never calls back.
+        for proposal in [p for p in self._held if p.leader_by <= current_time]:
             self._held.remove(proposal)
             proposal.settle(None, Failure.NOT_READY)
-        while self._open and (self._open[0][2].done is None or self._open[0][0] <= at):
+        while self._open and (self._open[0][2].done is None or self._open[0][0] <= current_time):
             heapq.heappop(self._open)[2].settle(None, Failure.UNKNOWN)
 
     def _close(self) -> None:
@@ -322,7 +332,7 @@ class RaftNode:
         try:
             self._replica.destroy()
         except Exception:
-            log.exception("raft could not close in order")
+            log.exception("raft could not shut down cleanly")
         self._refuse_inbox()
         for proposal in self._held:
             proposal.settle(None, Failure.NOT_READY)

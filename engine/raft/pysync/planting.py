@@ -1,4 +1,4 @@
-"""Files of a node that has never run: a state, as if its log had brought it there."""
+"""Creates the Raft files of a new node from a given state, as if its log had produced it."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from engine.raft.pysync.journal import Journal
 
 
 def plant(folder: Path, index: int, state: Iterable[bytes]) -> None:
-    """Write snapshot and journal; the next entry will be `index + 1`.
+    """Write a snapshot and journal for a new node, whose next entry will be `index + 1`.
 
     Args:
-        folder: of the node's log; made if missing.
-        index: the last entry that the state has.
-        state: as `Machine.snapshot` gives it.
+        folder: the directory for the node's Raft files; created if missing.
+        index: the index of the last entry that the state includes.
+        state: the state, as returned by `Machine.snapshot`.
     """
     folder.mkdir(parents=True, exist_ok=True)
     prev, last = (b"", index - 1, 1), (b"", index, 1)

@@ -1,7 +1,8 @@
-"""The library's poller with a door bell: `wake` ends a wait at once, from any thread.
+"""A PySyncObj poller whose wait can be interrupted from any thread with `wake`.
 
-Without it a command waits for the end of the tick, and one node alone commits a tick later (100 ms
-by default). An urgent owner (bytes waiting for their flush) is not made to wait at all.
+Without it, a command waits for the end of the tick, and a single node commits a tick later (100 ms
+by default). The poller does not wait at all while its owner has urgent work, such as unflushed
+data.
 """
 
 from __future__ import annotations
@@ -13,8 +14,8 @@ import pysyncobj.syncobj
 from pysyncobj.poller import POLL_EVENT_TYPE, PollPoller
 
 
-class BellPoller(PollPoller):  # type: ignore[misc]  # the library carries no types
-    """`poll` of the standard library, an eventfd to wake it, and a question before it waits."""
+class BellPoller(PollPoller):  # type: ignore[misc]  # the library has no type hints
+    """A `poll`-based poller with an eventfd to wake it, and an `urgent` check before waiting."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -26,18 +27,18 @@ class BellPoller(PollPoller):  # type: ignore[misc]  # the library carries no ty
         os.eventfd_read(self._bell)
 
     def wake(self) -> None:
-        """Ends the wait that is on, or the next one."""
+        """Interrupt the poller's current wait, or else its next one."""
         os.eventfd_write(self._bell, 1)
 
     def poll(self, timeout: float) -> None:
-        """Handles what is ready, waiting at most `timeout` seconds for it."""
+        """Handle ready events, waiting at most `timeout` seconds for them."""
         super().poll(0.0 if self.urgent() else timeout)
 
     def close(self) -> None:
-        """Gives the eventfd back."""
+        """Close the poller's eventfd."""
         self.unsubscribe(self._bell)
         os.close(self._bell)
 
 
-# Built inside the library's constructor and handed to its sockets there.
+# The library creates its poller in its constructor and passes it to its sockets there.
 pysyncobj.syncobj.createPoller = lambda _kind: BellPoller()

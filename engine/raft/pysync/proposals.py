@@ -1,4 +1,4 @@
-"""Proposals and what becomes of them."""
+"""Raft proposals and their outcomes."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ _NOT_APPLIED = frozenset(
 
 
 class Failure(Enum):
-    """Why a proposal has no result."""
+    """The reason why a Raft proposal has no result."""
 
     NOT_READY = "not_ready"  # definitely not applied; may be proposed again
-    UNKNOWN = "unknown"  # may have been applied, or may yet be
+    UNKNOWN = "unknown"  # may have been applied, or may be later
 
 
 @dataclass(slots=True, eq=False)
 class Proposal:
-    """A command on its way, in monotonic seconds; settled once."""
+    """A proposed command that is settled exactly once. Times are in monotonic seconds."""
 
     raw: bytes
     done: Done | None  # None once it was called
@@ -40,18 +40,18 @@ class Proposal:
     leader_by: float
 
     def settle(self, result: object, failure: Failure | None) -> None:
-        """Calls back, the first time."""
+        """Invoke the proposal's callback, unless it has already been invoked."""
         done, self.done = self.done, None
         if done is None:
             return
         try:
             done(result, failure)
         except Exception:
-            # R3: in the library this would apply the entry a second time, on this node only.
-            log.exception("a proposal's callback raised")
+            # R3: if this propagated, the library would apply the entry again, on this node only.
+            log.exception("proposal callback failed")
 
     def answer(self, result: object, reason: int) -> None:
-        """Settles by the library's word."""
+        """Settle the proposal from PySyncObj's result and failure code."""
         if reason == FAIL_REASON.SUCCESS:
             self.settle(result, None)
         else:

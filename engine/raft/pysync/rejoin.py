@@ -1,21 +1,25 @@
-"""A node that lost what it had promised comes back without breaking a promise.
+"""Lets a node that lost its Raft state rejoin the cluster safely.
 
-Whoever forgets its votes and its entries, over a damaged file or an exchanged disk, could vote a
-second time in a term, acknowledge an old leader's entries against newer ones, or elect somebody
-who lacks an entry that it had acknowledged itself. So such a node
+A node that forgets its votes and entries, through a damaged file or a replaced disk, could vote
+twice in a term, acknowledge an old leader's entries over newer ones, or elect a node that lacks an
+entry that it had acknowledged. Such a node therefore rejoins in two steps.
 
-1. asks *all* others for their term, in the words of a pre-vote for term 0, which every build
-   answers, and until then hears nothing else. No promise of its own can be of a later term than
-   the latest of theirs, since each was made to one of them; in that term its vote counts as given.
-   One that lost its past, too, answers what it knows: what was promised to it ended with it;
-2. takes entries and snapshots, but neither votes nor stands, until it holds what a leader of its
-   term has committed, an entry of that very term among it: what was acknowledged is before that.
+First, it asks *all* peers for their term, using a pre-vote for term 0, which every version responds
+to, and ignores other messages until they have. Each of its earlier promises was made to one of
+them, so none can be from a later term than their latest; in that term, its vote counts as cast. A
+peer that also lost its state responds with what it knows, since promises made to that peer were
+lost with it.
 
-A node begins so when its files were set aside, and when it is blank and hears of a log with a
-past: it cannot know that it is new. In a group that begins there is no past, and nobody asks.
+Second, it accepts entries and snapshots, but neither votes nor stands for election until it has
+everything that a leader of its term has committed, including an entry of that term. Everything that
+it once acknowledged comes before that entry.
 
-In a group of two, the node does vote after step 1, or no leader could ever be elected. That is
-safe because a majority of two is both nodes, so the peer has every committed entry.
+A node rejoins if its files were quarantined, or if it is blank and learns of an existing log,
+because it cannot know that it is new. In a brand-new cluster there is no existing log, so no node
+rejoins.
+
+In a cluster of two, the node does vote after the first step, or no leader could ever be elected.
+That is safe because a majority of two is both nodes, so the peer has every committed entry.
 """
 
 from __future__ import annotations
@@ -27,11 +31,11 @@ from engine.raft.pysync.library import SyncObj, log, now
 
 _QUESTION: Message = {"type": "pre_vote", "term": 0, "last_log_index": 0, "last_log_term": 0}
 _VOTE_REQUESTS = ("pre_vote", "request_vote")
-_FIRST = 1  # the index that every log begins with, before anything happened
+_FIRST = 1  # the index at which every log starts, before any real entry
 
 
-class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
-    """See the module; everything else of a message comes after this."""
+class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin that filters messages while a node recovers from losing its state."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._terms: dict[Any, int] = {}
@@ -41,12 +45,12 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
 
     @property
     def rejoining(self) -> bool:
-        """Whether this node must not vote yet."""
+        """Whether this node lost its Raft state and must not vote yet."""
         return bool(self.journal.rejoining)
 
     @property
     def unheard(self) -> list[str]:
-        """Those who must still tell their term before this node takes any part."""
+        """The peers that must still report their term before this node takes part again."""
         if not self.rejoining:
             return []
         return sorted(node.id for node in self._SyncObj__otherNodes if node not in self._terms)
@@ -55,15 +59,17 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
     def _has_one_peer(self) -> bool:
         return len(self._SyncObj__otherNodes) == 1
 
-    def begin_rejoin(self, why: str) -> None:
-        """Forget nothing again: from here on this node is one that lost its past."""
-        log.error("this node begins without a past and votes for nobody until it has one: %s", why)
+    def begin_rejoin(self, reason: str) -> None:
+        """Durably mark this node as having lost its Raft state, and start rejoining."""
+        log.error(
+            "this node has no raft state and will not vote until it has caught up: %s", reason
+        )
         self._terms.clear()
         self.journal.set_rejoining(True)
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
         if self.rejoining:
-            # Also where its files say so after a restart: it must not stand.
+            # The node must not stand for election, even if it restarted while rejoining.
             self._stand_at(now() + self.conf.raftMaxTimeout)
             self._ask()
             self._finish()
@@ -78,25 +84,26 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
                 self._SyncObj__transport.send(node, dict(_QUESTION))
 
     def _finish(self) -> None:
-        """Whether all that was ever acknowledged is here; if so, this node is as any other."""
+        """Finish rejoining if this node has every entry that was ever acknowledged."""
         term, commit = self._leader_commit
-        held = self._SyncObj__getEntries(self.raftCommitIndex, 1)
-        if self.unheard or term != self.raftCurrentTerm or not held:
+        committed_entries = self._SyncObj__getEntries(self.raftCommitIndex, 1)
+        if self.unheard or term != self.raftCurrentTerm or not committed_entries:
             return
-        if self.raftCommitIndex >= commit and held[0][2] == term:
+        if self.raftCommitIndex >= commit and committed_entries[0][2] == term:
             self.journal.set_rejoining(False)
-            log.warning("this node has its past again, up to entry %d, and votes", commit)
+            log.warning("this node has caught up to entry %d and votes again", commit)
 
     def _SyncObj__onMessageReceived(self, node: Any, message: Message) -> None:  # noqa: N802  # the library's name
         if self.journal.blank and not self.rejoining and _tells_of_a_past(message):
-            self.begin_rejoin(f"{node} tells of one")
+            self.begin_rejoin(f"{node} reports an existing log")
         if not self.rejoining:
             super()._SyncObj__onMessageReceived(node, message)
             return
         kind = message["type"]
         if kind == "pre_vote" and message["term"] == 0:
-            # Another one asks: two that waited for each other would wait for ever. What this one
-            # forgot binds nobody: whoever was promised it, and remembers, tells of the term.
+            # Another rejoining node is asking; respond, or the two would wait for each other
+            # forever. What this node forgot does not matter: any node that remembers a promise
+            # reports its term.
             super()._SyncObj__onMessageReceived(node, message)
         elif self.unheard:
             if kind == "pre_vote_no":
@@ -111,8 +118,8 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library carries no types
         self._terms[node] = term
         if not self.unheard:
             latest = max(self._terms.values())
-            log.warning("all others were heard; the latest term is %d", latest)
-            # The vote of that term counts as given: it may have been.
+            log.warning("all peers reported their term; the latest is %d", latest)
+            # Treat the vote in that term as cast, because it may have been.
             self._SyncObj__setCurrentTerm(max(latest, self.raftCurrentTerm), self.selfNode.id)
 
 

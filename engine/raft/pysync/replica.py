@@ -1,4 +1,4 @@
-"""One member of the group: the library's class with every cure, over any transport."""
+"""One member of the Raft cluster: PySyncObj with all of our fixes, over any transport."""
 
 from __future__ import annotations
 
@@ -18,32 +18,32 @@ from engine.raft.pysync.rejoin import Rejoin
 from engine.raft.pysync.snapshots import Snapshots, SnapshotStore
 from engine.raft.pysync.votes import Votes
 
-# Imported for what they put in the library's place: poller, seal.
+# Imported for their side effects: they replace the library's poller and encryptor.
 from engine.raft.pysync import poller, seal  # isort: skip  # noqa: F401
 
 
 class Machine(Protocol):
-    """The deterministic state machine that the log drives."""
+    """The deterministic state machine that the Raft log drives."""
 
     def apply(self, index: int, raw: bytes) -> object:
-        """Applies the entry at `index`, in log order, once per process life; must not raise."""
+        """Apply the entry at `index`. Called in log order, once per process; must not raise."""
         ...
 
     def snapshot(self) -> Iterable[bytes]:
-        """The canonical state in pieces; read in a forked child, so it may be slow."""
+        """Return the canonical state in chunks. It runs in a forked child, so it may be slow."""
         ...
 
     def restore(self, state: IO[bytes], index: int) -> None:
-        """Takes the state that `snapshot` gave after the entry at `index`, as one file."""
+        """Load the state that `snapshot` produced after the entry at `index`, from one file."""
         ...
 
 
 class MachineFailed(Fatal):
-    """The machine raised; the nodes would differ from here on."""
+    """The state machine raised an exception, so continuing would make the nodes diverge."""
 
 
 class _Snapshotter(SyncObjConsumer):  # type: ignore[misc]  # untyped library
-    """Hands the library the *act* of taking the state, which the forked child performs."""
+    """Gives PySyncObj a function that produces the state, for the forked child to call."""
 
     def __init__(self, take: Callable[[], Iterable[bytes]]) -> None:
         super().__init__()
@@ -54,10 +54,12 @@ class _Snapshotter(SyncObjConsumer):  # type: ignore[misc]  # untyped library
 
 
 class Replica(Clocks, Rejoin, Flow, Votes, Append, Snapshots):
-    """PySyncObj hardened. One kind of command: bytes for the machine (R10: no method numbers).
+    """PySyncObj with all hardening mixins applied.
+
+    Its only kind of command is bytes for the state machine (R10: no method numbers).
 
     Attributes:
-        peers_in_order: the other members, by address.
+        peers_in_order: the other members, sorted by address.
     """
 
     def __init__(
@@ -100,56 +102,64 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Snapshots):
         self.journal.flushes.slow_s = self.conf.raftMinTimeout
         store.applied = lambda: int(self.raftLastApplied)
         store.shipping = lambda: bool(self._isLeader())
-        # R9: the library goes on with a journal whose snapshot is gone, and has lost that state.
-        first, whole = self.journal[0][1], store.path.exists()
-        if whole and self.journal.blank:
+        # R9: the library would continue with a journal whose snapshot is missing, losing that
+        # state.
+        first, has_snapshot = self.journal[0][1], store.path.exists()
+        if has_snapshot and self.journal.blank:
             self.destroy()
-            raise JournalDamaged(f"{self.journal.path} is gone, or empty, beside a snapshot")
-        if first > 1 and not whole:
+            raise JournalDamaged(
+                f"{self.journal.path} is missing or empty, although there is a snapshot"
+            )
+        if first > 1 and not has_snapshot:
             self.destroy()
-            raise JournalDamaged(f"{store.path} is gone; the journal begins at entry {first}")
+            raise JournalDamaged(
+                f"{store.path} is missing, but the journal begins at entry {first}"
+            )
         self._poller.urgent = lambda: self.journal.dirty
 
     def load(self, least: int) -> None:
-        """Takes the state of the snapshot, if there is one; before the first tick.
+        """Load the snapshot, if there is one. Call this before the first tick.
 
         Args:
-            least: an entry that is known to have been applied here: the log must reach it.
+            least: the index of an entry known to have been applied on this node, which the log must
+                reach.
 
         Raises:
-            SnapshotDamaged: it cannot be read.
-            JournalDamaged: entries are gone from its end.
+            SnapshotDamaged: the snapshot cannot be read.
+            JournalDamaged: entries are missing from the end of the journal.
         """
         if self._store.path.exists():
             self._SyncObj__loadDumpFile(False)
         self._SyncObj__needLoadDumpFile = False
         end = self.journal[-1][1]
         if end < least:
-            raise JournalDamaged(f"{self.journal.path} ends at entry {end}, and held {least} once")
+            raise JournalDamaged(
+                f"{self.journal.path} ends at entry {end}, but once held entry {least}"
+            )
 
     @property
     def snapshot_fault(self) -> str:
-        """Why the last snapshot could not be written, if it could not."""
+        """Why the last snapshot could not be written; empty if it succeeded."""
         return self._store.fault
 
     def strangers(self) -> list[str]:
-        """Who lately said to be a member of this group and is none; of a real transport only."""
-        found: list[str] = self._SyncObj__transport.recent_strangers()
-        return found
+        """Return the unknown nodes that recently claimed to be members; needs a real transport."""
+        addresses: list[str] = self._SyncObj__transport.recent_strangers()
+        return addresses
 
     def submit(self, raw: bytes, done: Callable[[object, int], None]) -> None:
-        """Queues a command; `done(result, FAIL_REASON)` later. In the tick thread only."""
+        """Queue a command; `done(result, FAIL_REASON)` is called later. Tick thread only."""
         self._applyCommand(REGULAR + raw, done)
 
     def _SyncObj__doApplyCommand(self, command: bytes) -> object:  # noqa: N802  # the library's name
-        # R4: the library retries an entry that raises for ever, on every node, also after restarts.
+        # R4: the library retries a failing entry forever, on every node, even after restarts.
         if command[:1] != REGULAR:
             return None
         index = self.raftLastApplied + 1
         try:
             return self._machine.apply(index, command[1:])
-        except Exception as fault:
-            raise MachineFailed(f"entry {index}: {fault!r}") from fault
+        except Exception as error:
+            raise MachineFailed(f"entry {index}: {error!r}") from error
 
     def _doDestroy(self) -> None:  # noqa: N802  # the library's name
         super()._doDestroy()

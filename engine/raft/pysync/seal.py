@@ -1,8 +1,8 @@
-"""Frames sealed by a shared secret (AES-GCM): who does not know it is neither heard nor understood.
+"""Encrypts and authenticates Raft frames with the cluster's shared secret (AES-GCM).
 
-The library's own encryption checks a time stamp of a second's grain, so a frame can be replayed
-within one. Here both sides send 32 random bytes first, every link gets its own two keys from the
-secret and both, and frames are counted: none can be replayed, reordered or sent back.
+PySyncObj's own encryption checks a timestamp with one-second resolution, so a frame can be replayed
+within that second. Here both sides first send 32 random bytes, each link derives two keys from
+those and the secret, and frames are numbered. No frame can be replayed, reordered or reflected.
 """
 
 from __future__ import annotations
@@ -21,28 +21,29 @@ _NONCE_BYTES = 12
 
 
 class Sealer:
-    """Makes the sessions of one node; stands where the library puts its encryptor.
+    """Creates the encryption sessions of one node, replacing PySyncObj's encryptor.
 
     Args:
-        secrets: what the group shares, the newest first.
+        secrets: the cluster's shared secrets, newest first.
     """
 
     def __init__(self, secrets: Sequence[str]) -> None:
         self._secrets = [secret.encode() for secret in secrets]
 
     def session(self, *, dialled: bool, turn: int = 0) -> Session:
-        """The sealing state of a new link; `turn` counts the calls that came to nothing."""
+        """Create a session for a new link; `turn` counts failed dials and selects the secret."""
         if not dialled:
             return Session(*self._secrets, dialled=False)
         return Session(self._secrets[turn % len(self._secrets)], dialled=True)
 
 
 class Session:
-    """The two directions of one link.
+    """The encryption state of both directions of one link.
 
-    The first frame of each side carries its random bytes, under a key of the secret (and, for the
-    answer, the caller's bytes) with a random nonce; all later frames are counted under keys that
-    depend on both. Of several secrets the one counts that opens the first frame.
+    Each side's first frame carries its random bytes. It is encrypted with a random nonce, under a
+    key derived from the secret and, for the response, the dialer's bytes. Later frames are numbered
+    and use keys that depend on both sides' bytes. Of several secrets, the one that decrypts the
+    first frame is used.
     """
 
     def __init__(self, *secrets: bytes, dialled: bool) -> None:
@@ -59,12 +60,12 @@ class Session:
     def _first(self, by_dialler: bool, dialler: bytes) -> AESGCM:
         return self._key(b"hello", b"") if by_dialler else self._key(b"answer", dialler)
 
-    def _later(self, by_dialler: bool, mine: bytes, theirs: bytes) -> AESGCM:
-        salt = mine + theirs if self._dialled else theirs + mine
+    def _later(self, by_dialler: bool, own_random: bytes, peer_random: bytes) -> AESGCM:
+        salt = own_random + peer_random if self._dialled else peer_random + own_random
         return self._key(b"dialler" if by_dialler else b"acceptor", salt)
 
     def seal(self, data: bytes, *, mine: bytes | None, theirs: bytes | None) -> bytes:
-        """The frame for `data`; `mine` and `theirs` are the random bytes known so far."""
+        """Encrypt `data` as the next frame; `mine` and `theirs` are the random bytes so far."""
         count, self._sent = self._sent, self._sent + 1
         if count == 0:
             dialler = (mine if self._dialled else theirs) or b""
@@ -74,10 +75,10 @@ class Session:
         return key.encrypt(struct.pack("<QI", count, 0), data, None)
 
     def open(self, frame: bytes, *, mine: bytes | None, theirs: bytes | None) -> bytes:
-        """The data of a frame.
+        """Decrypt the next frame of the link and return its data.
 
         Raises:
-            ValueError: not sealed by who knows the secret, or not the next frame of this link.
+            ValueError: the frame was not encrypted with the secret, or is out of sequence.
         """
         count, self._received = self._received, self._received + 1
         try:
@@ -85,8 +86,8 @@ class Session:
                 return self._open_first(frame, (mine if self._dialled else theirs) or b"")
             key = self._later(not self._dialled, mine or b"", theirs or b"")
             return key.decrypt(struct.pack("<QI", count, 0), frame, None)
-        except (InvalidTag, ValueError) as fault:
-            raise ValueError("the seal of a frame does not hold") from fault
+        except (InvalidTag, ValueError) as error:
+            raise ValueError("a frame failed authentication") from error
 
     def _open_first(self, frame: bytes, dialler: bytes) -> bytes:
         nonce, sealed = frame[:_NONCE_BYTES], frame[_NONCE_BYTES:]
@@ -100,5 +101,5 @@ class Session:
         return self._first(not self._dialled, dialler).decrypt(nonce, sealed, None)
 
 
-# The library builds its encryptor inside its constructor.
+# The library creates its encryptor in its constructor.
 pysyncobj.syncobj.getEncryptor = Sealer

@@ -1,19 +1,20 @@
-"""Snapshots: written by a forked child, named by the parent, shipped in pieces, loaded or fatal.
+"""Raft snapshots: written by a forked child, renamed by the parent, and sent in chunks.
 
-A file is gzip (level 1) over: magic, header length, header, state. gzip's own CRC and length close
-it, so a torn or damaged file never loads.
+A snapshot file is gzip (level 1) of: magic, header length, header, state. It ends with gzip's CRC
+and length, so a torn or damaged file never loads.
 
-Defects of the library, and their cures:
+This fixes the following defects in PySyncObj:
+
 - R8: the library clears the journal unless it begins exactly where the snapshot ends, and the child
-  renames the file before the parent trims. Here the parent renames, and the entries that follow
-  the snapshot are kept whatever the journal begins with.
-- A child that outlives its parent writes into its own temporary file and never renames it.
-- The child closes what it inherited, so the port is free when the parent is restarted at once.
-- R19: a snapshot that was under way while a newer one was shipped here must not take its place:
-  the journal begins behind it already.
-- A failed load is never acknowledged: it stops the node.
-- Files are flushed before they get their name.
-- One that cannot be written is tried again after `AGAIN_S`; the library would fork every tick.
+  renames the file before the parent trims. Here the parent renames, and the entries after the
+  snapshot are retained wherever the journal begins.
+- A child that outlives its parent writes to its own temporary file and never renames it.
+- The child closes inherited descriptors, so the port is free if the parent restarts immediately.
+- R19: a snapshot that was being written while a newer one was received must not replace it, because
+  the journal already begins after the older one.
+- A failed load is never acknowledged; it stops the node.
+- Files are flushed before they are renamed.
+- A failed snapshot is retried after `AGAIN_S`; the library would fork on every tick.
 """
 
 from __future__ import annotations
@@ -39,20 +40,20 @@ _MAGIC = b"CHRONSN1"
 _SIZE = struct.Struct("<I")
 PIECE_BYTES = 256 << 10
 AGAIN_S = 5.0
-REST = 9  # times as long as a snapshot took: a large state costs no more than a tenth of a core
-_FAILED = 255  # exit code of a child that failed, but not over the disk
+REST = 9  # pause, in snapshot durations: snapshots use at most a tenth of a core
+_FAILED = 255  # exit code of a child that failed for a reason other than the disk
 
 
 class SnapshotDamaged(Damaged):
-    """The snapshot cannot be read."""
+    """The Raft snapshot file cannot be read."""
 
 
 class SnapshotUnusable(Fatal):
-    """The machine refused the state of a snapshot; going on would make the nodes differ."""
+    """The state machine rejected a snapshot, so continuing would make the nodes diverge."""
 
 
 def write(path: Path, prev: Entry, last: Entry, state: Iterable[bytes]) -> None:
-    """Writes and flushes a snapshot: the two entries it ends with, and the state after them."""
+    """Write and flush a snapshot file: its last two log entries, and the state after them."""
     header = msgspec.msgpack.encode((prev, last))
     with path.open("wb") as raw:
         with gzip.GzipFile(fileobj=raw, mode="wb", compresslevel=1, filename="", mtime=0) as file:
@@ -65,28 +66,31 @@ def write(path: Path, prev: Entry, last: Entry, state: Iterable[bytes]) -> None:
 
 @contextmanager
 def opened(path: Path) -> Iterator[tuple[Entry, Entry, IO[bytes]]]:
-    """The last two entries and the state of a snapshot file; the state is sound once read whole.
+    """Open a snapshot file, and yield its last two log entries and a stream of its state.
+
+    The state's checksum is verified only once it has been read to the end.
 
     Raises:
-        SnapshotDamaged: the file is torn, damaged or of another make; also while it is read.
+        SnapshotDamaged: the file is torn, damaged or in another format. This can also be raised
+            while reading.
     """
     try:
         with path.open("rb") as raw, gzip.GzipFile(fileobj=raw) as unzipped:
             file = cast("IO[bytes]", unzipped)
             if file.read(len(_MAGIC)) != _MAGIC:
-                raise SnapshotDamaged(f"{path}: not a snapshot of this program")
+                raise SnapshotDamaged(f"{path}: not a Chronos snapshot")
             (size,) = _SIZE.unpack(file.read(_SIZE.size))
             prev, last = msgspec.msgpack.decode(file.read(size), type=tuple[Entry, Entry])
             yield prev, last, file
-    except (OSError, EOFError, zlib.error, struct.error, msgspec.MsgspecError) as fault:
-        raise SnapshotDamaged(f"{path}: unreadable snapshot ({fault})") from fault
+    except (OSError, EOFError, zlib.error, struct.error, msgspec.MsgspecError) as error:
+        raise SnapshotDamaged(f"{path}: unreadable snapshot ({error})") from error
 
 
 def _end_of(path: Path) -> Entry:
-    """The last entry of a snapshot file that was found sound.
+    """Verify a whole snapshot file and return its last log entry.
 
     Raises:
-        SnapshotDamaged: it is not.
+        SnapshotDamaged: the file is damaged.
     """
     with opened(path) as (_, last, state):
         while state.read(PIECE_BYTES):
@@ -95,11 +99,11 @@ def _end_of(path: Path) -> Entry:
 
 
 class SnapshotStore:
-    """What the library calls its serializer: the same seven methods, over one durable file.
+    """Replaces PySyncObj's serializer, with the same seven methods over one durable file.
 
     Args:
-        path: the file's name once it is whole.
-        fork: False writes in the caller's process (for a simulation in one thread).
+        path: the name of the completed snapshot file.
+        fork: if False, write in the calling process, for single-threaded simulations.
     """
 
     def __init__(self, path: Path, *, fork: bool = True) -> None:
@@ -112,11 +116,11 @@ class SnapshotStore:
         self._outcome: int | None = None
         self._not_before = self._began = 0.0
         self.fault = ""
-        """Why the last snapshot could not be written; empty when it could."""
+        """Why the last snapshot could not be written; empty if it succeeded."""
         self._serial = 0
         self._temporary = path
         self._id = 0
-        self._ends_at = self._installed_at = 0  # last index: of the one under way, of a shipped one
+        self._ends_at = self._installed_at = 0  # last index of the one being written, and received
         self._outgoing: dict[Any, tuple[IO[bytes], bool]] = {}
         self._incoming: IO[bytes] | None = None
         for stale in path.parent.glob(path.name + ".*.tmp"):
@@ -129,7 +133,7 @@ class SnapshotStore:
     # Writing
 
     def serialize(self, data: Any, id_: int) -> None:
-        """Starts a snapshot; `data` is (consumers, last entry, entry before it, cluster)."""
+        """Start a snapshot; `data` is (consumers, last entry, previous entry, cluster)."""
         if self._child or self._outcome is not None:
             return
         (_, take), last, prev = data[0], data[1], data[2]
@@ -142,8 +146,8 @@ class SnapshotStore:
             return
         try:
             pid = os.fork()
-        except OSError as fault:  # no memory for it
-            self._outcome = fault.errno
+        except OSError as error:  # not enough memory to fork
+            self._outcome = error.errno
             return
         if pid == 0:
             self._be_the_child(take, prev, last)
@@ -152,24 +156,24 @@ class SnapshotStore:
     def _be_the_child(self, take: Callable[[], Iterable[bytes]], prev: Entry, last: Entry) -> None:
         code = _FAILED
         try:
-            gc.disable()  # a collection would copy the parent's pages one by one
-            os.closerange(3, 1 << 20)  # the port is free when the parent starts again
+            gc.disable()  # garbage collection would copy the parent's pages
+            os.closerange(3, 1 << 20)  # frees the port in case the parent restarts
             write(self._temporary, prev, last, take())
             code = 0
-        except OSError as fault:
-            code = fault.errno or _FAILED
+        except OSError as error:
+            code = error.errno or _FAILED
         finally:
-            os._exit(code)  # the reason, as far as one number can tell
+            os._exit(code)  # the exit code carries the errno
 
     def checkSerializing(self) -> tuple[int, int | None]:  # noqa: N802  # the library's name
-        """How the snapshot fares; success is told once, after the file has its name."""
+        """Return the snapshot's progress. Success is reported once, after the file is renamed."""
         if self._child:
             pid, status = os.waitpid(self._child, os.WNOHANG)
             if pid == 0:
                 return SERIALIZER_STATE.SERIALIZING, self._id
             self._child, self._outcome = 0, os.waitstatus_to_exitcode(status)
         if self._outcome is None:
-            shipping = self._outgoing and self.shipping()  # a new file would begin it anew
+            shipping = self._outgoing and self.shipping()  # a new file would restart the transfer
             if self.holds or shipping or now() < self._not_before:
                 return SERIALIZER_STATE.SERIALIZING, None
             return SERIALIZER_STATE.NOT_SERIALIZING, None
@@ -184,22 +188,25 @@ class SnapshotStore:
         return SERIALIZER_STATE.SUCCESS, self._id
 
     def _told(self, outcome: int) -> str:
-        """What became of a snapshot, logged if it is bad; sets when the next may begin."""
+        """Schedule the next snapshot; log and return this one's error, or "" if it succeeded."""
         if outcome == 0:
             self._not_before = now() + REST * (now() - self._began)
             return ""
         self._not_before = now() + AGAIN_S
         if outcome < 0:
-            how = f"its writer was ended by signal {-outcome}"
+            reason = f"the writer process was killed by signal {-outcome}"
         else:
-            how = "its writer failed" if outcome == _FAILED else os.strerror(outcome)
-        log.error("no snapshot could be written, so the log grows: %s", how)
-        return how
+            reason = "the writer process failed" if outcome == _FAILED else os.strerror(outcome)
+        log.error("snapshot could not be written, so the log keeps growing: %s", reason)
+        return reason
 
-    # Shipping
+    # Sending and receiving
 
     def getTransmissionData(self, node: Any) -> tuple[bytes, bool, bool] | None:  # noqa: N802  # the library's name
-        """The next piece for `node`: bytes, is first, is last (and empty); None: none now."""
+        """Return the next snapshot chunk for `node`, or None if there is no snapshot yet.
+
+        A chunk is (bytes, is first, is last), and the last one is empty.
+        """
         entry = self._outgoing.get(node)
         if entry is None:
             if not self.path.exists():
@@ -215,7 +222,7 @@ class SnapshotStore:
         return piece, first, not piece
 
     def setTransmissionData(self, data: Any) -> bool:  # noqa: N802  # the library's name
-        """Takes a piece; True when the snapshot is whole, sound and has its name."""
+        """Store a received chunk; return True once the snapshot is verified and installed."""
         if not data:
             return False
         piece, first, last = data
@@ -225,10 +232,10 @@ class SnapshotStore:
         try:
             end = _end_of(self._incoming_path)
         except SnapshotDamaged:
-            log.exception("a shipped snapshot is damaged; it is asked for again")
+            log.exception("received a damaged snapshot; requesting it again")
             return False
         if end[1] <= self.applied():
-            return False  # it would take the machine back; the entries that follow will do
+            return False  # it would roll the state back; the following entries suffice
         with disk.writing(self.path):
             disk.replace(self._incoming_path, self.path)
         self._installed_at = end[1]
@@ -236,7 +243,7 @@ class SnapshotStore:
         return True
 
     def _taken(self, piece: bytes, *, first: bool, last: bool) -> bool:
-        """Writes a piece down; True when it was the last, and the file is flushed."""
+        """Write a received chunk; return True if it was the last and the file is flushed."""
         if first:
             if self._incoming is not None:
                 self._incoming.close()
@@ -253,11 +260,11 @@ class SnapshotStore:
         return True
 
     def deserialize(self) -> AbstractContextManager[tuple[Entry, Entry, IO[bytes]]]:
-        """The snapshot on disk, see `opened`."""
+        """Open the snapshot on disk; see `opened`."""
         return opened(self.path)
 
     def cancelTransmisstion(self, node: Any) -> None:  # noqa: N802  # the library's name
-        """Forgets how far `node` was; its next piece is the first."""
+        """Cancel the snapshot transfer to `node`; the next one starts from the beginning."""
         entry = self._outgoing.pop(node, None)
         if entry is not None:
             entry[0].close()
@@ -267,7 +274,7 @@ class SnapshotStore:
             self.cancelTransmisstion(node)
 
     def close(self) -> None:
-        """Waits for the child, if there is one, and closes what is open."""
+        """Wait for any snapshot child process to exit, and close all open files."""
         if self._child:
             os.waitpid(self._child, 0)
             self._child = 0
@@ -275,28 +282,28 @@ class SnapshotStore:
             self._temporary.unlink(missing_ok=True)
         self._forget_transmissions()
         if self._incoming is not None:
-            with contextlib.suppress(OSError):  # what a full disk left in the buffer
+            with contextlib.suppress(OSError):  # a full disk may have left data in the buffer
                 self._incoming.close()
             self._incoming = None
 
 
-class Snapshots(SyncObj):  # type: ignore[misc]  # the library carries no types
-    """How a snapshot becomes the state of this node."""
+class Snapshots(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin that loads a snapshot as this node's state."""
 
     restore: Callable[[IO[bytes], int], None]
 
     def _SyncObj__loadDumpFile(self, clearJournal: bool) -> None:  # noqa: N802, N803  # the library's name
         with self._SyncObj__serializer.deserialize() as (prev, last, state):
-            kept = self._with_what_follows(prev, last)
+            retained = self._with_what_follows(prev, last)
             try:
                 self.restore(state, last[1])
             except (OSError, EOFError, zlib.error):
-                raise  # damage, not a refusal
-            except Exception as fault:
-                _end_of(self._SyncObj__serializer.path)  # where it is damaged, that is why
-                raise SnapshotUnusable(f"snapshot at index {last[1]}: {fault!r}") from fault
-        if kept != self.journal[:]:
-            self.journal.reset(kept)
+                raise  # the file is damaged; the state machine did not reject it
+            except Exception as error:
+                _end_of(self._SyncObj__serializer.path)  # raises if damage is the real cause
+                raise SnapshotUnusable(f"snapshot at index {last[1]}: {error!r}") from error
+        if retained != self.journal[:]:
+            self.journal.reset(retained)
         self._SyncObj__raftLastApplied = last[1]
         end = self._SyncObj__getCurrentLogIndex()
         commit = min(max(self.raftCommitIndex, last[1]), end)
@@ -304,12 +311,12 @@ class Snapshots(SyncObj):  # type: ignore[misc]  # the library carries no types
         self.journal.setRaftCommitIndex(commit)
 
     def _with_what_follows(self, prev: Entry, last: Entry) -> list[Entry]:
-        """The journal from a snapshot on: clearing it would drop what this node acknowledged."""
+        """Return the journal from a snapshot onward, retaining entries this node acknowledged."""
         entries = self.journal[:]
         if entries:
-            at = last[1] - entries[0][1]
-            if at < 0 and entries[0][1] > 1:
-                raise SnapshotDamaged("the journal begins behind the snapshot's end")
-            if 0 <= at < len(entries) and entries[at][2] == last[2]:
-                return [prev, last, *entries[at + 1 :]]
+            position = last[1] - entries[0][1]
+            if position < 0 and entries[0][1] > 1:
+                raise SnapshotDamaged("the journal begins after the end of the snapshot")
+            if 0 <= position < len(entries) and entries[position][2] == last[2]:
+                return [prev, last, *entries[position + 1 :]]
         return [prev, last]

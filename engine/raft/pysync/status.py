@@ -1,4 +1,4 @@
-"""What a node tells of itself."""
+"""The Raft status that a node reports about itself and its peers."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ Role = Literal["leader", "follower", "candidate"]
 
 
 class PeerStatus(Record, frozen=True, kw_only=True):
-    """A peer as this node sees it; `match_index` is known to the leader only.
+    """A Raft peer's status as seen by this node. Only the leader knows `match_index`.
 
-    `clock_offset_us` is how far its clock is ahead of the cluster's time; None where unknown.
+    `clock_offset_us` is how far the peer's clock is ahead of the cluster time; None if unknown.
     """
 
     address: str
@@ -24,14 +24,16 @@ class PeerStatus(Record, frozen=True, kw_only=True):
 
 
 class RaftStatus(Record, frozen=True, kw_only=True):
-    """The node at the end of its last tick; indexes count log entries from 1.
+    """A node's Raft status at the end of its last tick. Log indexes start at 1.
 
     Attributes:
-        slow_disk: whether its last flushes were all slow; `flush_s`: seconds the last one took.
-        snapshot_fault: why the last snapshot could not be written, if it could not.
-        rejoining: whether it lost its past and must not vote; `unheard`: who must be heard first.
-        silence_s: seconds since the leader was heard; 0 at the leader.
-        strangers: who lately said to be a member of this group, and is none by this node's list.
+        slow_disk: whether the most recent flushes were all slow.
+        flush_s: the duration of the last flush, in seconds.
+        snapshot_fault: why the last snapshot could not be written; empty if it succeeded.
+        rejoining: whether the node lost its Raft state and must not vote yet.
+        unheard: the peers that must report their term before the node can rejoin.
+        silence_s: the seconds since the last message from the leader; 0 on the leader.
+        strangers: nodes that recently claimed to be members but are not in this node's peer list.
     """
 
     role: Role
@@ -55,7 +57,7 @@ class RaftStatus(Record, frozen=True, kw_only=True):
 
 
 def observe(replica: Replica) -> RaftStatus:
-    """The replica as it is now; in the tick thread only."""
+    """Return a replica's current Raft status. Call this only in the tick thread."""
     state = replica._SyncObj__raftState  # the library has no thread-safe status
     match = replica._SyncObj__raftMatchIndex  # as above
     leader = replica.leader_heard()

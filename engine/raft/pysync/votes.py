@@ -1,20 +1,21 @@
-"""Elections that leave a healthy leader alone, and a lease that knows when leadership is sure.
+"""Raft elections that do not disrupt a healthy leader, and a leader lease.
 
-Defects of the library, and their cures:
-- R7, no pre-vote: a node asks whether it *would* be elected before it raises the term, and those
-  who hear a leader say no; a returning node therefore deposes nobody.
-- Stall: a thread that slept past its deadline reads the heartbeats that wait before it stands. But
-  where every tick comes late, as on a machine that is short of CPU, an election must not be put off
-  for ever, and one that was agreed is not put off at all.
-- R18: between its pre-vote and its election a candidate may sleep, and those who agreed may hear
-  the leader again and renew its lease. So a vote itself is refused while a leader is heard, too,
-  except in a transfer, which the candidate announces on the same link before it asks.
+This fixes the following defects in PySyncObj:
+
+- R7, no pre-vote: a node asks whether it *would* be elected before it raises the term, and nodes in
+  contact with a leader refuse. A returning node therefore cannot depose the leader.
+- Stalls: a thread that slept past its deadline reads the waiting heartbeats before it stands for
+  election. If every tick is late, as on a machine short of CPU, the election is not postponed
+  forever, and one that a pre-vote approved is not postponed at all.
+- R18: a candidate may sleep between its pre-vote and its election, while the nodes that agreed hear
+  from the leader again and renew its lease. The vote itself is therefore also refused while in
+  contact with a leader, except in a transfer, which the candidate announces on the same link first.
 - T1: a transfer is refused while the successor lacks an entry, which under load is always. Here the
-  leader appends nothing until the successor has all, for as long as an election may take.
-- Votes are counted by sender; the library counts answers, so one voter could count twice.
-- A node whose disk is slow hands leadership over, and stands only where nobody else does.
-- Lease: leadership is sure until 0.8 of the minimal timeout after the sending time of the last
-  heartbeat that a majority answered, since until then no pre-vote can succeed.
+  leader stops appending until the successor has caught up, for at most one election timeout.
+- Votes are counted by sender. The library counts responses, so one voter could count twice.
+- A node with a slow disk hands over leadership, and stands for election only if no other node does.
+- Lease: leadership is certain for 0.8 of the minimum timeout after sending the last heartbeat that
+  a majority acknowledged, because no pre-vote can succeed before then.
 """
 
 from __future__ import annotations
@@ -24,16 +25,16 @@ from typing import Any
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import FOLLOWER, LEADER, SyncObj, log, now
 
-LEASE_SHARE = 0.8  # of the minimal timeout; the rest is for clocks that run at other speeds
-GIVE_WAY_S = 10.0  # between two offers of a leader whose disk is slow
-SLOW_STANDS = 4  # maximal timeouts without a leader, before a node whose disk is slow stands
-PUT_OFF_MAX = 3.0  # of the maximal timeout, since the first late tick without a leader's word
-QUIET_SHARE = 0.9  # of it, without a leader's word, before a node agrees to another
+LEASE_SHARE = 0.8  # of the minimum timeout; the rest allows for clock drift
+GIVE_WAY_S = 10.0  # between handover attempts by a leader with a slow disk
+SLOW_STANDS = 4  # maximum timeouts without a leader before a slow-disk node stands
+PUT_OFF_MAX = 3.0  # maximum timeouts since the first late tick without leader contact
+QUIET_SHARE = 0.9  # of the minimum timeout without leader contact, before granting votes
 _NEVER = 1 << 62
 
 
-class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
-    """Pre-vote, votes by sender, stall guard, transfer and lease."""
+class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin for pre-votes, vote counting, stall handling, leader transfer and the lease."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._last_tick = self._heard = now()
@@ -41,46 +42,47 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
         self._prevote_term: int | None = None
         self._voters: set[tuple[int, Any]] = set()
         self._late_since: float | None = None
-        self._forced = False  # the next election was agreed: by pre-vote or by the leader itself
-        self._released: tuple[Any, int] | None = None  # who was handed leadership, for which term
-        self._handover: tuple[Any, float, bool] | None = None  # to whom, until when, asked yet
+        self._forced = False  # a pre-vote or the leader has approved the next election
+        self._released: tuple[Any, int] | None = None  # the chosen successor and its term
+        # successor, deadline, already requested
+        self._handover: tuple[Any, float, bool] | None = None
         self._no_lease_before = self._give_way_at = 0.0
-        self.lease_until = 0.0  # seconds of the library's clock; read by other threads
+        self.lease_until = 0.0  # seconds on the library's clock; read by other threads
         super().__init__(*args, **kwargs)
         if not self._SyncObj__otherNodes:
-            self._stand_at(0.0)  # alone, there is nobody to wait for
+            self._stand_at(0.0)  # a single node need not wait
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
-        at = now()
-        if at - self._last_tick > self.conf.raftMinTimeout / 2:
-            self._put_off(at)
-        self._last_tick = at
-        self._ask_first(at)
-        self._give_way(at)
+        tick_time = now()
+        if tick_time - self._last_tick > self.conf.raftMinTimeout / 2:
+            self._put_off(tick_time)
+        self._last_tick = tick_time
+        self._ask_first(tick_time)
+        self._give_way(tick_time)
         super()._onTick(timeToWait)
         self._hand_over()
         self.lease_until = self._lease_end()
 
-    def _put_off(self, at: float) -> None:
-        """This tick came late: give what waits to be read a moment, but not for ever."""
+    def _put_off(self, tick_time: float) -> None:
+        """Postpone the election after a late tick, within a limit, to read waiting messages."""
         if self._forced or not self._SyncObj__otherNodes:
             return
         if self._late_since is None:
-            self._late_since = at
-        if at - self._late_since < PUT_OFF_MAX * self.conf.raftMaxTimeout:
-            grace = at + self._SyncObj__generateRaftTimeout() / 2
+            self._late_since = tick_time
+        if tick_time - self._late_since < PUT_OFF_MAX * self.conf.raftMaxTimeout:
+            grace = tick_time + self._SyncObj__generateRaftTimeout() / 2
             self._stand_at(max(self._SyncObj__raftElectionDeadline, grace))
 
-    def _ask_first(self, at: float) -> None:
-        others = self._SyncObj__otherNodes
-        if self._SyncObj__raftState == LEADER or not others:
+    def _ask_first(self, tick_time: float) -> None:
+        peers = self._SyncObj__otherNodes
+        if self._SyncObj__raftState == LEADER or not peers:
             return
-        if self._SyncObj__raftElectionDeadline >= at or self._forced:
+        if self._SyncObj__raftElectionDeadline >= tick_time or self._forced:
             self._forced = False
             return
-        self._stand_at(at + self._SyncObj__generateRaftTimeout() / 2)
-        if self._disk_slow() and at - self._heard < SLOW_STANDS * self.conf.raftMaxTimeout:
-            return  # anybody else would lead better
+        self._stand_at(tick_time + self._SyncObj__generateRaftTimeout() / 2)
+        if self._disk_slow() and tick_time - self._heard < SLOW_STANDS * self.conf.raftMaxTimeout:
+            return  # any other node would be a better leader
         self._prevote_term = self.raftCurrentTerm + 1
         self._prevotes = {self.selfNode}
         question = {
@@ -89,18 +91,18 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
             "last_log_index": self._SyncObj__getCurrentLogIndex(),
             "last_log_term": self._SyncObj__getCurrentLogTerm(),
         }
-        for node in others:
+        for node in peers:
             self._SyncObj__transport.send(node, self.stamped(node, question))
 
     def _disk_slow(self) -> bool:
         return bool(self._SyncObj__raftLog.flushes.slow)
 
-    def _give_way(self, at: float) -> None:
-        """A leader whose disk is slow makes everybody wait: another should lead."""
+    def _give_way(self, tick_time: float) -> None:
+        """Hand over leadership if this leader's disk is slow, because it delays every write."""
         leads = self._SyncObj__raftState == LEADER and self._SyncObj__otherNodes
-        if leads and self._disk_slow() and at >= self._give_way_at:
-            self._give_way_at = at + GIVE_WAY_S
-            log.error("this node leads, and its disk is slow: leadership is offered to another")
+        if leads and self._disk_slow() and tick_time >= self._give_way_at:
+            self._give_way_at = tick_time + GIVE_WAY_S
+            log.error("the leader's disk is slow; offering leadership to another node")
             self.transferLeadership()
 
     def _stand_at(self, deadline: float) -> None:
@@ -124,8 +126,8 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
             if kind == "timeout_now" and node == self._getLeader():
                 self._forced, self._voters = True, set()
                 released = {"type": "released", "term": self.raftCurrentTerm + 1}
-                for other in self._SyncObj__otherNodes:
-                    self._SyncObj__transport.send(other, dict(released))
+                for peer in self._SyncObj__otherNodes:
+                    self._SyncObj__transport.send(peer, dict(released))
             elif kind == "request_vote":
                 if self._hears_a_leader() and self._released != (node, message["term"]):
                     return
@@ -146,9 +148,10 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
         )
 
     def leader_heard(self) -> Any:
-        """The leader, or None where it was not heard for longer than an election takes.
+        """Return the leader, or None if it has been silent for longer than an election takes.
 
-        The library forgets it only when it stands, which pre-vote puts off for ever in a minority.
+        The library forgets the leader only when it stands for election, which pre-votes prevent
+        indefinitely in a minority.
         """
         silent = now() - self._heard > 2 * self.conf.raftMaxTimeout
         return None if silent and self._SyncObj__raftState != LEADER else self._getLeader()
@@ -156,13 +159,13 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
     def _answer_pre_vote(self, node: Any, message: Message) -> None:
         term = self.raftCurrentTerm
         if message["term"] - 1 > term and self._SyncObj__raftState == LEADER:
-            # The peer is already in a higher term (a lost election) and stays deaf to us: follow.
+            # The peer has a higher term from a lost election and ignores us, so step down.
             self._SyncObj__setCurrentTerm(message["term"] - 1, None)
             self._SyncObj__setState(FOLLOWER)
             self._SyncObj__raftLeader = None
             return
-        mine = (self._SyncObj__getCurrentLogTerm(), self._SyncObj__getCurrentLogIndex())
-        current = (message["last_log_term"], message["last_log_index"]) >= mine
+        own_position = (self._SyncObj__getCurrentLogTerm(), self._SyncObj__getCurrentLogIndex())
+        current = (message["last_log_term"], message["last_log_index"]) >= own_position
         quiet = self._SyncObj__raftState != LEADER and not self._hears_a_leader()
         send = self._SyncObj__transport.send
         if current and quiet and message["term"] > term:
@@ -171,8 +174,8 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
             send(node, {"type": "pre_vote_no", "cur": term})
 
     def _count_pre_vote(self, node: Any, message: Message) -> None:
-        wanted = self.raftCurrentTerm + 1
-        if message["term"] != wanted or self._prevote_term != wanted:
+        next_term = self.raftCurrentTerm + 1
+        if message["term"] != next_term or self._prevote_term != next_term:
             return
         if self._SyncObj__raftState == LEADER:
             return
@@ -182,48 +185,48 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library carries no types
             self._stand_at(0.0)
 
     def _lease_end(self) -> float:
-        """Until when, on the library's clock, no other node can have become leader."""
+        """Return the time, on the library's clock, until which no other node can be leader."""
         if self._SyncObj__raftState != LEADER or now() < self._no_lease_before:
             return 0.0
         if self.raftLastApplied < (self._SyncObj__noopIDx or _NEVER):
-            return 0.0  # the machine is not current before the term's no-op is applied
-        others = self._SyncObj__otherNodes
-        if not others:
+            return 0.0  # the state is not current until the term's no-op is applied
+        peers = self._SyncObj__otherNodes
+        if not peers:
             return float("inf")
-        term, answered = self.raftCurrentTerm, [now()]
-        for node in others:
+        term, acked_times = self.raftCurrentTerm, [now()]
+        for node in peers:
             acked_term, sent = self._acked_at.get(node, (0, 0.0))
-            answered.append(sent if acked_term == term else 0.0)
-        answered.sort(reverse=True)
-        return float(answered[len(answered) // 2] + LEASE_SHARE * self.conf.raftMinTimeout)
+            acked_times.append(sent if acked_term == term else 0.0)
+        acked_times.sort(reverse=True)
+        return float(acked_times[len(acked_times) // 2] + LEASE_SHARE * self.conf.raftMinTimeout)
 
     def lease_ok(self) -> bool:
-        """True while no other leader can exist. Cheap and safe in any thread."""
+        """Return whether this node holds the leader lease. Cheap, and safe in any thread."""
         return now() < self.lease_until
 
     def transferLeadership(self, node: Any = None, callback: Any = None) -> None:  # noqa: N802  # the library's name
-        """Hands leadership over, to `node` or to any, as soon as one has all entries."""
+        """Transfer leadership to `node`, or to any peer, as soon as it has all entries."""
         if self._SyncObj__raftState == LEADER:
             self._handover = (node, now() + self.conf.raftMaxTimeout, False)
             self._hand_over()
 
     @property
     def handing_over(self) -> bool:
-        """Whether nothing is appended, so that a successor can come to have all."""
+        """Whether appends are paused so that the next leader can catch up."""
         return self._handover is not None
 
     def _hand_over(self) -> None:
         if self._handover is None:
             return
-        wanted, until, asked = self._handover
+        successor, until, is_requested = self._handover
         if self._SyncObj__raftState != LEADER or now() > until:
             self._handover = None
             return
-        held, last = self._SyncObj__raftMatchIndex, self._SyncObj__getCurrentLogIndex()
-        ready = [n for n in self._SyncObj__connectedNodes if held.get(n, 0) == last]
-        if not asked and (wanted in ready or (wanted is None and ready)):
-            # The lease ends first, since the successor asks nobody.
+        match_indexes, last = self._SyncObj__raftMatchIndex, self._SyncObj__getCurrentLogIndex()
+        ready = [n for n in self._SyncObj__connectedNodes if match_indexes.get(n, 0) == last]
+        if not is_requested and (successor in ready or (successor is None and ready)):
+            # End the lease first, because the successor skips the pre-vote.
             self._no_lease_before = now() + 2 * self.conf.raftMaxTimeout
             self.lease_until = 0.0
-            super().transferLeadership(wanted)
-            self._handover = (wanted, until, True)
+            super().transferLeadership(successor)
+            self._handover = (successor, until, True)

@@ -1,18 +1,23 @@
-"""The wire between peers: framed msgpack, sealed by a shared secret, of limited size.
+"""The Raft wire protocol: size-limited msgpack frames, encrypted with a shared secret.
 
-Defects of the library, and their cures:
-- S1: nothing is unpickled; a frame is msgpack of plain values, opened only after its seal holds.
-- S2: no observers, no admin messages; only configured peers are heard, and only well-formed.
-- S3: frames have limits (small before the peer proved itself), buffers cost linear time.
-- S4: a failing `accept` (no descriptors left) drops that caller and keeps the listener.
-- A restarted peer's old socket is closed; the library lets it go on delivering.
-- What a partial send leaves over goes out when the socket can take it, not at the next heartbeat.
-- S5: the library sends as soon as TCP is connected; what is asked between the two hellos, such as
-  a pre-vote, is sealed for nobody, and the peer drops the link. Here nothing goes before both.
-- A dial that nobody answers, as where a container was, holds its link for minutes, and one that
-  is taken but not answered for ever. Here both end.
-- Who answers a dial is taken for who was dialled, but an address, as of a pod, is given on. One
-  node must not be counted as two: each message says who sends it.
+This fixes the following defects in PySyncObj:
+
+- S1: nothing is unpickled. A frame is msgpack of plain values, decoded only after authentication.
+- S2: there are no observers or admin messages. Only well-formed messages from configured peers are
+  accepted.
+- S3: frames have size limits, which are small until the peer is authenticated, and buffering takes
+  linear time.
+- S4: if `accept` fails for lack of descriptors, that connection is dropped and the listener stays
+  open.
+- A restarted peer's old socket is closed; the library lets it keep delivering.
+- The remainder of a partial send goes out when the socket is writable, not at the next heartbeat.
+- S5: the library sends as soon as TCP connects. A message sent between the two hellos, such as a
+  pre-vote, cannot be decrypted, and the peer drops the link. Here nothing is sent before both
+  hellos.
+- A dial to a dead address, such as that of a removed container, blocks its link for minutes, and
+  one that is accepted but gets no response blocks it forever. Here both time out.
+- The library assumes that the node that responds is the one dialed, but addresses, such as those of
+  pods, are reused. Each message names its sender, so that one node is never counted as two.
 """
 
 from __future__ import annotations
@@ -39,20 +44,20 @@ from engine.raft.pysync.seal import Session
 
 FRAME_BYTES_MAX = 64 << 20
 STRANGER_BYTES_MAX = 4096
-READ_BYTES_MAX = 4 << 20  # in one event, so that one peer cannot starve the rest
+READ_BYTES_MAX = 4 << 20  # per event, so that one peer cannot starve the others
 COMPRESS_FROM = 1024
-# Its stub calls the class an instance.
+# The type stub wrongly declares this class as an instance.
 _BADLY_SQUEEZED: Final = cast("type[Exception]", isal_zlib.error)
-HELLO_PATIENCE = 4  # of the time in which a link must be taken
+HELLO_PATIENCE = 4  # handshake timeout, in connection timeouts
 STRANGERS_MAX, STRANGER_CHARS_MAX = 16, 100
-STRANGER_S = 30.0  # so long after its last call one is remembered
+STRANGER_S = 30.0  # how long an unknown node is remembered after its last connection
 _LENGTH = struct.Struct("<I")
 _ALL: Final = POLL_EVENT_TYPE.READ | POLL_EVENT_TYPE.WRITE | POLL_EVENT_TYPE.ERROR
 _LATER: Final = (errno.EAGAIN, errno.EWOULDBLOCK)
 
 
 def pack(message: Any) -> bytes:
-    """A message as bytes, squeezed where that pays (a snapshot's pieces are squeezed already)."""
+    """Encode a Raft message, compressing it if it is large and not a snapshot chunk."""
     raw = msgspec.msgpack.encode(message)
     shipped = isinstance(message, dict) and message.get("serialized")
     if len(raw) < COMPRESS_FROM or shipped:
@@ -61,26 +66,26 @@ def pack(message: Any) -> bytes:
 
 
 def unpack(data: bytes) -> Any:
-    """The message of `pack`.
+    """Decode a Raft message that `pack` encoded.
 
     Raises:
-        ValueError: not one of ours, or it would unfold to more than a frame may hold.
+        ValueError: the data is invalid, or decompresses to more than the frame size limit.
     """
     try:
         if data[:1] == b"\x01":
             inflate = isal_zlib.decompressobj()
             raw = inflate.decompress(data[1:], FRAME_BYTES_MAX)
             if not inflate.eof:
-                raise ValueError("a frame unfolds to more than it may hold")
+                raise ValueError("a frame decompresses to more than the size limit")
         else:
             raw = data[1:]
         return msgspec.msgpack.decode(raw)
-    except (_BADLY_SQUEEZED, msgspec.DecodeError, UnicodeDecodeError) as fault:
-        raise ValueError(f"not a frame of ours: {fault}") from fault
+    except (_BADLY_SQUEEZED, msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise ValueError(f"invalid frame: {error}") from error
 
 
 class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc]  # untyped library
-    """One TCP link: limits, seal, and buffers that do not copy what they hold."""
+    """One TCP link between Raft peers, with size limits, encryption and zero-copy buffers."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._dialled = False
@@ -96,20 +101,20 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         self._session: Session | None = None
 
     def connect(self, host: str, port: int) -> bool:
-        """Dials a peer; what it sends is still sealed, only its frames may be long."""
+        """Dial a peer, starting with empty buffers and a new encryption session."""
         self._reset()
         self._dialled = True
         return bool(super().connect(host, port))
 
     def disconnect(self) -> None:
-        """Drops the link and all that waits on it."""
+        """Close the link and discard all buffered data."""
         if self._dialled and self._session is not None and not self._proven:
-            self._turn += 1  # the peer may know another of our secrets
+            self._turn += 1  # the peer may know another of our secrets, so try the next
         self._reset()
         super().disconnect()
 
     def getSendBufferSize(self) -> int:  # noqa: N802  # the library's name
-        """Bytes that wait to be sent."""
+        """Return the number of bytes waiting to be sent."""
         return self._out_bytes
 
     def _seal(self) -> Session | None:
@@ -118,7 +123,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         return self._session
 
     def send(self, message: Any) -> None:
-        """Queues a message and sends what the socket takes now."""
+        """Queue a message and send as much as the socket accepts now."""
         data = pack(message)
         session = self._seal()
         if session is not None:
@@ -132,14 +137,14 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
             )
 
     def _TcpConnection__processSend(self) -> bool:  # noqa: N802  # the library's name
-        # The library only looks whether its own buffer is empty.
+        # The library only checks whether its own buffer is empty.
         self._TcpConnection__writeBuffer = b"x" if self._out else b""
         if not self._out:
             return False
         try:
             sent = self._TcpConnection__socket.send(self._out[0])
-        except OSError as fault:
-            if fault.errno not in _LATER:
+        except OSError as error:
+            if error.errno not in _LATER:
                 self.disconnect()
             return False
         self._out_bytes -= sent
@@ -151,12 +156,12 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         return True
 
     def _TcpConnection__tryReadBuffer(self) -> None:  # noqa: N802  # the library's name
-        got = 0
-        while got < READ_BYTES_MAX:
+        received = 0
+        while received < READ_BYTES_MAX:
             try:
                 piece = self._TcpConnection__socket.recv(1 << 18)
-            except OSError as fault:
-                if fault.errno not in _LATER:
+            except OSError as error:
+                if error.errno not in _LATER:
                     self.disconnect()
                     return
                 break
@@ -164,7 +169,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
                 self.disconnect()
                 return
             self._in += piece
-            got += len(piece)
+            received += len(piece)
         self._TcpConnection__lastReadTime = pysyncobj.tcp_connection.monotonicTime()
 
     def _TcpConnection__processParseMessage(self) -> Any:  # noqa: N802  # the library's name
@@ -182,44 +187,44 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
             if session is not None:
                 data = session.open(data, mine=self.recvRandKey, theirs=self.sendRandKey)
             message = unpack(data)
-        except ValueError as fault:
-            return self._refuse(str(fault))
+        except ValueError as error:
+            return self._refuse(str(error))
         if message is None:
             return self._refuse("empty message")
         return message
 
     @property
     def proven(self) -> bool:
-        """Whether the peer said who it is."""
+        """Whether the peer has identified itself."""
         return self._proven
 
     def unanswered(self) -> bool:
-        """Whether the peer had its time to answer this dial; a busy one gets more than none."""
+        """Return whether this dial has timed out. A connected but busy peer is given longer."""
         if self._proven or self.state == CONNECTION_STATE.DISCONNECTED:
             return False
-        patience = 1 if self.state == CONNECTION_STATE.CONNECTING else HELLO_PATIENCE
+        factor = 1 if self.state == CONNECTION_STATE.CONNECTING else HELLO_PATIENCE
         return bool(
-            now() - self._TcpConnection__lastReadTime > patience * self._TcpConnection__timeout
+            now() - self._TcpConnection__lastReadTime > factor * self._TcpConnection__timeout
         )
 
     def trust(self) -> None:
-        """The peer said who it is, under the secret: its frames may be long."""
+        """Mark the peer as authenticated, which allows it to send large frames."""
         self._proven = True
 
-    def _refuse(self, why: str) -> None:
-        log.warning("peer link dropped: %s", why)
+    def _refuse(self, reason: str) -> None:
+        log.warning("peer link dropped: %s", reason)
         self.disconnect()
 
 
 class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped library
-    """A listener that outlives a shortage of descriptors."""
+    """A TCP listener that survives running out of file descriptors."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._spare: int | None = os.open(os.devnull, os.O_RDONLY | os.O_CLOEXEC)
         super().__init__(*args, **kwargs)
 
     def bind(self) -> None:
-        """Listens. The library retries a failure with a new socket and would leak this one."""
+        """Start listening. Close the socket on failure, since the library's retry would leak it."""
         try:
             super().bind()
         except OSError:
@@ -228,7 +233,7 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
             raise
 
     def unbind(self) -> None:
-        """Closes the listener."""
+        """Close the listener and its spare descriptor."""
         super().unbind()
         if self._spare is not None:
             os.close(self._spare)
@@ -239,8 +244,8 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
             return
         try:
             sock, _ = self._TcpServer__socket.accept()
-        except OSError as fault:
-            if fault.errno in (errno.EMFILE, errno.ENFILE):
+        except OSError as error:
+            if error.errno in (errno.EMFILE, errno.ENFILE):
                 self._turn_away()
             return
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -253,8 +258,8 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
         self._TcpServer__onNewConnectionCallback(connection)
 
     def _turn_away(self) -> None:
-        """Takes one caller with the spare descriptor and hangs up, or the poller would spin."""
-        log.warning("no file descriptors left: a peer was turned away")
+        """Accept and close one connection using the spare descriptor, so the poller cannot spin."""
+        log.warning("no file descriptors left: rejected a peer's connection")
         if self._spare is None:
             return
         os.close(self._spare)
@@ -263,7 +268,7 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
             sock, _ = self._TcpServer__socket.accept()
             sock.close()
         except OSError:
-            log.warning("no descriptor even for turning away")
+            log.warning("no file descriptor available even to reject the connection")
         try:
             self._spare = os.open(os.devnull, os.O_RDONLY | os.O_CLOEXEC)
         except OSError:
@@ -271,25 +276,25 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
 
 
 class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
-    """TCP between the configured peers, and nobody else.
+    """A TCP transport that connects only the configured Raft peers.
 
     Attributes:
-        strangers: who else said to be a member, and when last.
+        strangers: unknown nodes that claimed to be members, with the time of their last connection.
     """
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.strangers: dict[str, float] = {}
         self._answered_by: dict[Any, Any] = {}
-        """For each peer whose name is out of date, the member that was found at its address."""
+        """For each peer whose DNS name is out of date, the member found at its address."""
         super().__init__(*args, **kwargs)
 
     def queued(self, node: Any) -> int:
-        """Bytes that wait on the link to `node`."""
+        """Return the number of bytes queued on the link to `node`."""
         connection = self._connections.get(node)
         return connection.getSendBufferSize() if connection is not None else 0
 
     def send(self, node: Any, message: Any) -> bool:
-        """Sends to a peer that is there and said who it is; else the message is lost."""
+        """Send a message to a connected and authenticated peer; otherwise drop it."""
         connection = self._connections.get(node)
         if connection is None or not connection.proven:
             return False
@@ -304,19 +309,19 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         return bool(super()._connectIfNecessarySingle(node))
 
     def _points_to_another_member(self, node: Any) -> bool:
-        """Whether the peer's name still resolves to the member that answered in its place.
+        """Return whether a peer's name still resolves to another member that responded for it.
 
         A member keeps one connection per caller. Dialing it under a second name would replace the
         good connection on every retry, and the two could never elect a leader.
         """
-        other = self._answered_by.get(node)
-        if other is None:
+        responder = self._answered_by.get(node)
+        if responder is None:
             return False
         last_attempt = self._lastConnectAttempt.get(node, 0.0)
         attempt = pysyncobj.transport.monotonicTime()
         if attempt - last_attempt < self._syncObj.conf.connectionRetryTime:
             return True
-        if node.ip == other.ip:
+        if node.ip == responder.ip:
             self._lastConnectAttempt[node] = attempt
             return True
         del self._answered_by[node]
@@ -333,7 +338,7 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         if node is None and isinstance(message, str):
             self._note_stranger(message)
         if node is None or self._shouldConnect(node):
-            conn.disconnect()  # no observers, no admin, no stranger, no node that we dial ourselves
+            conn.disconnect()  # reject observers, admins, unknown nodes and nodes that we dial
             self._unknownConnections.discard(conn)
             return
         old = self._connections.get(node)
@@ -343,22 +348,22 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         super()._onIncomingMessageReceived(conn, message)
 
     def recent_strangers(self) -> list[str]:
-        """Who lately said to be a member and is none."""
+        """Return the unknown nodes that recently claimed to be members of the cluster."""
         if not self.strangers:
             return []
-        at = now()
-        self.strangers = {k: t for k, t in self.strangers.items() if at - t < STRANGER_S}
+        current_time = now()
+        self.strangers = {k: t for k, t in self.strangers.items() if current_time - t < STRANGER_S}
         return sorted(self.strangers)
 
     def _note_stranger(self, name: str) -> None:
-        """A node that knows the secret, and is none of ours: some list of peers is out of date."""
+        """Record a node that knows the secret but is not a peer, so some peer list is outdated."""
         host, _, port = name.rpartition(":")
-        known = self.recent_strangers()
+        recent = self.recent_strangers()
         if not (host and port.isdigit() and name.isprintable() and len(name) < STRANGER_CHARS_MAX):
             return
-        if name not in known and len(known) < STRANGERS_MAX:
-            log.error("%s calls as a member of this group and is none of its peers", name)
-        if name in known or len(known) < STRANGERS_MAX:
+        if name not in recent and len(recent) < STRANGERS_MAX:
+            log.error("%s claims to be a cluster member but is not a configured peer", name)
+        if name in recent or len(recent) < STRANGERS_MAX:
             self.strangers[name] = now()
 
     def _onNodeConnected(self, node: Any) -> None:  # noqa: N802  # the library's name
@@ -377,9 +382,9 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         sender = message.pop("from", node.id)  # older releases do not send it
         if sender != node.id:
             log.warning("another node answers at the address of %s: link dropped", node)
-            if isinstance(sender, str) and (other := self._nodeAddrToNode.get(sender)):
-                self._answered_by[node] = other
-                self._answered_by.pop(other, None)
+            if isinstance(sender, str) and (responder := self._nodeAddrToNode.get(sender)):
+                self._answered_by[node] = responder
+                self._answered_by.pop(responder, None)
             if connection is not None:
                 connection.disconnect()
             return
@@ -392,7 +397,7 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         super()._onOutgoingMessageReceived(conn, message)
 
 
-# The transport names these classes itself, in both modules.
+# The library refers to these classes by name, in both modules.
 pysyncobj.transport.TcpConnection = Connection
 pysyncobj.tcp_server.TcpConnection = Connection
 pysyncobj.transport.TcpServer = Server
