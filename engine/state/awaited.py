@@ -1,9 +1,10 @@
-"""Jobs that others wait for: what became of their fire times, and what follows for who waits.
+"""Job dependencies: the outcomes of upstream fire times, and the runs that wait for them.
 
-A run of fire time T waits for the run of each dependency's latest fire time at or before T. No
-schedule is read for that: such a fire time is still to be decided while the job's next one is not
-after T, and else the latest that was decided. `engine/state/rules/awaited.py` writes what is asked
-here.
+A run with fire time T waits for each dependency's run for its latest fire time at or before T. This
+does not require reading a schedule. If the dependency's next fire time is at or before T, that fire
+time is still undecided. Otherwise it is the latest one that was decided.
+
+These functions only read the state; the state machine's rules update it.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 NAMED_MAX: Final = 3
-"""So many of those that a run waits for are told in words."""
+"""Maximum number of dependencies that a waiting run's description lists by name."""
 _BECAME: Final = {
     Status.FAILED: "failed",
     Status.CANCELLED: "was cancelled",
@@ -38,10 +39,10 @@ _FIRE: Final = attrgetter("fire_us")
 
 
 class Fate(Record, frozen=True):
-    """What became of the fire times of a job from `fire_us` to `last_us`, mostly a single one.
+    """The outcome of a job's fire times from `fire_us` to `last_us` (usually just one).
 
-    It is `pending` until the run is over. `runs` are that one, and the latest by which it was run
-    again. `experiment` is set if one caused that outcome.
+    The status is `pending` until the run ends. `runs` holds the original run and its latest rerun.
+    `experiment` is set if a chaos experiment caused the outcome.
     """
 
     fire_us: Instant
@@ -54,11 +55,13 @@ class Fate(Record, frozen=True):
 
 @dataclass(slots=True)
 class Awaited:
-    """By the ids of the jobs that others wait for.
+    """Dependency tracking state, keyed by the id of each job that other jobs depend on.
 
-    `users` are the jobs that do, `fates` what became of the latest fire times, ascending, and
-    `waiting` their runs that do. `ready` are those of these for which something was decided since
-    they were asked.
+    Attributes:
+        users: the jobs that depend on it.
+        fates: the outcomes of its latest fire times, in ascending order.
+        waiting: the runs that are waiting for it.
+        ready: waiting runs to check again, because a dependency was decided since their last check.
     """
 
     users: dict[JobId, dict[JobId, None]] = field(default_factory=dict)
@@ -68,9 +71,11 @@ class Awaited:
 
 
 class Answer(NamedTuple):
-    """Jobs `after` which a run comes, and what it waits for of these; or why it is not run.
+    """The result of checking whether a run's dependencies are met.
 
-    It begins where it says nothing. `experiment` is set if only injected failures prevent the run.
+    A run that must wait has the jobs it depends on in `after`, and a description of what is
+    outstanding in `words`. A run that must be skipped has a `reason`. If all fields are empty, the
+    run can start. `experiment` is set if only injected failures prevent the run.
     """
 
     after: tuple[JobId, ...] = ()
@@ -83,36 +88,39 @@ BEGINS: Final = Answer()
 
 
 def job_named(state: State, name: str) -> JobId:
-    """The id of a job; empty where there is none of that name."""
-    namespace, _, own = name.partition("/")
-    return state.by_name.get(namespace, {}).get(own, "")
+    """Return the id of the job called `namespace/name`, or "" if there is no such job."""
+    namespace, _, job_name = name.partition("/")
+    return state.by_name.get(namespace, {}).get(job_name, "")
 
 
 def place_of(fates: list[Fate], at: Instant) -> int:
-    """Where the fate stands to which an instant belongs; -1 where it is before all."""
+    """Return the index of the outcome that covers an instant, or -1 if all are later."""
     return bisect_right(fates, at, key=_FIRE) - 1
 
 
 def fate_at(state: State, job_id: JobId, at: Instant) -> Fate | None:
-    """What became of the latest fire time of a job at or before an instant; None: not decided."""
+    """Return the outcome of a job's latest fire time at or before an instant.
+
+    Return None if that fire time has not been decided yet.
+    """
     next_us = state.next_us.get(job_id)
     if job_id in state.unaimed or (next_us is not None and next_us <= at):
         return None
     fates = state.awaited.fates.get(job_id, [])
-    place = place_of(fates, at)
-    if place < 0:
+    index = place_of(fates, at)
+    if index < 0:
         return Fate(fire_us=0, last_us=at + 1, status=Status.SKIPPED, reason="it had no fire time")
-    return fates[place]
+    return fates[index]
 
 
 def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
-    """Whether the run of a fire time can begin, as far as it waits for other jobs."""
-    given = spec.dependencies
-    if given is None:
+    """Check whether a job's dependencies allow the run for fire time `at` to start."""
+    dependencies = spec.dependencies
+    if dependencies is None:
         return BEGINS
     jobs, open_ = [], []
-    suits, others, experiments = 0, [], []
-    for name in given.depends_on:
+    met_count, unmet, experiments = 0, [], []
+    for name in dependencies.depends_on:
         job_id = job_named(state, name)
         jobs.append(job_id)
         fate = fate_at(state, job_id, at)
@@ -121,32 +129,35 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
             open_.append(f"{name} of {rfc3339(at)}" if is_next else name)
         elif fate.status is Status.PENDING:
             open_.append(f"{name} of {rfc3339(fate.fire_us)}")
-        elif _suits(fate.status, given.condition):
-            suits += 1
+        elif _suits(fate.status, dependencies.condition):
+            met_count += 1
         else:
-            others.append(_became(name, fate, at))
+            unmet.append(_became(name, fate, at))
             experiments.append(fate.experiment or "")
-    if given.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
-        is_settled = bool(others) or not open_
+    if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
+        is_settled = bool(unmet) or not open_
     else:
-        is_settled = bool(suits) or not open_
-        others = [] if suits else others
+        is_settled = bool(met_count) or not open_
+        unmet = [] if met_count else unmet
     if not is_settled:
         return Answer(after=tuple(jobs), words=_listed(open_))
-    if not others:
+    if not unmet:
         return BEGINS
     experiment = experiments[0] if all(experiments) else ""
-    return Answer(reason=f"dependencies: {_listed(others)}", experiment=experiment)
+    return Answer(reason=f"dependencies: {_listed(unmet)}", experiment=experiment)
 
 
 def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
-    """The open runs that a dependent run waits for: one run of every group must end."""
-    given = state.jobs[execution.job_id].spec.dependencies
-    if given is None or execution.id in state.awaited.ready:
+    """Return the open runs that a dependent run waits for, in groups.
+
+    One run of every group must end before the dependent run can start.
+    """
+    dependencies = state.jobs[execution.job_id].spec.dependencies
+    if dependencies is None or execution.id in state.awaited.ready:
         return []
     fates = [fate_at(state, job_id, execution.scheduled_us) for job_id in execution.after]
     runs = [fate.runs[-1] for fate in fates if fate and fate.status is Status.PENDING]
-    if given.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
+    if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         return [[run] for run in runs]
     return [runs] if runs and None not in fates else []
 
@@ -161,8 +172,8 @@ def _suits(status: Status, condition: Condition) -> bool:
 
 def _became(name: str, fate: Fate, at: Instant) -> str:
     when = f" of {rfc3339(fate.last_us)}" if fate.last_us <= at else ""
-    why = f" ({fate.reason})" if fate.reason else ""
-    return f"{name}{when} {_BECAME[fate.status]}{why}"
+    reason = f" ({fate.reason})" if fate.reason else ""
+    return f"{name}{when} {_BECAME[fate.status]}{reason}"
 
 
 def _listed(names: list[str]) -> str:
@@ -173,5 +184,5 @@ def _listed(names: list[str]) -> str:
 
 
 def next_asked(state: State, most: int) -> list[Execution]:
-    """Up to `most` runs of which the machine can say more than when it was asked last."""
+    """Return up to `most` waiting runs whose dependencies changed since their last check."""
     return [state.executions[key] for key in islice(state.awaited.ready, most)]

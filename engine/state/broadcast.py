@@ -27,12 +27,12 @@ NAMES_SHOWN: Final = 20
 
 
 def matching_workers(workers: Iterable[Worker], job: Job) -> list[str]:
-    """The names of the workers that a broadcast runs on. Silent workers are included."""
+    """Return the names of the workers that a broadcast runs on, even unresponsive ones."""
     return [worker.name for worker in workers if not _mismatch(worker, job)]
 
 
 def pinned_worker(state: State, execution: Execution) -> str:
-    """The worker that must run an entry of a broadcast; empty for any other execution."""
+    """Return the worker that must run a broadcast entry, or "" for any other run."""
     part = execution.part
     if part is None or (flow := state.flows.get(part.run)) is None:
         return ""
@@ -41,20 +41,20 @@ def pinned_worker(state: State, execution: Execution) -> str:
 
 
 def required_labels(state: State, execution: Execution, job: Job) -> tuple[str, ...]:
-    """The labels that a worker needs to claim an execution. The pin, if any, comes last."""
+    """Return the labels that a worker needs to claim a run. The pin, if any, comes last."""
     name = pinned_worker(state, execution)
     return (*job.spec.labels, PIN + name) if name else job.spec.labels
 
 
 def is_waiting_entry(execution: Execution) -> bool:
-    """Whether an execution is an entry of a broadcast that its worker has yet to claim."""
+    """Return whether a run is a broadcast entry that its worker has not claimed yet."""
     return bool(execution.wants) and execution.wants[-1].startswith(PIN)
 
 
 def why_stranded(
     entry: Execution, job: Job, find_worker: Callable[[str], Worker | None], at: Instant
 ) -> str:
-    """Why an entry stops waiting for its worker and fails; empty if it does not."""
+    """Return why a broadcast entry must stop waiting for its worker and fail, or ""."""
     if not is_waiting_entry(entry) or at - entry.due_us <= RETURN_US:
         return ""
     name = entry.wants[-1].removeprefix(PIN)
@@ -66,7 +66,7 @@ def why_stranded(
 
 
 def failure_summary(items: Items) -> str:
-    """The error of a broadcast step, which names the workers on which it failed."""
+    """Return the error of a broadcast step, which names the workers on which it failed."""
     names = [items.values[index] for index in sorted(items.failed)]
     more = f" and {len(names) - NAMES_SHOWN:,} more" if len(names) > NAMES_SHOWN else ""
     listed = ", ".join(names[:NAMES_SHOWN])

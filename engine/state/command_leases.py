@@ -23,23 +23,23 @@ TAKEOVER_US: Final = NODE_LEASE_US + 5 * SECOND_US
 
 
 def is_command(job: Job) -> bool:
-    """Whether a job's attempts are processes on a node or worker."""
+    """Return whether a job's attempts run as processes on a node or worker."""
     return job.spec.protocol == "command"
 
 
 def is_node_command(execution: Execution, job: Job) -> bool:
-    """Whether a running attempt is a command on a node, as opposed to a worker."""
+    """Return whether a running attempt is a command on a node rather than on a worker."""
     return is_command(job) and not (execution.lease and execution.lease.worker)
 
 
 def left_with_node(execution: Execution, at: Instant) -> Execution:
-    """The attempt under a lease that the former leader renews while it runs the command."""
+    """Return the attempt with a lease that the former leader renews while its command runs."""
     lease = Lease(silence_us=TAKEOVER_US, heard_us=at)
     return structs.replace(execution, epoch=ELSEWHERE, lease=lease)
 
 
 def stopping(execution: Execution, reason: str, at: Instant) -> Execution:
-    """The attempt while its node or worker terminates the command."""
+    """Return the attempt marked as stopping while its node or worker ends the command."""
     lease = execution.lease or Lease(heard_us=at)
     wait_us = SILENCE_US if lease.worker else TAKEOVER_US  # until its own lease has expired
     lease = structs.replace(lease, until_us=at + wait_us, stop_reason=reason or "cancelled")

@@ -1,8 +1,8 @@
-"""Finds workflow runs that wait for each other.
+"""Deadlock detection for workflow runs that wait for each other.
 
 Only a workflow run holds something while it waits: it keeps its semaphores, and blocks other runs
 of its own job, until its steps have ended. Every deadlock therefore includes a waiting step, and
-failing that step resolves it. `engine/state/rules/deadlocks.py` does that.
+the state machine resolves the deadlock by failing that step.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 Vertex: TypeAlias = str | Part
-"""An execution id, the key of a semaphore, or a step that has no execution yet."""
+"""A vertex of the wait graph: a run id, a semaphore key, or a step without a run yet."""
 WaitGraph: TypeAlias = dict[Vertex, list[list[Vertex]]]
-"""What each vertex waits for: one member of every group must end."""
+"""What each vertex waits for, in groups. One member of every group must end."""
 
 
 class Deadlock(NamedTuple):
@@ -38,7 +38,7 @@ class Deadlock(NamedTuple):
 
 
 class BlockedStep(NamedTuple):
-    """A step that waits for other open runs of its job."""
+    """A workflow step that waits for other open runs of its job."""
 
     node: str
     job: Job
@@ -46,7 +46,7 @@ class BlockedStep(NamedTuple):
 
 
 def blocked_steps(state: State, run: Execution) -> Iterator[BlockedStep]:
-    """The steps of a running workflow that wait because their job does not allow overlap."""
+    """Yield a workflow run's steps that wait because their job does not allow overlap."""
     workflow = state.sent_by(run)
     for node in state.flows[run.id].ready:
         job = state.jobs.get(job_named(state, job_run_by(workflow.spec, node)))
@@ -55,12 +55,12 @@ def blocked_steps(state: State, run: Execution) -> Iterator[BlockedStep]:
 
 
 def is_waiting_step(execution: Execution) -> bool:
-    """Whether an execution is a step that waits for a permit or for earlier runs of its job."""
+    """Return whether a run is a step that waits for a slot or for earlier runs of its job."""
     return execution.part is not None and (execution.in_line or execution.is_queued)
 
 
 def find_deadlock(state: State) -> Deadlock | None:
-    """A deadlock, if there is any. The step of the run that started last is chosen to fail."""
+    """Return a deadlock, or None. The step of the run that started last is chosen to fail."""
     graph = _wait_graph(state)
     cycle = _cycle(graph, _able_to_end(graph))
     if not cycle:
@@ -81,7 +81,7 @@ def find_deadlock(state: State) -> Deadlock | None:
 
 
 def _wait_graph(state: State) -> WaitGraph:
-    """Everything that workflow runs wait for, directly or indirectly."""
+    """Build the graph of everything that workflow runs wait for, directly or indirectly."""
     graph: WaitGraph = {}
     pending: list[Vertex] = [*state.flows]
     while pending:
@@ -111,7 +111,7 @@ def _wait_graph(state: State) -> WaitGraph:
 
 
 def _able_to_end(graph: WaitGraph) -> set[Vertex]:
-    """The vertices that end sooner or later without intervention."""
+    """Return the vertices of the wait graph that eventually end without intervention."""
     unmet = {vertex: set(range(len(groups))) for vertex, groups in graph.items()}
     waiters = defaultdict[Vertex, list[tuple[Vertex, int]]](list)
     for vertex, groups in graph.items():
@@ -129,7 +129,7 @@ def _able_to_end(graph: WaitGraph) -> set[Vertex]:
 
 
 def _cycle(graph: WaitGraph, ending: set[Vertex]) -> list[Vertex]:
-    """A cycle among the vertices that cannot end, or an empty list if all of them can."""
+    """Return a cycle among the vertices that cannot end, or [] if all of them can."""
     vertex = next((vertex for vertex in graph if vertex not in ending), None)
     if vertex is None:
         return []

@@ -1,10 +1,11 @@
-"""The envelope of the log: who proposed what, when, under which key; JSON, versioned.
+"""The versioned JSON envelope of a Raft log entry: command, caller, time and request id.
 
-Unknown fields are tolerated (an old node reads a newer entry), unknown kinds and versions are not:
-a node that cannot apply an entry must stop rather than differ from its peers.
+Unknown fields are tolerated, so that an old node can read a newer entry. Unknown command kinds and
+versions are not: a node that cannot apply an entry must stop rather than diverge from its peers.
 
-The version is the level by whose rules the machine decides the entry: the highest that all nodes
-understood when it was proposed. So an entry of an old log is decided as it was when it was written.
+An entry's version is the log format level whose rules the state machine applies to it, which is the
+highest level that all nodes supported when it was proposed. Replaying an old log therefore gives
+the same results as when it was written.
 """
 
 from __future__ import annotations
@@ -19,19 +20,24 @@ from engine.core.version import LEVEL
 from engine.state.messages import COMMANDS, NO_ORIGIN, Command, Origin
 
 FIRST = 1
-"""The version of all entries that are decided by the rules before `RULES_LEVEL`."""
+"""The version of every log entry that follows the rules from before `RULES_LEVEL`."""
 RULES_LEVEL = 3
-"""The first level whose entries say so."""
+"""The first log format level that entries record as their version."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entry:
-    """One proposal: `at` is the proposer's wall time, `request_id` makes a retry harmless.
+    """A command proposed to the Raft log, with its metadata.
 
-    `level` is that of the rules by which it is decided.
-    `clock` is the entry that set the log's time right last, as far as the proposer knew; 0: none.
-    `sent` is a digest of what the caller sent under a key of its own, so that the key cannot stand
-    for something else later; it is written and read from `RULES_LEVEL` on, and so is `origin`.
+    Attributes:
+        at: the proposer's wall-clock time.
+        request_id: makes a retry of the proposal idempotent.
+        level: the log format level whose rules apply to the entry.
+        clock: the index of the latest entry that corrected the log's time, as far as the proposer
+            knew, or 0 if there is none.
+        sent: a digest of the request that the caller sent with its own idempotency key, so that the
+            key cannot be reused for a different request. Like `origin`, it is only written and read
+            from `RULES_LEVEL` on.
     """
 
     at: Instant
@@ -45,7 +51,7 @@ class Entry:
 
     @property
     def kind(self) -> str:
-        """The command's name, as in the log."""
+        """The name of the command's type, as written in the log."""
         return type(self.command).__name__
 
 
@@ -62,10 +68,10 @@ class _Envelope(msgspec.Struct, omit_defaults=True):
 
 
 def _plain(value: object) -> str:
-    """The name of a caller, who has no access in the log."""
+    """Encode a caller as a plain name, because its permissions are not stored in the log."""
     if isinstance(value, str):
         return str(value)
-    raise TypeError(f"{type(value).__name__} does not belong in the log")
+    raise TypeError(f"{type(value).__name__} cannot be encoded in a log entry")
 
 
 _encoder = msgspec.json.Encoder(enc_hook=_plain)
@@ -74,7 +80,7 @@ _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 
 
 def encode(entry: Entry) -> bytes:
-    """The entry as it stands in the log."""
+    """Serialize an entry for the Raft log."""
     body = msgspec.Raw(_encoder.encode(entry.command))
     version = entry.level if entry.level >= RULES_LEVEL else FIRST
     return _encoder.encode(
@@ -93,16 +99,18 @@ def encode(entry: Entry) -> bytes:
 
 
 def decode(raw: bytes) -> Entry:
-    """Read an entry of the log.
+    """Parse an entry of the Raft log.
 
     Raises:
-        Incompatible: a kind or version that this build does not know; upgrade the node.
-        msgspec.DecodeError: the bytes are not an entry at all.
+        Incompatible: this build does not know the entry's kind or version; upgrade the node.
+        msgspec.DecodeError: the bytes are not a log entry.
     """
     envelope = _envelopes.decode(raw)
     is_known = envelope.v == FIRST or RULES_LEVEL <= envelope.v <= LEVEL
     if not is_known or envelope.kind not in _bodies:
-        raise Incompatible(f"log entry {envelope.kind!r} version {envelope.v} is unknown here")
+        raise Incompatible(
+            f"log entry {envelope.kind!r} version {envelope.v} is unknown to this node"
+        )
     command = _bodies[envelope.kind].decode(envelope.body)
     return Entry(
         at=envelope.at,

@@ -1,7 +1,4 @@
-"""Batches of events that wait for their runs, and which events were taken.
-
-`engine/state/rules/events.py` writes what is asked here.
-"""
+"""State of event triggers: batches waiting for their runs, and events already accepted."""
 
 from __future__ import annotations
 
@@ -12,22 +9,27 @@ from engine.core.ids import ExecutionId, Instant
 from engine.model.event_batch import Begun, EventBatch
 
 WAITING_MAX: Final = 20_000
-"""So many runs may wait to be started by events, and their events may be so large:"""
+"""Maximum number of event batches waiting for a run. The next limit is their total size."""
 WAITING_BYTES_MAX: Final = 64 << 20
 TAKEN_MAX: Final = 100_000
-"""So many events are remembered here; the history knows the others."""
+"""Maximum number of accepted events remembered in the state. Older ones are in the history."""
 PLACES_MAX: Final = 100_000
 
 
 @dataclass(slots=True)
 class EventBatches:
-    """The batches that wait for their runs, by these.
+    """The event batches that are waiting for their runs to start.
 
-    `growing` has those that others may join, by their place, and `from_us` when the next one of a
-    place may start. `taken` are marks of events with the entry that took them, so that none starts
-    a thing twice; `forgotten` is the latest entry of those that are left to the history. `heard` is
-    the entry up to which the ends of jobs were given to triggers. `begun` has by place what there
-    is of a sequence, and until when: the first event, the first two, and so on.
+    Attributes:
+        waiting: the batches, by the id of their run.
+        growing: the batches that more events may join, by grouping key.
+        from_us: the earliest start of the next batch, by grouping key.
+        begun: by grouping key, the expiry time and the partial matches of a sequence: the first
+            event, the first two, and so on.
+        taken: the fingerprints of accepted events, each with the index of the log entry that
+            accepted it, so that no event starts a run twice.
+        forgotten: the index of the latest entry whose fingerprints are only in the history.
+        heard: the log index up to which job completions have been passed to triggers.
     """
 
     waiting: dict[ExecutionId, EventBatch] = field(default_factory=dict)

@@ -1,9 +1,9 @@
-"""What a job's fields ask of the nodes: none is proposed before all of them understand it.
+"""The log format level that each job feature requires.
 
-A node stops at a kind of entry that it does not know, and would drop a field of a job that it does
-not know. So nodes say up to which level they understand the log, and a command of a later level is
-refused while an older node is among them. `LEVEL` in `engine/core/version.py` is this build's.
-Which level a command needs, it says itself, in `engine/state/messages`.
+A node stops at a kind of log entry that it does not know, and would drop a job field that it does
+not know. Each node therefore reports the highest level it supports (`LEVEL` for this build), and a
+command that needs a higher level is refused while an older node is in the cluster. Each command
+declares the level that it needs.
 """
 
 from __future__ import annotations
@@ -35,55 +35,60 @@ _FIELDS: Final = {
     "written": 3,
     "steps": 3,
 }
-"""Fields of a job by the level that knows them; at their default they ask nothing."""
+"""The log format level that introduced each job field. Default values need no level."""
 _OF_WEBHOOK: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")
-"""Those of its webhook that came with level 3."""
+"""The webhook fields that were introduced in log format level 3."""
 
 _BLANK: Final = JobSpec(name="-", schedule="@daily")
 _values: Final = attrgetter(*_OF_WEBHOOK)
 _USUAL: Final = _values(_BLANK.webhook)
-BY_GENERATION: Final = (2, "what is planned by a generation")
+BY_GENERATION: Final = (2, "a change planned for a specific schedule generation")
 
 
 def needed_by(spec: JobSpec) -> tuple[int, str]:
-    """The level that a job needs, and what of it needs that level; 0 and "" where nothing does."""
-    found = [
+    """Return the log format level that a job needs and the feature that needs it.
+
+    Return 0 and "" if the job uses no such feature.
+    """
+    requirements = [
         (level, f"the field {name.removesuffix('_us')} of a job")
         for name, level in _FIELDS.items()
         if getattr(spec, name) != getattr(_BLANK, name)
     ]
     if (values := _values(spec.webhook)) != _USUAL:
         pairs = zip(_OF_WEBHOOK, values, _USUAL, strict=True)
-        found += [(3, f"webhook.{name} of a job") for name, one, usual in pairs if one != usual]
+        requirements += [
+            (3, f"webhook.{name} of a job") for name, value, usual in pairs if value != usual
+        ]
     if spec.window_us and spec.window_start != _BLANK.window_start:
-        found.append((1, "a start that is drawn in a window"))
+        requirements.append((1, "a random start time within a window"))
     if spec.webhook.cloudevent:
-        found.append((3, "a webhook that sends CloudEvents"))
+        requirements.append((3, "a webhook that sends CloudEvents"))
     if spec.schedule.strip().lower() == MANUALLY:
-        found.append((3, f"the schedule {MANUALLY}"))
+        requirements.append((3, f"the schedule {MANUALLY}"))
     if spec.dialect is Dialect.AWS and goes_around(spec.schedule):
-        found.append((3, "a range that goes around, such as 20-2"))
+        requirements.append((3, "a range that wraps around, such as 20-2"))
     if spec.webhook.accepted is not None:
-        found.append((3, "a target that works on after 202"))
+        requirements.append((3, "a target that continues working after a 202 response"))
     if spec.is_workflow and spec.target and spec.target.options.get("cleanup_timeout"):
-        found.append((4, "the field cleanup_timeout of a workflow"))
+        requirements.append((4, "the field cleanup_timeout of a workflow"))
     if spec.steps and spec.target and _has_broadcast(spec.target):
-        found.append((4, "the field every_worker of a workflow step"))
+        requirements.append((4, "the field every_worker of a workflow step"))
     if any(step.semaphores for step in spec.steps.values()):
-        found.append((4, "semaphores of a workflow step"))
+        requirements.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
-        found.append((4, "a timeout of more than 24 hours"))
+        requirements.append((4, "a timeout of more than 24 hours"))
     if spec.target is not None and _has_typed_parameters(spec):
-        found.append((4, "a SQL parameter that is null or a boolean"))
+        requirements.append((4, "a SQL parameter that is null or a boolean"))
     if (spec.has_escapes or spec.secrets) and uses_level_4_syntax(spec):
-        found.append((4, "literal text such as ${!secret:NAME}, or a vault path with !"))
+        requirements.append((4, "literal text such as ${!secret:NAME}, or a vault path with !"))
     if spec.concurrency is Concurrency.QUEUE:
-        found.append((4, "concurrency: queue"))
+        requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):
-        found.append((4, f"the schedule {REBOOT}"))
+        requirements.append((4, f"the schedule {REBOOT}"))
     if SEPARATOR in spec.schedule:
-        found.append((4, "several schedules for one job"))
-    return max(found, default=(0, ""))
+        requirements.append((4, "several schedules for one job"))
+    return max(requirements, default=(0, ""))
 
 
 def _has_broadcast(workflow: Target) -> bool:

@@ -1,4 +1,4 @@
-"""How far the runs of workflows are: plain values that `engine/state/rules/steps.py` writes."""
+"""The progress of workflow runs, as plain values that the state machine's rules update."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 ITEMS_MAX: Final = 50_000
-"""The most entries of a list over which a step runs."""
+"""Maximum number of entries in the list of a fan-out step."""
 KEPT_BYTES_MAX: Final = 16 << 20
-"""The most that the steps of one run can hand on to others."""
+"""Maximum total size, in bytes, of the outputs that one run's steps pass to other steps."""
 
 
 @dataclass(slots=True)
 class Items:
-    """A step that runs once for each entry of a list.
+    """The state of a fan-out step, which runs once for each entry of a list.
 
     Attributes:
-        values: the entries.
-        left: which are still to be begun, by their places, in order.
-        open: which are under way, with their executions.
-        failed: which did not succeed.
-        outputs: what came of them, by their places, where another step reads it.
+        values: the entries of the list.
+        left: the indexes of the entries that have not started, in order.
+        open: the run id of each entry in progress, by index.
+        failed: the indexes of the entries that did not succeed.
+        outputs: the output of each entry by index, if another step reads it.
         keys: the `entry_keys` of the values; empty until they are needed.
         is_broadcast: whether the values are the workers that must run the entries.
     """
@@ -52,26 +52,26 @@ class Abort(NamedTuple):
 
 @dataclass(slots=True)
 class Flow:
-    """A run of a workflow; its execution says the rest.
+    """The workflow-specific state of a workflow run. Its `Execution` holds the rest.
 
     Attributes:
-        inputs: what it was given; what is left out is as the workflow says.
-        steps: those that have begun, wait to begin, or are over, by their nodes.
-        known: those of an earlier try that need not run again, for when it is their turn.
-        ready: those that the leader can go on with.
-        waits: when those go on that wait for a time.
-        left: of the steps that follow others, how many of these are not over.
-        items: the lists of steps that run over one.
-        open: how many steps are not over.
-        kept: what all outputs have in bytes.
-        undone: the steps that were undone, or are about to be, since the run failed.
+        inputs: the inputs given to the run. Omitted inputs use the workflow's defaults.
+        steps: the steps that are waiting to start, have started or have ended, by node name.
+        known: steps from an earlier attempt whose results are reused when their turn comes.
+        ready: the steps that the leader can advance.
+        waits: the time at which each step that waits for a time continues.
+        left: the number of unfinished predecessors of each step that has any.
+        items: the state of each fan-out step.
+        open: the number of unfinished steps.
+        kept: the total size of all outputs, in bytes.
+        undone: the steps that were rolled back, or are about to be, because the run failed.
         scheduled_us: the scheduled time of the run that this run resumes, or 0.
         known_entries: the reused outputs of fan-out steps that have no list yet, by entry key.
         sub_runs: where unfinished sub-workflows continue, by step and entry key.
         in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
         abort: set while the run only cleans up.
         keeps_all_outputs: set if a step computes which output it reads.
-        injected: by step, how many of its executions in this attempt an experiment failed.
+        injected: by step, how many of its runs in this attempt a chaos experiment made fail.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -93,29 +93,31 @@ class Flow:
     injected: dict[str, int] = field(default_factory=dict)
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
-        """Whether another step may read the output of a step."""
+        """Return whether another step may read the output of the step `node`."""
         return self.keeps_all_outputs or node in graph.read
 
     @property
     def failed(self) -> list[str]:
-        """The steps that failed or were cancelled."""
+        """The names of the steps that failed or were cancelled."""
         unsuccessful = (StepStatus.FAILED, StepStatus.CANCELLED)
         return [name for name, step in self.steps.items() if step.status in unsuccessful]
 
     @property
     def executions(self) -> list[ExecutionId]:
-        """Those of its steps that are under way."""
-        steps = [one.execution for one in self.steps.values() if one.status is StepStatus.RUNNING]
+        """The run ids of the workflow's steps and fan-out entries that are in progress."""
+        steps = [
+            step.execution for step in self.steps.values() if step.status is StepStatus.RUNNING
+        ]
         return [
             *filter(None, steps),
-            *(key for one in self.items.values() for key in one.open.values()),
+            *(key for fan_out in self.items.values() for key in fan_out.open.values()),
         ]
 
 
 class Progress(NamedTuple):
-    """A run of a workflow as it is now, for readers.
+    """A read-only snapshot of a workflow run's progress.
 
-    The lists in `items` are not theirs to keep.
+    The collections inside `items` are shared with the live state, so callers must not retain them.
     """
 
     run: Execution
@@ -131,7 +133,7 @@ class Progress(NamedTuple):
 
 
 def progress_of(state: State, run: ExecutionId) -> Progress | None:
-    """A copy of the progress of a workflow run; None if no such run is open."""
+    """Return a snapshot of a workflow run's progress, or None if no such run is open."""
     execution = state.executions.get(run)
     if execution is None or not (workflow := state.sent_by(execution)).spec.is_workflow:
         return None

@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 def long_waits(
     state: State, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
 ) -> Counter[str]:
-    """How many runs have waited longer than `limit_us`, by a description of what they wait for.
+    """Count the runs that have waited longer than `limit_us`, by what they wait for.
 
-    Dependencies are meant for long waits, so those also get half of their own timeout.
+    Dependencies are meant for long waits, so a run that waits for one is only counted once half of
+    its dependency timeout has passed as well.
     """
     waits = Counter[str]()
     has_overlap = len(state.executions) > len(state.open_by_job)
@@ -47,7 +48,7 @@ def long_waits(
 
 
 def _awaited_targets(state: State) -> dict[str, str]:
-    """An explanation for each permit whose holder, or a step of it, waits for a target."""
+    """Return an explanation for each slot whose holder, or a step of it, waits for a target."""
     return {
         key: f", held by a run that waits for {execution.awaits}"
         for execution in state.executions.values()
@@ -69,14 +70,16 @@ def _late_dependencies(state: State, run: Execution, now: Instant, limit_us: int
 
 
 def _blocking_jobs(state: State, run: Execution, before: Instant) -> Iterator[str]:
-    """The jobs whose open runs have kept a step from starting since `before`."""
+    """Yield the jobs whose open runs have kept a step from starting since `before`."""
     steps = state.flows[run.id].steps
     for step in blocked_steps(state, run):
         edges = graph_of(state.sent_by(run)).before.get(step.node, ())
         ends = [steps[edge.node].ended_us for edge in edges if edge.node in steps]
-        others = (state.executions[key] for key in step.blockers)
+        blocking_runs = (state.executions[key] for key in step.blockers)
         # The entries of a fan-out that take turns are making progress.
-        is_foreign = any(other.part is None or other.part.run != run.id for other in others)
+        is_foreign = any(
+            blocker.part is None or blocker.part.run != run.id for blocker in blocking_runs
+        )
         if is_foreign and max([run.attempt_started_us, *ends]) < before:
             yield _other_run(step.job)
 

@@ -1,6 +1,8 @@
-"""apply(state, entry): decide, evolve, answer. Total, deterministic, and without a clock.
+"""The replicated state machine, which applies one log entry at a time to the state.
 
-It never raises for what an entry says: whatever is wrong becomes `Rejected`, equally on all nodes.
+Applying an entry decides its command, updates the state with the resulting events and returns a
+result. It is deterministic and never reads a clock. An invalid command never raises an exception:
+it produces the same `Rejected` result on every node.
 """
 
 from __future__ import annotations
@@ -21,27 +23,27 @@ from engine.state.rules.time import OUTDATED, is_outdated
 from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, Remembered, State
 
 LEAP_US = 24 * 3600 * 1_000_000
-"""A log that goes on so much later was idle, or follows a clock that is wrong."""
+"""A gap between log entries longer than this means an idle cluster or a wrong clock."""
 OTHER_REQUEST: Final = Rejected(
     code="IDEMPOTENCY_MISMATCH",
-    message="the key stands for an earlier request that said something else; nothing was done",
+    message="the idempotency key was already used for a different request; nothing was done",
     field="Idempotency-Key",
-    hint="look at what the earlier request did, and send this one under a new key",
+    hint="check the result of the earlier request, and send this request with a new key",
 )
 
 
 def apply(state: State, index: int, entry: Entry) -> Committed:
-    """Apply one entry of the log.
+    """Apply one Raft log entry to the state.
 
     Args:
-        state: changed in place.
-        index: the entry's place in the log, larger than any before.
-        entry: what was proposed; its time is used unless the state's is later already, or was set
-            back since the proposer looked.
+        state: modified in place.
+        index: the entry's log index, which is larger than any applied before.
+        entry: the proposal. Its time is used unless the state's time is already later, or was set
+            back after the proposer read it.
 
     Returns:
-        The facts that came of it, in order, and the answer. A request id seen before gets the
-        answer of the first time and no facts.
+        The resulting events, in order, and the command's result. A request id that was seen before
+        gets its original result and no events.
     """
     if entry.clock == state.clock and entry.at > state.now:
         if entry.at - state.now > LEAP_US and entry.level >= 3:
@@ -53,11 +55,11 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
         state.level = level
         release_workflow_slots(state)
     person = know(state, entry.actor, index) if entry.origin.salt else ""
-    known = state.requests.get(entry.request_id) if entry.request_id else None
-    if known is not None:
-        is_other = entry.sent and known.sent and entry.sent != known.sent
-        answer = OTHER_REQUEST if is_other else known.result
-        repeat = _committed(index, state.now, entry, (), answer, person)
+    remembered = state.requests.get(entry.request_id) if entry.request_id else None
+    if remembered is not None:
+        is_other = entry.sent and remembered.sent and entry.sent != remembered.sent
+        first_result = OTHER_REQUEST if is_other else remembered.result
+        repeat = _committed(index, state.now, entry, (), first_result, person)
         return replace(repeat, repeated=True)
     is_replicated = entry.origin.notes is not None
     context = Context(index, state.now, entry.actor, entry.request_id, entry.level, is_replicated)
@@ -83,10 +85,10 @@ def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -
             events.append(event)
     except StopIteration as end:
         result: Result = end.value
-        assert isinstance(result, Accepted) or not events, "a refused command changed something"
+        assert isinstance(result, Accepted) or not events, "a rejected command changed the state"
         return result
     except Exception as error:
-        # A fault of ours, met by every node at the same place in the same way: they stay equal.
+        # This is a bug, but every node hits it at the same point, so their states stay identical.
         return Rejected(code="STORE_ERROR", message=f"{type(error).__name__}: {error}")
 
 

@@ -1,4 +1,4 @@
-"""What the proposer of a person's command notes for the audit."""
+"""Builds the audit metadata that is proposed together with a user's command."""
 
 from __future__ import annotations
 
@@ -11,25 +11,31 @@ from engine.state.messages import NO_ORIGIN, Command, Origin
 from engine.state.replicas import Notes
 
 _ASIDE: Final = ("use", "read")
-"""Verbs of what a command does with others' things: it is not about these."""
+"""Permission verbs for resources that a command only refers to, which are not its subject."""
 
 
 class Region(Caller):
-    """Another region, whose edits are written here with what becomes of them in all of them."""
+    """A caller that stands for another region, whose edits are replicated to this one.
+
+    `notes` has the replication status that the edits have in all regions.
+    """
 
     __slots__ = ("notes",)
     notes: Notes
 
     @classmethod
     def of(cls, name: str, notes: Notes) -> Region:
-        """The region of that name; it may write all that regions share."""
+        """Return the caller for the region `name`. It may write everything that regions share."""
         region = cls(f"region:{name}")
         region.notes = notes
         return region
 
 
 def origin_of(actor: str, command: Command, known: Known) -> Origin:
-    """Where a command comes from, and what it is about; nothing of what the cluster does itself."""
+    """Return a command's source address and namespace for the audit log.
+
+    Commands that the cluster proposes itself have an empty origin.
+    """
     if command.IS_AUTOMATIC:
         return NO_ORIGIN
     namespaces = {

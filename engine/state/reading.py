@@ -1,6 +1,6 @@
-"""How facts are shown to those who follow them: short, with what each is about.
+"""Helpers that turn events into short documents for event stream clients.
 
-A document has `kind` and `text`, and the job, execution, node and person where there are any.
+Each document has `kind` and `text`, and identifies the job, run, node and user where they apply.
 """
 
 from __future__ import annotations
@@ -16,7 +16,11 @@ TEXT_MAX: Final = 200
 
 
 class Reading(NamedTuple):
-    """What stands beside a fact: its entry, the jobs, and the attempt that ended with it."""
+    """The context needed to describe an event.
+
+    It has the log entry's time and actor, a job lookup, and the attempt that ended in the same
+    entry.
+    """
 
     at: Instant
     actor: str
@@ -24,16 +28,16 @@ class Reading(NamedTuple):
     ended: AttemptResult | None = None
 
     def by_person(self, kind: str, text: str) -> Document:
-        """What somebody did."""
+        """Return an event document that names the user who caused the event."""
         return summary(kind, text) | {"actor": self.actor}
 
     def job(self, identity: JobId) -> Document:
-        """The job of an id, by name where it still is one."""
+        """Return the fields that identify a job: its id, and its name if it still exists."""
         job = self.find_job(identity)
         return of_job(job) if job else {"job_id": identity}
 
     def execution(self, execution: Execution, job: Job | None = None) -> Document:
-        """An execution and its job."""
+        """Return the fields that identify a run and its job."""
         return (of_job(job) if job else self.job(execution.job_id)) | {
             "execution_id": execution.id,
             "status": execution.status.value,
@@ -43,17 +47,17 @@ class Reading(NamedTuple):
 
 
 def summary(kind: str, text: str) -> Document:
-    """What happened, on one line."""
+    """Return an event document with a kind and a one-line description."""
     return {"kind": kind, "text": short(text)}
 
 
 def of_job(job: Job) -> Document:
-    """A job by its names."""
+    """Return a job's id, name and namespace as fields of an event document."""
     return {"job_id": job.id, "job_name": job.spec.name, "namespace": job.spec.namespace}
 
 
 def length(us: int) -> str:
-    """A stretch of time, roughly.
+    """Format a duration in microseconds as rounded milliseconds or seconds.
 
     >>> length(33_400), length(25_010_000), length(-5)
     ('33 ms', '25.0 s', '0 ms')
@@ -63,6 +67,6 @@ def length(us: int) -> str:
 
 
 def short(text: str) -> str:
-    """A text on one line, cut where it is long."""
+    """Collapse a text onto one line and truncate it to `TEXT_MAX` characters."""
     text = " ".join(text.encode("utf-8", "replace").decode().split())
     return text if len(text) <= TEXT_MAX else text[: TEXT_MAX - 1] + "…"

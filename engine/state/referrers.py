@@ -29,9 +29,9 @@ def unindex_steps(state: State, job: Job) -> None:
 def starters_of(
     state: State, job: Job, ignored: Collection[JobId] = ()
 ) -> Iterator[Job | Resource]:
-    """The other workflows, and then the triggers, that start a job or one of its own steps.
+    """Yield the workflows, and then the triggers, that start a job or one of its own steps.
 
-    The workflows in `ignored` are left out.
+    The job itself and the workflows in `ignored` are left out.
     """
     name = full_name(job.namespace, job.name)
     names = {name, *(f"{name}.{step}" for step in job.spec.steps)}
@@ -45,5 +45,5 @@ def starters_of(
 
 
 def is_referenced(state: State, job: Job) -> bool:
-    """Whether a dependency, a workflow step or a trigger refers to a job."""
+    """Return whether a dependency, a workflow step or a trigger refers to a job."""
     return bool(state.awaited.users.get(job.id)) or any(starters_of(state, job))

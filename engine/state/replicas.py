@@ -1,7 +1,4 @@
-"""What the cluster knows of documents that other regions have, too.
-
-`engine/state/rules/replicas.py` writes what is asked here.
-"""
+"""The replication state of jobs, calendars and resources shared with other regions."""
 
 from __future__ import annotations
 
@@ -24,15 +21,18 @@ if TYPE_CHECKING:
 JOB: Final = "job"
 CALENDAR: Final = "calendar"
 SHARED: Final = 1 << 32
-"""Where each region runs a job, its generation has a multiple of this in it, of its own."""
+"""Offset between the generations of a job that runs in every region.
+
+Each region adds its own multiple of this to the job's generation.
+"""
 _PRIME: Final = (1 << 29) - 3
 _VERSION: Final = 32
-"""So many bits of a mark have the version, and whether a job is enabled."""
+"""Number of low bits of an edit fingerprint that hold the version and the enabled flag."""
 
 SETTLED: Final = "settled"
-"""The rule of its placement decided."""
+"""Conflict state: the rule of the document's placement resolved it automatically."""
 OPEN: Final = "open"
-"""Somebody has to decide."""
+"""Conflict state: a user has to resolve it."""
 DECIDED: Final = "decided"
 STATES: Final = (SETTLED, OPEN, DECIDED)
 
@@ -40,9 +40,10 @@ Thing: TypeAlias = Job | Resource | Calendar
 
 
 class Replica(Stamp, frozen=True, array_like=True):
-    """The edits of which a document consists, noted by an `entry`.
+    """The edits that a replicated document contains, as recorded by the log entry `entry`.
 
-    By its `mark` an edit is noticed that was made here since; 0 where the document is deleted.
+    `mark` is the document's fingerprint at that time, which reveals later local edits. It is 0 if
+    the document is deleted.
     """
 
     mark: int = 0
@@ -50,9 +51,9 @@ class Replica(Stamp, frozen=True, array_like=True):
 
 
 class Conflict(Record, frozen=True, kw_only=True):
-    """An edit that was made at `at` in a region, and overruled elsewhere by who did not know it.
+    """An edit made in `region` at `at` that was overwritten by a concurrent edit elsewhere.
 
-    `body` is the document as it was with that edit, None where it deleted it.
+    `body` is the document as it was after that edit, or None if the edit deleted it.
     """
 
     thing: str
@@ -64,20 +65,25 @@ class Conflict(Record, frozen=True, kw_only=True):
 
     @property
     def id(self) -> str:
-        """By what people name it; the same in all regions."""
+        """The id by which users refer to the conflict. It is the same in all regions."""
         return f"{self.thing}@{self.region}.{self.at}"
 
-    def is_news(self, known: Conflict | None) -> bool:
-        """Whether it is further than what is known of it; what was decided anywhere stays so."""
-        return known is None or STATES.index(self.state) > STATES.index(known.state)
+    def is_news(self, stored: Conflict | None) -> bool:
+        """Return whether this conflict's state is more advanced than that of the stored record.
+
+        A conflict that was resolved in any region stays resolved.
+        """
+        return stored is None or STATES.index(self.state) > STATES.index(stored.state)
 
 
 class Notes(Record, frozen=True, kw_only=True):
-    """What became of documents in all regions.
+    """An update to the replication status of documents shared between regions.
 
-    `things` are by key, None where nobody speaks of one any more, and `before` has the marks by
-    which that was found: it does not hold where something was edited since. `faults` say why
-    something is not the same in all regions, with an empty text where it is again.
+    Attributes:
+        things: the new record of each document by key, or None if no region refers to it any more.
+        before: the fingerprints that the update is based on. It does not apply to a document that
+            was edited since.
+        faults: why a document is not the same in all regions. An empty text clears the error.
     """
 
     things: dict[str, Replica | None] = msgspec.field(default_factory=dict)
@@ -88,10 +94,13 @@ class Notes(Record, frozen=True, kw_only=True):
 
 @dataclass(slots=True)
 class Replicas:
-    """By key what is known of each document, the latest change last.
+    """The replication state of all documents shared with other regions.
 
-    `latest` is the latest edit that this region knows of any. `handoffs` has this region's record
-    of each shared job, and `handoffs_entry` is the entry that last changed an assignment.
+    Attributes:
+        latest: the time of the latest edit to any document that this region knows of.
+        known: the record of each document by key, with the most recently changed one last.
+        handoffs: this region's record of each shared job.
+        handoffs_entry: the index of the log entry that last changed an assignment.
     """
 
     latest: Instant = 0
@@ -102,34 +111,35 @@ class Replicas:
     handoffs_entry: int = 0
 
 
-def mark_of(thing: Thing | None) -> int:
-    """A number that changes with each edit; 0 where there is nothing.
+def mark_of(document: Thing | None) -> int:
+    """Return a fingerprint that changes with each edit of a document, or 0 for None.
 
-    A job's generation changes with its calendar, too, and its switch alone is no version.
+    For a job it includes the generation, which also changes with the job's calendar, and the
+    enabled flag, which changes without a new version.
     """
-    if thing is None:
+    if document is None:
         return 0
-    if isinstance(thing, Job):
-        made = thing.created_at * 8_191 + thing.generation
-        version = thing.version * 2 + thing.enabled
+    if isinstance(document, Job):
+        identity = document.created_at * 8_191 + document.generation
+        version = document.version * 2 + document.enabled
     else:
-        made = thing.created_us if isinstance(thing, Resource) else thing.updated_at
-        version = thing.version * 2
-    return made % _PRIME << _VERSION | version
+        identity = document.created_us if isinstance(document, Resource) else document.updated_at
+        version = document.version * 2
+    return identity % _PRIME << _VERSION | version
 
 
 def version_in(mark: int) -> int:
-    """The version of a thing that had this mark."""
+    """Return the document version that is encoded in an edit fingerprint."""
     return mark % (1 << _VERSION) // 2
 
 
 def is_enabled_in(mark: int) -> bool:
-    """Whether a job that had this mark was enabled."""
+    """Return whether the job was enabled, as encoded in its edit fingerprint."""
     return bool(mark % 2)
 
 
 def thing_in(state: State, key: str) -> Thing | None:
-    """What is known by a key such as `job/default/backup`."""
+    """Return the job, calendar or resource with a key such as `job/default/backup`."""
     kind, namespace, name = key.split("/", 2)
     if kind == JOB:
         return state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))

@@ -1,4 +1,4 @@
-"""Read-only questions about documents that other regions have, too; see `View`."""
+"""Read-only queries about the documents that are shared with other regions."""
 
 from __future__ import annotations
 
@@ -14,11 +14,13 @@ from engine.state.state import State, full_name
 
 
 class Replicated:
-    """What is noted of them; it is for the node itself, as it hides nothing.
+    """A read-only view of the replication state, available through `View`.
+
+    It applies no access control, so it is only for the node's own use.
 
     Args:
-        state: gives the present one.
-        lock: held by whoever writes.
+        state: returns the current state.
+        lock: the lock that is held while the state is modified.
     """
 
     def __init__(self, state: Callable[[], State], lock: AbstractContextManager[object]):
@@ -26,69 +28,69 @@ class Replicated:
         self._lock = lock
 
     def thing(self, key: str) -> Thing | None:
-        """A job, calendar or resource by a key such as `job/default/backup`."""
+        """Return the job, calendar or resource with a key such as `job/default/backup`."""
         with self._lock:
             return thing_in(self._state(), key)
 
     def replica(self, key: str) -> Replica | None:
-        """What is known of one."""
+        """Return the replication record of the document with this key, if there is one."""
         return self._state().replicas.known.get(key)
 
     def after(self, entry: int) -> list[tuple[str, Replica]]:
-        """Those that were noted by later entries than this, in their order."""
-        found = []
+        """Return the replication records that changed after a log index, oldest first."""
+        changed = []
         with self._lock:
             for key, replica in reversed(self._state().replicas.known.items()):
                 if replica.entry <= entry:
                     break
-                found.append((key, replica))
-        return found[::-1]
+                changed.append((key, replica))
+        return changed[::-1]
 
     @property
     def latest_edit(self) -> Instant:
-        """The latest edit in any region that this one knows of."""
+        """The time of the latest edit in any region that this region knows of."""
         return self._state().replicas.latest
 
     def conflicts(self) -> list[Conflict]:
-        """Edits of regions that did not know each other, those that changed last at the end."""
+        """Return the edit conflicts between regions, with the most recently changed one last."""
         with self._lock:
             return list(self._state().replicas.conflicts.values())
 
     def conflict(self, identity: str) -> Conflict | None:
-        """The conflict with this id."""
+        """Return the edit conflict with this id, if there is one."""
         return self._state().replicas.conflicts.get(identity)
 
     def faults(self) -> dict[str, str]:
-        """Why documents are not the same in all regions, by their keys."""
+        """Return the reason why each document differs between regions, by document key."""
         with self._lock:
             return self._state().replicas.faults.copy()
 
     # ---- shared jobs --------------------------------------------------------------------------
 
     def handoff(self, job: JobId) -> Handoff | None:
-        """This region's record of a shared job."""
+        """Return this region's handoff record of a shared job."""
         return self._state().replicas.handoffs.get(job)
 
     @property
     def has_handoffs(self) -> bool:
-        """Whether any job has such a record."""
+        """Whether any job has a handoff record."""
         return bool(self._state().replicas.handoffs)
 
     @property
     def handoffs_entry(self) -> int:
-        """The entry that last changed an assignment."""
+        """The index of the log entry that last changed a shared job's assignment to a region."""
         return self._state().replicas.handoffs_entry
 
     def is_copied(self, job: Job) -> bool:
-        """Whether a job was received from, or offered to, other regions."""
+        """Return whether a job was received from, or offered to, other regions."""
         return self.replica(_key(job)) is not None
 
     def is_withheld(self, job: Job) -> bool:
-        """Whether a job cannot be offered to other regions, for example because of a secret."""
+        """Return whether a job cannot be offered to other regions, such as due to a secret."""
         return not self.is_copied(job) and _key(job) in self._state().replicas.faults
 
     def is_local(self, job: Job, region: str) -> bool:
-        """Whether a job comes from this region, which is called `region`."""
+        """Return whether a job originates from this region, whose name is `region`."""
         replica = self.replica(_key(job))
         if replica is None or replica.known.keys() <= {region}:
             return True
@@ -96,7 +98,10 @@ class Replicated:
         return replica.region == region and job.version == 1
 
     def edits(self, job: Job, region: str) -> dict[str, Instant]:
-        """The latest edit from each region in a job, including one that is not offered yet."""
+        """Return the time of each region's latest edit of a job.
+
+        This includes a local edit that has not been offered to other regions yet.
+        """
         replica = self.replica(_key(job))
         edits = dict(replica.known) if replica else {}
         if replica is None or replica.mark != mark_of(job):
@@ -104,20 +109,20 @@ class Replicated:
         return edits
 
     def linked_by_dependencies(self, job: Job) -> list[Job]:
-        """A job, and all that it waits for or that wait for it, directly or not."""
+        """Return a job and all jobs connected to it by dependencies, directly or indirectly."""
         linked, seen = [job], {job.id}
         with self._lock:
             state = self._state()
-            for known in linked:  # which grows meanwhile
-                upstream = [job_named(state, name) for name in known.spec.depends_on]
-                for other in (*upstream, *state.awaited.users.get(known.id, ())):
-                    if other not in seen and other in state.jobs:
-                        seen.add(other)
-                        linked.append(state.jobs[other])
+            for current in linked:  # the list grows during the loop
+                upstream = [job_named(state, name) for name in current.spec.depends_on]
+                for linked_id in (*upstream, *state.awaited.users.get(current.id, ())):
+                    if linked_id not in seen and linked_id in state.jobs:
+                        seen.add(linked_id)
+                        linked.append(state.jobs[linked_id])
         return linked
 
     def workflows_running(self, job: Job) -> list[JobId]:
-        """The workflows with a step that runs a job."""
+        """Return the ids of the workflows that have a step which runs a job."""
         with self._lock:
             return sorted(self._state().run_by.get(full_name(job.namespace, job.name), ()))
 

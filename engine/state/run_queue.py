@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
 
 def runs_ahead(state: State, execution: Execution) -> list[ExecutionId]:
-    """The open runs of the same job that must end before `execution` starts.
+    """Return the open runs of the same job that must end before `execution` starts.
 
-    A workflow step passes runs that cannot start before its own workflow has ended.
+    A workflow step overtakes runs that cannot start before its own workflow has ended.
     """
     if execution.started_us or state.job_of(execution).spec.concurrency is Concurrency.ALLOW:
         return []

@@ -1,14 +1,14 @@
-"""Places that runs share: permits of semaphores, and what a namespace may run at once.
+"""Concurrency slots that runs share: semaphore permits and namespace concurrency quotas.
 
-A run takes all of its places or none when it begins, and gives them back when it is over; it keeps
-them between two attempts, unless it has to wait for its target. A run that finds none gets in line,
-and no new run passes a line.
+A run takes all of its slots or none when it starts, and releases them when it ends. It keeps them
+between attempts, unless it has to wait for its target. A run that finds no free slot joins a queue,
+and new runs never overtake a queue.
 
-A workflow run waits for its steps while it holds its places. It therefore takes no slot of its
-namespace, and lends each of its permits to one step at a time. `deadlocks.py` finds the cycles
+A workflow run holds its slots while it waits for its steps. It therefore takes no slot of its
+namespace, and lends each of its permits to one step at a time. Deadlock detection finds the cycles
 that remain possible.
 
-`engine/state/rules/shares.py` writes what is asked here.
+These functions only read the state; the state machine's rules update it.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 MINUTE_US: Final = 60 * SECOND_US
 UNBOUNDED: Final = 1 << 60
 LOOK_MAX: Final = 1_000
-"""So many of a line are looked at for one that can begin."""
+"""Maximum number of queued runs that are examined to find one that can start."""
 _NAMESPACE: Final = key_of("namespace", "", "")
 _SEMAPHORE: Final = "semaphore/"
 _LOAN: Final = "loan/"
@@ -42,11 +42,15 @@ _LOAN: Final = "loan/"
 
 @dataclass(slots=True)
 class Shares:
-    """Places are known by the key of their resource, such as `semaphore/default/db-load`.
+    """The usage of concurrency slots and per-minute quotas.
 
-    `quotas` are those of each namespace that has any, `holders` the runs that have a place, and
-    `lines` those that wait for one, each with the entry by which it got in line. `minutes` has the
-    latest minute in which a namespace begins runs, and how many.
+    Slots are identified by the key of their resource, such as `semaphore/default/db-load`.
+
+    Attributes:
+        quotas: the quotas of each namespace that has any.
+        holders: the runs that hold a slot.
+        lines: the runs that wait for a slot, each with the log index at which it was queued.
+        minutes: the latest minute in which each namespace starts runs, and their number.
     """
 
     quotas: dict[str, dict[str, int]] = field(default_factory=dict)
@@ -56,9 +60,9 @@ class Shares:
 
 
 class Room(NamedTuple):
-    """The places that a run needs, and what it has to wait for; nothing where it can begin now.
+    """The slots that a run needs, and what it has to wait for (empty if it can start now).
 
-    `from_us` is the minute in which its namespace may begin it, where that is a later one.
+    `from_us` is set if the namespace's per-minute quota delays the run to a later minute.
     """
 
     places: tuple[str, ...]
@@ -67,56 +71,56 @@ class Room(NamedTuple):
 
 
 def is_bounded(state: State, job: Job) -> bool:
-    """Whether anything may keep a run of a job waiting; asked for each run, so it is quick."""
+    """Return whether a semaphore or quota may delay a job's runs. Fast, as every run calls it."""
     return bool(job.spec.semaphores or state.shares.quotas)
 
 
 def places_for(state: State, job: Job) -> tuple[str, ...]:
-    """What a run of a job needs: its semaphores, then a place of its namespace if that has some."""
-    places = tuple(_SEMAPHORE + name for name in job.spec.semaphores)
+    """Return the slots that a job's run needs: its semaphores, then any namespace slot."""
+    slots = tuple(_SEMAPHORE + name for name in job.spec.semaphores)
     if RUNNING in state.shares.quotas.get(job.namespace, ()) and takes_slot(state, job):
-        return (*places, _NAMESPACE + job.namespace)
-    return places
+        return (*slots, _NAMESPACE + job.namespace)
+    return slots
 
 
 def takes_slot(state: State, job: Job) -> bool:
-    """Whether a run of a job counts against the concurrency quota of its namespace."""
+    """Return whether a job's runs count against the concurrency quota of its namespace."""
     return state.level < 4 or not job.spec.is_workflow
 
 
 def is_slot(key: str) -> bool:
-    """Whether a key is that of a namespace's concurrency slots, as opposed to permits."""
+    """Return whether a key identifies a namespace's concurrency slots rather than permits."""
     return key.startswith(_NAMESPACE)
 
 
-def with_loans(state: State, execution: Execution, places: tuple[str, ...]) -> tuple[str, ...]:
-    """The places, with a loan instead of each permit that an enclosing workflow run holds."""
+def with_loans(state: State, execution: Execution, slots: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the slots with a loan in place of each permit that an enclosing workflow holds."""
     if execution.part is None or state.level < 4:
-        return places
+        return slots
     loans = {
         _lent(key): f"{_LOAN}{run.id}/{_lent(key)}"
         for run in reversed(state.lineage(execution)[1:])  # the innermost holder lends
         for key in run.permits
         if not is_slot(key)
     }
-    return tuple(loans.get(key, key) for key in places)
+    return tuple(loans.get(key, key) for key in slots)
 
 
 def _lent(key: str) -> str:
-    """The key of the semaphore behind a loan. Any other key is returned unchanged."""
+    """Return the key of the semaphore behind a loan. Any other key is returned unchanged."""
     return key.split("/", 2)[2] if key.startswith(_LOAN) else key
 
 
-def lines_at(places: tuple[str, ...]) -> tuple[str, ...]:
-    """Where a run waits that needs these: for its semaphores; without any, for its namespace.
+def lines_at(slots: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the queues that a run joins: its semaphores' or, without any, its namespace's.
 
-    So who waits for a semaphore keeps nobody else of its namespace waiting.
+    A run that waits for a semaphore therefore does not hold up the rest of its namespace.
     """
-    return tuple(key for key in places if not is_slot(key)) or places
+    return tuple(key for key in slots if not is_slot(key)) or slots
 
 
 def places_at(state: State, key: str) -> int:
-    """How many places there are."""
+    """Return the total number of slots of a semaphore, loan or namespace."""
     if key.startswith(_NAMESPACE):
         quotas = state.shares.quotas.get(key.removeprefix(_NAMESPACE), {})
         return quotas.get(RUNNING, UNBOUNDED)
@@ -131,46 +135,46 @@ def _free(state: State, key: str) -> int:
 
 
 def exhausted(state: State, execution: Execution) -> list[str]:
-    """The semaphores that a queued run needs and whose permits are all held by other runs."""
+    """Return the semaphores that a queued run needs and whose permits are all taken."""
     held = (key for key in execution.permits if key in state.shares.holders)
     return [key for key in held if not is_slot(key) and _free(state, key) <= 0]
 
 
 def lacking(
     state: State,
-    places: tuple[str, ...],
+    slots: tuple[str, ...],
     *,
     in_line: bool = False,
     leaving: Collection[ExecutionId] = (),
 ) -> str:
-    """The first place that is not free for a run; empty where all are.
+    """Return the key of the first slot that is not free for a run, or "" if all are.
 
     Args:
-        state: as it is.
-        places: what the run needs.
-        in_line: whether it waits for them already; who comes anew passes nobody.
-        leaving: runs that end for it.
+        state: the current state.
+        slots: the slots that the run needs.
+        in_line: whether the run is already queued for them. A new run cannot overtake the queue.
+        leaving: the runs that this run replaces, whose slots count as free.
     """
     shares = state.shares
-    for key in places:
+    for key in slots:
         free = _free(state, key)
         if leaving:
-            free += sum(one in shares.holders.get(key, ()) for one in leaving)
+            free += sum(run_id in shares.holders.get(key, ()) for run_id in leaving)
         line = shares.lines.get(key, ())
-        before = 0 if in_line else len(line) - sum(one in line for one in leaving)
+        before = 0 if in_line else len(line) - sum(run_id in line for run_id in leaving)
         if free <= before:
             return key
     return ""
 
 
 def weight_of(state: State, namespace: str) -> float:
-    """The share that a namespace has beside others, each of which has 1."""
+    """Return a namespace's fair-share weight relative to others. The default is 1."""
     described = state.resources.get(_NAMESPACE + namespace)
     return described.body.get("weight", 1.0) if described else 1.0
 
 
 def minute_for(state: State, namespace: str, at: Instant) -> Instant:
-    """When a namespace may begin one run more: now, or in the first minute that has room."""
+    """Return when a namespace's quota allows one more run: now, or the first free minute."""
     most = state.shares.quotas.get(namespace, {}).get(PER_MINUTE)
     if most is None:
         return at
@@ -182,18 +186,18 @@ def minute_for(state: State, namespace: str, at: Instant) -> Instant:
 
 
 def room_for(state: State, job: Job, at: Instant, leaving: Collection[ExecutionId] = ()) -> Room:
-    """Whether a new run of a job can begin; `leaving` end for it."""
-    places, from_us = places_for(state, job), minute_for(state, job.namespace, at)
+    """Check whether a new run of a job can start, if the runs in `leaving` end for it."""
+    slots, from_us = places_for(state, job), minute_for(state, job.namespace, at)
     if from_us > at:
         most = state.shares.quotas[job.namespace][PER_MINUTE]
         lacks = f"a minute with room: namespace {job.namespace} begins {most:,} runs in each"
-        return Room(places, lacks, from_us)
-    key = lacking(state, places, leaving=leaving)
-    return Room(places, place_words(state, key) if key else "")
+        return Room(slots, lacks, from_us)
+    key = lacking(state, slots, leaving=leaving)
+    return Room(slots, place_words(state, key) if key else "")
 
 
 def place_words(state: State, key: str) -> str:
-    """What a run waits for."""
+    """Return a description of the semaphore or namespace slot that a run waits for."""
     if not is_slot(key):
         return f"the semaphore {_lent(key).removeprefix(_SEMAPHORE)}"
     namespace = key.removeprefix(_NAMESPACE)
@@ -201,13 +205,13 @@ def place_words(state: State, key: str) -> str:
 
 
 def next_in_line(state: State, most: int) -> list[Execution]:
-    """Those that wait for places and can begin now, in the order in which they got in line.
+    """Return the runs queued for slots that can start now, in the order they were queued.
 
-    The last free permit of a semaphore is kept for whoever is first there: one that needs several
-    would never find them free together.
+    A semaphore's last free permit is reserved for the first run in its queue. Otherwise a run that
+    needs several semaphores would never find them all free at once.
     """
     shares = state.shares
-    found: dict[ExecutionId, int] = {}
+    candidates: dict[ExecutionId, int] = {}
     for key, line in shares.lines.items():
         free = _free(state, key)
         if free > 0:
@@ -216,13 +220,13 @@ def next_in_line(state: State, most: int) -> list[Execution]:
                 for item in islice(line.items(), LOOK_MAX)
                 if not lacking(state, _wanted(state, item[0]), in_line=True)
             )
-            found.update(islice(able, min(free, most)))
+            candidates.update(islice(able, min(free, most)))
     taken = Counter[str]()
     begins: dict[ExecutionId, Execution] = {}
-    for identity, _ in sorted(found.items(), key=itemgetter(1)):
-        places = _wanted(state, identity)
-        if all(_is_left(state, key, identity, taken[key], begins) for key in places):
-            taken.update(places)
+    for identity, _ in sorted(candidates.items(), key=itemgetter(1)):
+        slots = _wanted(state, identity)
+        if all(_is_left(state, key, identity, taken[key], begins) for key in slots):
+            taken.update(slots)
             begins[identity] = state.executions[identity]
             if len(begins) == most:
                 break
@@ -230,7 +234,7 @@ def next_in_line(state: State, most: int) -> list[Execution]:
 
 
 class Use(NamedTuple):
-    """A semaphore as it is used: its permits, and the first few that have one, and that wait."""
+    """A semaphore's usage: its permits, and the first few runs that hold or wait for one."""
 
     permits: int
     taken: int
@@ -240,19 +244,20 @@ class Use(NamedTuple):
 
 
 def use_of(state: State, key: str, most: int) -> Use:
-    """Who has a permit of a semaphore and who waits for one, `most` of each."""
+    """Return a semaphore's usage, with up to `most` holders and `most` waiting runs."""
     holders, line = (having.get(key, {}) for having in (state.shares.holders, state.shares.lines))
     first, next_ones = (
-        tuple(state.executions[one] for one in islice(having, most)) for having in (holders, line)
+        tuple(state.executions[run_id] for run_id in islice(having, most))
+        for having in (holders, line)
     )
     return Use(places_at(state, key), len(holders), len(line), first, next_ones)
 
 
 def begun_this_minute(state: State, namespace: str) -> int:
-    """How many runs a namespace has begun in this minute, where it has a quota of them."""
+    """Return how many runs a namespace with a per-minute quota has started this minute."""
     minute, count = state.shares.minutes.get(namespace, (0, 0))
     now = state.now - state.now % MINUTE_US
-    if minute > now:  # later ones are being filled
+    if minute > now:  # this minute is full, and later ones are being filled
         return state.shares.quotas[namespace][PER_MINUTE]
     return count if minute == now else 0
 
@@ -265,15 +270,15 @@ def _wanted(state: State, identity: ExecutionId) -> tuple[str, ...]:
 def _is_left(
     state: State, key: str, identity: ExecutionId, taken: int, begins: Collection[ExecutionId]
 ) -> bool:
-    left = _free(state, key) - taken
-    if left == 1 and not is_slot(key):
+    remaining = _free(state, key) - taken
+    if remaining == 1 and not is_slot(key):
         first = next(iter(state.shares.lines.get(key, ())), identity)
         return first == identity or first in begins or _waits_for_workflow(state, first)
-    return left > 0
+    return remaining > 0
 
 
 def _waits_for_workflow(state: State, identity: ExecutionId) -> bool:
-    """Whether a queued run needs a permit that a workflow run holds.
+    """Return whether a queued run needs a permit that a workflow run holds.
 
     No other permit is reserved for such a run, because the workflow's steps may need that one.
     """

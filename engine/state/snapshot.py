@@ -1,11 +1,13 @@
-"""A state as lines of bytes, and back: never as a whole in memory beside itself.
+"""Streams the state to and from snapshot lines, without a second full copy in memory.
 
-Format 2: a line with all but the jobs; then lines of jobs, each with its next fire time and its
-last run. Format 1, in which one line holds everything and each id stands four times, is written
-while a node is in the cluster that knows no other, and always read. The lines of equal states are
-equal: jobs come in the order of the log, and what follows from them is not written.
+Format 2 has one line with everything except the jobs, followed by lines of jobs, each job with its
+next fire time and its last run. Format 3 is format 2 with resources, which a node that only knows
+format 2 would silently lose.
 
-Format 3 is format 2 with resources, which a node that knows no other would lose in silence.
+In format 1, one line holds everything and each job id appears four times. It can always be read,
+but is only written while the cluster has a node that knows no other format.
+
+Equal states produce equal lines: jobs are in log order, and derived data is not written.
 """
 
 from __future__ import annotations
@@ -27,12 +29,12 @@ from engine.state.state import LastRun, State, full_name
 FORMAT: Final = 2
 WITH_RESOURCES: Final = 3
 LEVEL_OF_FORMAT: Final = 2
-"""The level of the log from which on nodes can read format 2."""
+"""The log format level from which nodes can read snapshot format 2."""
 JOBS_A_LINE: Final = 1_000
 
 
 class _Kept(msgspec.Struct, array_like=True, gc=False):
-    """One job and what the state knows of it."""
+    """One job in a snapshot, with its next fire time and its last run."""
 
     job: Job
     next_us: Instant | None
@@ -41,7 +43,7 @@ class _Kept(msgspec.Struct, array_like=True, gc=False):
 
 @dataclass(slots=True)
 class _Whole(State):
-    """Format 1; whoever reads it wants the names spelled out."""
+    """The state in snapshot format 1, whose readers expect an explicit index of job names."""
 
     names: dict[str, JobId] = field(default_factory=dict)
 
@@ -52,9 +54,11 @@ _rows = msgspec.json.Decoder(list[_Kept])
 
 
 def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
-    """The canonical lines of a state, for nodes that understand the log up to `level`."""
+    """Yield the canonical snapshot lines of a state, for nodes at log format level `level`."""
     if level < LEVEL_OF_FORMAT:
-        parts = {one.name: getattr(state, one.name) for one in fields(state)}
+        parts = {
+            state_field.name: getattr(state, state_field.name) for state_field in fields(state)
+        }
         names = {full_name(job.namespace, job.name): key for key, job in state.jobs.items()}
         parts |= {"format": 1, "by_name": {}, "run_by": {}}
         yield _encoder.encode(_Whole(**parts, names=names)) + b"\n"
@@ -63,50 +67,50 @@ def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
     head = replace(state, format=form, jobs={}, by_name={}, run_by={}, next_us={}, last_runs={})
     yield _encoder.encode(head) + b"\n"
     next_us, last_runs = state.next_us.get, state.last_runs.get
-    kept = (_Kept(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
-    while part := list(islice(kept, JOBS_A_LINE)):
+    rows = (_Kept(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
+    while part := list(islice(rows, JOBS_A_LINE)):
         yield _encoder.encode(part) + b"\n"
 
 
 def decode_state(lines: Iterable[bytes]) -> State:
-    """Read a state back from its lines.
+    """Restore a state from its snapshot lines.
 
     Raises:
-        Incompatible: they are of another format; upgrade this node.
+        Incompatible: the snapshot has an unknown format; upgrade this node.
     """
-    rest = iter(lines)
-    state = _heads.decode(next(rest))
+    remaining_lines = iter(lines)
+    state = _heads.decode(next(remaining_lines))
     jobs: Iterable[_Kept]
     if state.format in (FORMAT, WITH_RESOURCES):
         state.format = FORMAT
-        jobs = chain.from_iterable(map(_rows.decode, rest))
+        jobs = chain.from_iterable(map(_rows.decode, remaining_lines))
     elif state.format == 1:
         jobs = _jobs_of(replace(state))
         state.format = FORMAT
         state.jobs, state.next_us, state.last_runs = {}, {}, {}
     else:
-        raise Incompatible(f"snapshot format {state.format} is unknown here")
-    ids = {one: one for one in _remembered_ids(state)}
+        raise Incompatible(f"snapshot format {state.format} is unknown to this node")
+    ids = {job_id: job_id for job_id in _remembered_ids(state)}
     moments: dict[Instant, Instant] = {}
-    for one in jobs:
-        job, at = share(one.job, ids), one.next_us
+    for row in jobs:
+        job, fire_us = share(row.job, ids), row.next_us
         key, spec = job.id, job.spec
         state.jobs[key] = job
         state.by_name.setdefault(spec.namespace, {})[spec.name] = key
         if spec.target is not None:
             index_steps(state, job)
-        if at is not None:
-            state.next_us[key] = moments.setdefault(at, at)
-        if one.last is not None:
-            state.last_runs[key] = one.last
+        if fire_us is not None:
+            state.next_us[key] = moments.setdefault(fire_us, fire_us)
+        if row.last is not None:
+            state.last_runs[key] = row.last
     return state
 
 
 def _remembered_ids(state: State) -> Iterator[JobId]:
-    """The ids in answers to requests that made many jobs."""
+    """Yield the job ids in the stored results of requests that created many jobs."""
     for remembered in state.requests.values():
         if remembered.accepted and isinstance(remembered.accepted.value, list):
-            yield from (one for one in remembered.accepted.value if isinstance(one, str))
+            yield from (value for value in remembered.accepted.value if isinstance(value, str))
 
 
 def _jobs_of(state: State) -> Iterator[_Kept]:

@@ -1,4 +1,4 @@
-"""Jobs that want to be gone after their last run, once that is over."""
+"""Detects jobs that are set to be deleted after their last run and have finished it."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from engine.timing.parse import is_reboot
 
 
 def is_spent(state: State, job: Job) -> bool:
-    """Whether a job ran, will not fire again, has nothing open, and is to be deleted then."""
+    """Return whether a job is due for deletion: it ran, has no open run and will not fire again."""
     return (
         job.spec.after_last_run is AfterLastRun.DELETE
         and job.enabled
@@ -18,7 +18,7 @@ def is_spent(state: State, job: Job) -> bool:
         and not is_reboot(job.spec.schedule)
         and not state.open_by_job.get(job.id)
         and not any(
-            one.job_id == job.id and one.state is BackfillState.RUNNING
-            for one in state.backfills.values()
+            backfill.job_id == job.id and backfill.state is BackfillState.RUNNING
+            for backfill in state.backfills.values()
         )
     )

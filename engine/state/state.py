@@ -1,7 +1,7 @@
-"""What every node agrees on: plain maps of nouns.
+"""The replicated state that all nodes agree on, as plain maps of records.
 
-Only `engine.state.rules` writes here. Maps keep insertion order, which is log order, so that equal
-indexes have equal bytes on every node; those are `engine/state/snapshot.py`'s.
+Only the state machine's rules modify it. Maps keep their insertion order, which is log order, so
+that a snapshot at a given log index has the same bytes on every node.
 """
 
 from __future__ import annotations
@@ -51,11 +51,11 @@ REQUESTS_MAX = 10_000
 IMPORT_LABELS_MAX = 1_000
 REQUEST_AGE_US_MAX = 24 * 3600 * 1_000_000
 BELIEVED_US = 3600 * 1_000_000
-"""So long after a leap the log's time is taken for right."""
+"""How long after a large jump the log's time is trusted again."""
 
 
 def full_name(namespace: str, name: str) -> str:
-    """The name by which people address a job.
+    """Return the `namespace/name` by which users refer to a job.
 
     >>> full_name("default", "backup")
     'default/backup'
@@ -64,11 +64,11 @@ def full_name(namespace: str, name: str) -> str:
 
 
 class LastRun(msgspec.Struct, frozen=True, gc=False):
-    """How a job's latest execution went.
+    """The outcome of a job's latest run.
 
     Attributes:
-        failures: real failures in a row.
-        before_experiment: set if an experiment caused this outcome; see `real`.
+        failures: the number of consecutive failures, not counting injected ones.
+        before_experiment: set if a chaos experiment caused this outcome; see `real`.
     """
 
     scheduled_us: Instant
@@ -78,12 +78,12 @@ class LastRun(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def real(self) -> LastRun | None:
-        """The latest run whose outcome no experiment caused."""
+        """The job's latest run whose outcome was not caused by a chaos experiment."""
         return self if self.before_experiment is msgspec.UNSET else self.before_experiment
 
 
 class Erased(msgspec.Struct, frozen=True, gc=False):
-    """A name that nodes which were away have to forget, too, and when it was erased."""
+    """An erased name and the time of erasure, stored so that offline nodes can erase it later."""
 
     name: str
     at: Instant
@@ -91,9 +91,9 @@ class Erased(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(slots=True)
 class Remembered:
-    """The answer given to a request, kept so that a retry gets the same one.
+    """The stored result of a request, so that a retry gets the same result.
 
-    `sent` is a digest of what the caller sent; empty where that is not known.
+    `sent` is a digest of the caller's request, or empty if it is unknown.
     """
 
     at: Instant
@@ -103,7 +103,7 @@ class Remembered:
 
     @property
     def result(self) -> Result:
-        """The answer, whichever it was."""
+        """The request's result, whether it was accepted or rejected."""
         result = self.accepted or self.rejected
         assert result is not None
         return result
@@ -111,31 +111,41 @@ class Remembered:
 
 @dataclass(slots=True)
 class State:
-    """The replicated state. `now` is the largest time seen in an entry.
+    """The replicated state of the cluster.
 
-    It runs back by `SetTimeBack` alone. `set_back` is how it did last, `unaimed` the jobs whose
-    next fire time is still by the wrong time, and `ran` has fire times to come that ran by it.
-    `clock` is the entry by which the time was set back, or the last job aimed: what was proposed
-    before it may go by the wrong time. `leapt_us` is the time to which the log leapt last.
-
-    `by_name` has the jobs of each namespace by their name. `former` has versions of jobs that are
-    not the latest any more, while open executions were sent by them, or `canaries` try the next.
-    `last_uses` has when keys were used, `ended_sessions` until when sessions would have lasted.
-    `identities` has the single sign-on bindings and last known groups of callers, by name.
-    `imports` is the index of the latest import of each label; `imports_floor` is the largest index
-    of those that were forgotten, for which it answers. `models` has the versions of each kind and
-    job, newest first; `trainings` since when people wait for one, by job, of all under "".
-    `people` has by name what stands for somebody in the audit, `erased` by that the names that were
-    erased lately. `audit_head` is what was signed last, by the entry `audit_signed`.
-    `audit_checks` has the latest check of the audit log by each node, with its open alarm.
-    `flows` has how far the runs of workflows are, by their executions. `register` is what this
-    cluster agreed on with other regions. `level` is that of the entry being applied, or of the
-    latest one, and 0 below level 4. Rules that have no `Context` read it. `resumed` maps recently
-    resumed workflow runs to the runs that resumed them.
-    `run_by` indexes workflows by the `namespace/name` of each job that their steps run. Like
-    `by_name`, it is rebuilt when a snapshot is read. `node_starts` and `cluster_started_us` hold
-    the latest starts, and are updated only while there are `@reboot` jobs. `ownerships` has the
-    owners of what uses delegated permissions, by job id or resource key.
+    Attributes:
+        now: the latest time seen in a log entry. Only `SetTimeBack` moves it backwards.
+        by_name: the job ids of each namespace, by job name. Rebuilt when a snapshot is read.
+        run_by: workflows by the `namespace/name` of each job that their steps run. Rebuilt when a
+            snapshot is read.
+        former: earlier versions of jobs, while open runs or `canaries` still use them.
+        imports: the log index of the latest import for each label.
+        imports_floor: the largest log index among dropped labels, which is used in their place.
+        models: the model versions of each kind and job, newest first.
+        trainings: when each pending training was requested, by job id, or under "" for all jobs.
+        clock: the index of the entry that set the time back, or that then rescheduled the last job.
+            Commands proposed before it may be based on the wrong time.
+        leapt_us: the time to which the log last jumped.
+        set_back: the latest correction of the log's time.
+        unaimed: the jobs whose next fire time is still based on the wrong time.
+        ran: future fire times that already ran while the time was wrong.
+        last_uses: when each API key was last used.
+        ended_sessions: when each revoked session would have expired.
+        identities: the single sign-on bindings and last known groups of callers, by name.
+        people: each user's pseudonym in the audit log, by name.
+        erased: recently erased names, by pseudonym.
+        audit_head: the latest signed head of the audit log.
+        audit_signed: the index of the log entry that recorded that signature.
+        audit_checks: each node's latest check of the audit log, with its open alarm.
+        flows: the progress of each workflow run, by run id.
+        register: what this cluster has agreed on with other regions.
+        resumed: maps recently resumed workflow runs to the runs that resumed them.
+        level: the log format level of the current or latest entry, or 0 below level 4. Rules that
+            have no `Context` read it.
+        node_starts: each node's latest start. Like `cluster_started_us`, it is only updated while
+            there are `@reboot` jobs.
+        ownerships: the owners of jobs and resources that use delegated permissions, by job id or
+            resource key.
     """
 
     format: int = 2
@@ -200,17 +210,18 @@ class State:
     ownerships: dict[str, Ownership] = field(default_factory=dict)
 
     def long_ago(self, age_us: int) -> Instant:
-        """Before when things are so old; never, while the time may be wrong.
+        """Return the time before which records are older than `age_us` and may expire.
 
-        What is forgotten by its age would be gone when the time is set right.
+        Return 0 while the log's time may be wrong, because records that expired early would still
+        be gone after the time is corrected.
         """
         is_believed = self.now - self.leapt_us >= BELIEVED_US
         return self.now - age_us if is_believed else 0
 
     def sent_by(self, execution: Execution) -> Job:
-        """The version of its job that sent an execution's latest attempt.
+        """Return the job version that dispatched a run's latest attempt.
 
-        Where none was sent yet: that of which it was made.
+        If no attempt was dispatched yet, return the version that the run was created from.
         """
         job = self.jobs.get(execution.job_id)
         if job is None:
@@ -222,9 +233,10 @@ class State:
         return job
 
     def job_of(self, execution: Execution) -> Job:
-        """The job of an execution as it is now; a workflow's own step is as its run began.
+        """Return the current version of a run's job.
 
-        While a canary tries a version, only runs that began with that are sent by it.
+        An inline workflow step stays as it was when its workflow run started. During a canary, the
+        new version only applies to runs that started with it.
         """
         job = self.jobs.get(execution.job_id) or self._step(execution)
         if self.canaries and (canary := self.canaries.get(job.id)):
@@ -232,25 +244,25 @@ class State:
         return job
 
     def proven(self, job: Job) -> Job:
-        """The job without what a canary tries: whatever is not shared out is sent by it."""
+        """Return a job's stable version, which handles all runs not assigned to its canary."""
         canary = self.canaries.get(job.id)
         if canary is None:
             return job
-        before = next(one for one in self.former[job.id] if one.version == canary.base)
+        before = next(version for version in self.former[job.id] if version.version == canary.base)
         return structs.replace(job, spec=before.spec, version=before.version)
 
     def asked(self, job: Job, version: int) -> Job:
-        """The job by a version that somebody asks for; else by the one that is proven."""
+        """Return a job's canary version if `version` selects it, else its stable version."""
         canary = self.canaries.get(job.id)
         return job if canary and version >= canary.version else self.proven(job)
 
     def shared_out(self, job: Job, ahead: int = 0) -> Job:
-        """The job by the version that takes its next run, or that with so many `ahead` of it."""
+        """Return the job version for its next run, or for the run after `ahead` more."""
         canary = self.canaries.get(job.id)
         return job if canary is None or canary.takes(canary.runs + ahead) else self.proven(job)
 
     def lineage(self, execution: Execution) -> list[Execution]:
-        """An execution and the workflow runs that it is a step of, the outermost last."""
+        """Return a run and the workflow runs that contain it, with the outermost last."""
         runs = [execution]
         while (part := runs[-1].part) and (parent := self.executions.get(part.run)):
             runs.append(parent)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def blockers(state: State, job: Job, run: Execution) -> list[ExecutionId]:
-    """The open runs of `job` that must end before a step of the workflow run `run` can start it.
+    """Return the open runs of `job` that must end before a step of workflow `run` starts it.
 
     With `replace`, the steps of one workflow run take turns instead of cancelling each other. With
     `forbid`, a run that cannot start before the workflow ends cannot overlap with its step.
@@ -27,14 +27,14 @@ def blockers(state: State, job: Job, run: Execution) -> list[ExecutionId]:
     if state.level < 4:
         return [*open_ids] if policy is Concurrency.FORBID else []
     lineage = [ancestor.id for ancestor in state.lineage(run)]
-    others = (state.executions[key] for key in open_ids)
+    open_runs = (state.executions[key] for key in open_ids)
     if policy is Concurrency.REPLACE:
-        return [other.id for other in others if state.lineage(other)[-1].id == lineage[-1]]
-    return [other.id for other in others if not starts_after(state, other, lineage)]
+        return [other.id for other in open_runs if state.lineage(other)[-1].id == lineage[-1]]
+    return [other.id for other in open_runs if not starts_after(state, other, lineage)]
 
 
 def starts_after(state: State, execution: Execution, runs: Collection[ExecutionId]) -> bool:
-    """Whether an execution cannot start until one of `runs` has ended."""
+    """Return whether a run cannot start until one of `runs` has ended."""
     if execution.after:
         alternatives = awaited_runs(state, execution)
     elif execution.in_line:

@@ -1,7 +1,4 @@
-"""How far events were delivered to each subscription.
-
-`engine/state/rules/subscriptions.py` writes what is asked here.
-"""
+"""The delivery progress of each event subscription."""
 
 from __future__ import annotations
 
@@ -12,15 +9,18 @@ from engine.core.ids import Instant
 from engine.core.value import Record
 
 SEEN_MAX: Final = 100_000
-"""So many published events are known again when somebody sends them twice."""
+"""Number of published events that are remembered to detect duplicates."""
 
 
 class Delivered(Record, frozen=True, kw_only=True):
-    """All events up to a place in the log were delivered to a subscription, or given up.
+    """The log position up to which a subscription's events were delivered or abandoned.
 
-    `turn` counts how often somebody had it begin elsewhere. Of the events that were given up by
-    the entries from `again` to `again_upto`, those behind `again` are sent once more. The oldest
-    event that waits is of `waits_since_us`, 0 where none does, and `fault` says why.
+    Attributes:
+        turn: how often a user has repositioned the subscription.
+        again: abandoned events from log entries after this index are redelivered.
+        again_upto: the log index at which that redelivery ends.
+        waits_since_us: the time of the oldest undelivered event, or 0 if there is none.
+        fault: the error that is holding up that event.
     """
 
     entry: int
@@ -34,9 +34,12 @@ class Delivered(Record, frozen=True, kw_only=True):
 
 @dataclass(slots=True)
 class Subscriptions:
-    """By key how far each is; the marks of events that were `seen`, with their entries.
+    """The state of all event subscriptions.
 
-    `watched` are the types of events that are written down only while somebody wants them.
+    Attributes:
+        delivered: the delivery position of each subscription, by resource key.
+        watched: the event types that are only recorded while a subscription or trigger wants them.
+        seen: the fingerprints of published events, each with the index of its log entry.
     """
 
     delivered: dict[str, Delivered] = field(default_factory=dict)

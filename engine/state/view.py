@@ -1,7 +1,7 @@
-"""Read-only questions about the present, from any thread.
+"""Read-only queries on the current state, which are safe to call from any thread.
 
-The tick thread writes the state under `lock`; each question holds the lock for its own length and
-hands out frozen values or copies.
+The tick thread modifies the state under `lock`. Each query holds the lock only for its own
+duration, and returns frozen values or copies.
 """
 
 from __future__ import annotations
@@ -67,8 +67,10 @@ from engine.timing.parse import is_reboot
 from engine.timing.schedule import Schedule, without
 
 HELD_MAX: Final = 14
-"""After so many fire times in a row at which a job is held, none is looked for any more: policies
-repeat by the week, and lists ask this of each job."""
+"""Number of consecutive blocked fire times after which the search for a next run stops.
+
+Policies repeat weekly, and job listings run this search for every job.
+"""
 
 
 def _place(job: Job) -> tuple[str, str]:
@@ -77,16 +79,16 @@ def _place(job: Job) -> tuple[str, str]:
 
 
 def name_key(job: Job) -> tuple[str, str, str]:
-    """Where a job stands among the others by name."""
+    """Return the key that sorts jobs by name, then namespace, then id."""
     spec = job.spec
     return spec.name, spec.namespace, job.id
 
 
 class View:
-    """What this node knows now. `lock` is shared with the replica that writes.
+    """A read-only view of this node's current state. It shares `lock` with the writer.
 
-    A look at one key, or a copy of a map's values, is whole without the lock; those that readers
-    ask for all the time do without, since a writer with much to apply hardly ever lets go of it.
+    Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely
+    on that, because a writer with a large backlog rarely releases the lock.
     """
 
     def __init__(
@@ -111,18 +113,18 @@ class View:
             lambda: self.register.value,
             self.replicated,
         )
-        """Says in which regions jobs run."""
+        """Determines the regions in which each job runs."""
 
     def replace_state(self, state: State) -> None:
-        """A snapshot was installed."""
+        """Switch to the state from a newly installed snapshot."""
         with self._lock:
             self._state = state
             self.changed(jobs=True, resources=True)
 
     def changed(self, *, jobs: bool, resources: bool) -> None:
-        """Hear of an entry with facts, and whether any lists jobs or resources anew.
+        """Record that a log entry changed the state, and whether jobs or resources changed.
 
-        The writer calls it.
+        Only the writer calls this.
         """
         self._changes += 1
         self._resource_changes += resources
@@ -133,51 +135,51 @@ class View:
 
     @property
     def changes(self) -> int:
-        """How often something changed since the start: an equal number, equal answers."""
+        """A counter of state changes since startup. While it is unchanged, so are query results."""
         return self._changes
 
     @property
     def resource_changes(self) -> int:
-        """The same, of resources and single sign-on identities alone."""
+        """A counter of changes to resources and single sign-on identities since startup."""
         return self._resource_changes
 
     @property
     def job_changes(self) -> int:
-        """The same, of jobs alone."""
+        """A counter of changes to jobs since startup."""
         return self._edition
 
     @property
     def applied_index(self) -> int:
-        """The index of the last entry applied here."""
+        """The index of the last log entry applied on this node."""
         return self._state.applied_index
 
     @property
     def epoch(self) -> int:
-        """The index of the latest claim of leadership."""
+        """The current epoch, which is the log index of the latest leadership claim."""
         return self._state.epoch
 
     @property
     def leader_node(self) -> str:
-        """The node that made that claim."""
+        """The id of the node that made the latest leadership claim."""
         return self._state.leader
 
     @property
     def now_us(self) -> Instant:
-        """The largest time any entry carried since the time was set back, if it ever was."""
+        """The log's time: the latest time of any entry since the time was last set back."""
         return self._state.now
 
     @property
     def clock(self) -> int:
-        """The entry by which the log's time was set right last; 0 where none did."""
+        """The index of the log entry that last corrected the log's time, or 0 if none has."""
         return self._state.clock
 
     @property
     def set_back(self) -> TimeSetBack | None:
-        """How the log's time was set back last."""
+        """The latest event that set the log's time back, if any."""
         return self._state.set_back
 
     def unaimed(self, most: int) -> tuple[int, list[Job]]:
-        """How many jobs are still due by a time that was wrong, and the first `most` of them."""
+        """Return how many jobs are still scheduled by a wrong time, and the first `most`."""
         if not self._state.unaimed:
             return 0, []
         with self._lock:
@@ -185,74 +187,74 @@ class View:
             return len(self._state.unaimed), [self._state.jobs[job_id] for job_id in first]
 
     def answer_to(self, request_id: RequestId) -> Result | None:
-        """The answer that a request got, while it is remembered."""
-        known = self._state.requests.get(request_id)
-        return known.result if known else None
+        """Return the stored result of a request, or None if it is no longer remembered."""
+        remembered = self._state.requests.get(request_id)
+        return remembered.result if remembered else None
 
     def sent_under(self, request_id: RequestId) -> str:
-        """The digest of what was sent under a request id; empty where it is not remembered."""
-        known = self._state.requests.get(request_id)
-        return known.sent if known else ""
+        """Return the digest of the request with this id, or "" if it is not remembered."""
+        remembered = self._state.requests.get(request_id)
+        return remembered.sent if remembered else ""
 
     def job(self, ref: str) -> Job | None:
-        """A job by id or by namespace/name."""
-        found = self._state.jobs.get(ref)  # one look needs no lock, and every attempt looks
-        if found is not None:
-            return found
+        """Return a job by its id or its `namespace/name`, or None."""
+        job = self._state.jobs.get(ref)  # one lookup needs no lock; every attempt does this
+        if job is not None:
+            return job
         if "/" not in ref:
             workflow, _, step = ref.partition(".")
-            found = self._state.jobs.get(workflow) if step else None
-            return step_job(found, step) if found else None
+            job = self._state.jobs.get(workflow) if step else None
+            return step_job(job, step) if job else None
         with self._lock:
             state = self._state
             namespace, _, name = ref.partition("/")
             names = state.by_name.get(namespace, {})
             if name not in names:
                 workflow, _, step = name.rpartition(".")
-                found = state.jobs.get(names.get(workflow, ""))
-                return step_job(found, step) if found else None
+                job = state.jobs.get(names.get(workflow, ""))
+                return step_job(job, step) if job else None
             return state.jobs[names[name]]
 
     def jobs(self) -> Sequence[Job]:
-        """All jobs by namespace and name."""
+        """Return all jobs, sorted by namespace and name."""
         return self._jobs_by(_place)
 
     def jobs_by_name(self) -> Sequence[Job]:
-        """All jobs by `name_key`."""
+        """Return all jobs, sorted by `name_key`."""
         return self._jobs_by(name_key)
 
     def _jobs_by(self, key: Callable[[Job], Any]) -> Sequence[Job]:
-        known = self._sorted.get(key)
-        if known is not None:
-            return known
+        sorted_jobs = self._sorted.get(key)
+        if sorted_jobs is not None:
+            return sorted_jobs
         edition, jobs = self._edition, list(self._state.jobs.values())
-        # Not under the lock: a million jobs take a second, and entries wait for it.
+        # Sort outside the lock: a million jobs take a second, which would block log entries.
         jobs.sort(key=key)
-        known = tuple(jobs)
+        sorted_jobs = tuple(jobs)
         with self._lock:
             if self._edition == edition:
-                self._sorted[key] = known
-        return known
+                self._sorted[key] = sorted_jobs
+        return sorted_jobs
 
     def oldest_jobs(self, most: int) -> list[Job]:
-        """The first `most` jobs that were made and still exist, oldest first."""
+        """Return up to `most` of the oldest existing jobs, oldest first."""
         with self._lock:
             return list(islice(self._state.jobs.values(), most))
 
     def count_failing(self) -> int:
-        """How many enabled jobs failed when they ran last."""
+        """Return the number of enabled jobs whose last run failed."""
         state = self._state
         failing = [key for key, last in list(state.last_runs.items()) if last.failures]
         jobs = [state.jobs.get(key) for key in failing]
         return sum(job is not None and job.enabled for job in jobs)
 
     def count_due(self, before_us: Instant) -> int:
-        """How many jobs have a fire time before an instant that nobody has decided.
+        """Return the number of jobs with an undecided fire time before `before_us`.
 
-        One that waits for the end of a run, of a pause or for a ping is not counted, nor one that
-        another region runs.
+        Jobs that wait for a run or a pause to end, or for a heartbeat ping, are not counted. Nor
+        are jobs that another region runs.
         """
-        due = [key for key, at in list(self._state.next_us.items()) if at < before_us]
+        due = [key for key, fire_us in list(self._state.next_us.items()) if fire_us < before_us]
         jobs = [job for key in due if not self.is_busy(key) and (job := self.job(key)) is not None]
         return sum(
             not job.spec.runs_elsewhere
@@ -262,45 +264,45 @@ class View:
         )
 
     def count_jobs(self) -> tuple[int, int]:
-        """How many jobs there are, and how many of them are enabled."""
+        """Return the total number of jobs and the number of enabled jobs."""
         jobs = list(self._state.jobs.values())
         return len(jobs), sum(job.enabled for job in jobs)
 
     def next_us(self, job_id: JobId) -> Instant | None:
-        """The next fire time that nobody has claimed."""
+        """Return a job's next unclaimed fire time, or None if it has none."""
         return self._state.next_us.get(job_id)
 
     def next_fires(self) -> dict[JobId, Instant]:
-        """Every job's next fire time that nobody has claimed, in no order; a copy."""
+        """Return a copy of every job's next unclaimed fire time, in no particular order."""
         return self._state.next_us.copy()
 
     def soonest(self, most: int) -> list[tuple[JobId, Instant]]:
-        """The `most` jobs that fire soonest, soonest first, each with its next fire time."""
+        """Return the `most` jobs that fire soonest with their next fire times, earliest first."""
         with self._lock:
             fires = list(self._state.next_us.items())
         return nsmallest(most, fires, key=itemgetter(1))
 
     def fires(self, job: Job) -> Schedule:
-        """When a job fires, by its timing and the calendar that it observes."""
+        """Return a job's effective schedule, including the effect of its calendar."""
         return self.fires_of(job.spec, job.id)
 
     def fires_of(self, spec: JobSpec, key: str, closures: Closures | None = None) -> Schedule:
-        """When a job of a spec would fire; a calendar that is not there closes nothing.
+        """Return the effective schedule of a job spec. A missing calendar has no effect.
 
         Args:
-            spec: of the job.
+            spec: the job's spec.
             key: the job's id.
-            closures: what its calendar will close, where that is being edited.
+            closures: the calendar's new closures, if the calendar is being edited.
 
         Raises:
-            InvalidDocument: the timing is at fault.
+            InvalidDocument: the spec's schedule is invalid.
         """
         is_edited = closures is not None
         if closures is None and spec.calendar:
             closures = self._closures_of(spec.calendar)
         schedule = spec.fires(key, closures)
         ran = self._state.ran.get(key)
-        # A changed schedule, or calendar, begins a generation of its own.
+        # A changed schedule or calendar starts a new generation, so `ran` does not apply to it.
         if ran and not is_edited and self._state.jobs[key].spec.fires_like(spec):
             return without(schedule, ran)
         return schedule
@@ -309,115 +311,115 @@ class View:
         calendar = self._state.calendars.get(name)
         if calendar is None:
             return None
-        known = self._closures.get(name)
-        if known is None or known[0] is not calendar:
-            known = self._closures[name] = (calendar, calendar.closures)
-        return known[1]
+        cached = self._closures.get(name)
+        if cached is None or cached[0] is not calendar:
+            cached = self._closures[name] = (calendar, calendar.closures)
+        return cached[1]
 
     def calendars(self) -> list[Calendar]:
-        """The calendars, by name."""
+        """Return all calendars, sorted by name."""
         with self._lock:
             calendars = self._state.calendars
             return [calendars[name] for name in sorted(calendars)]
 
     def calendar(self, name: str) -> Calendar | None:
-        """The calendar of that name."""
+        """Return the calendar with this name, or None."""
         return self._state.calendars.get(name)
 
     def pauses(self) -> list[Pause]:
-        """The pauses that are not forgotten, over or planned ones included, in their order."""
+        """Return all stored pauses in creation order, including ended and future ones."""
         with self._lock:
             return list(self._state.pauses.values())
 
     def pause_at(self, job: Job, instant: Instant) -> Pause | None:
-        """The pause that a fire time of a job falls into; of several the one that ends last."""
+        """Return the pause that covers a job's fire time; if several do, the one that ends last."""
         if not self._state.pauses:
             return None
         return pause_of(self.pauses(), job, instant)
 
     def denial_at(self, job: Job, instant: Instant) -> Denial | None:
-        """What a policy has against a fire time of a job; of several the one that ends last."""
+        """Return the policy denial that covers a job's fire time; of several, the last to end."""
         if not self._policies:
             return None
         return pause_of(self._policies.denials(job, instant, instant), job, instant)
 
     def denial_of_change(self, job: Job, changed: Job, instant: Instant) -> str:
-        """Why policies forbid one run to send a changed request; empty if they do not."""
+        """Return why policies forbid a run to send a modified request, or "" if they allow it."""
         return self._policies.denial_of_change(job, changed, instant)
 
     def held_at(self, job: Job, instant: Instant) -> Pause | None:
-        """What keeps a job from running at a fire time: a pause, or a policy that denies it."""
+        """Return the pause or policy denial that blocks a job at a fire time, if any."""
         return self.pause_at(job, instant) or self.denial_at(job, instant)
 
     def next_run(self, job: Job) -> Instant | None:
-        """The next fire time at which a job will run: undecided, and not held."""
-        at = self.next_us(job.id)
-        return None if at is None else next(self.runs_from(job, at), None)
+        """Return a job's next undecided fire time that no pause or policy blocks."""
+        fire_us = self.next_us(job.id)
+        return None if fire_us is None else next(self.runs_from(job, fire_us), None)
 
     def runs_from(self, job: Job, first: Instant) -> Iterator[Instant]:
-        """The fire times of a job at which it is not held, from a fire time on."""
-        at: Instant | None = first
+        """Yield a job's fire times from `first` on that no pause or policy blocks."""
+        fire_us: Instant | None = first
         skipped = 0
-        while at is not None and skipped < HELD_MAX:
-            held = self.held_at(job, at)
-            if held is None:
-                yield at
-                after, skipped = at, 0
-            elif held.until_us is None:
+        while fire_us is not None and skipped < HELD_MAX:
+            blocker = self.held_at(job, fire_us)
+            if blocker is None:
+                yield fire_us
+                after, skipped = fire_us, 0
+            elif blocker.until_us is None:
                 return
             else:
-                after, skipped = held.until_us - 1, skipped + 1
-            at = self.fires(job).next_after(after)
+                after, skipped = blocker.until_us - 1, skipped + 1
+            fire_us = self.fires(job).next_after(after)
 
     def backfills(self) -> list[Backfill]:
-        """The backfills that are not forgotten, in the order in which they were asked for."""
+        """Return all stored backfills, in the order in which they were requested."""
         if not self._state.backfills:
             return []
         with self._lock:
             return list(self._state.backfills.values())
 
     def redrives(self) -> list[Redrive]:
-        """The redrives that are not forgotten, in the order in which they were asked for."""
+        """Return all stored redrives, in the order in which they were requested."""
         if not self._state.redrives:
             return []
         with self._lock:
             return list(self._state.redrives.values())
 
     def event_batches(self) -> list[EventBatch]:
-        """The batches of events that wait for their runs, the oldest first."""
+        """Return the event batches that are waiting for their runs, oldest first."""
         with self._lock:
             return list(self._state.batches.waiting.values())
 
     def event_batch(self, run: ExecutionId) -> EventBatch | None:
-        """The batch that waits for this run."""
+        """Return the event batch that is waiting for this run, or None."""
         return self._state.batches.waiting.get(run)
 
     def is_taken(self, mark: int) -> bool:
-        """Whether an event was taken by a trigger lately."""
+        """Return whether a trigger recently accepted the event with this fingerprint."""
         return mark in self._state.batches.taken
 
     def delivered(self, subscription: str) -> Delivered | None:
-        """How far events were delivered to a subscription, by its key."""
+        """Return the delivery position of the subscription with this resource key."""
         return self._state.subscriptions.delivered.get(subscription)
 
     def synced(self, repository: str) -> Synced:
-        """How far the cluster keeps to a Git repository, by its name."""
+        """Return the sync status of the Git repository with this name."""
         return self._state.repositories.get(repository) or Synced()
 
     def archived(self, backup: str) -> Archived:
-        """How far a backup is, by its name."""
+        """Return the progress of the backup with this name."""
         return self._state.backups.get(backup) or Archived()
 
     def barred(self, job: Job) -> str:
-        """Why nothing of a job may be sent from this cluster; empty where it may.
+        """Return why this cluster must not dispatch a job, or "" if it may.
 
-        What a workflow may, its steps may.
+        A workflow's steps follow the same rule as the workflow.
         """
-        whole = self.job(workflow_id(job.id)) if is_step(job.id) else None
-        return self.whereabouts.barred((whole or job).spec)
+        workflow = self.job(workflow_id(job.id)) if is_step(job.id) else None
+        return self.whereabouts.barred((workflow or job).spec)
 
     def run_elsewhere(self, job: Job) -> str:
-        """Where a job runs, and why there, if that is not here; else empty."""
+        """Describe which other region runs a job and why, or return "" if it runs in this one."""
         choice = self.whereabouts.choice(job)
         if choice is None or self.whereabouts.region in choice.regions:
             return ""
@@ -427,63 +429,63 @@ class View:
 
     @property
     def register(self) -> Register:
-        """What this cluster agreed on with other regions."""
+        """The state of this cluster's consensus with other regions."""
         return self._state.register
 
     def trial(self, experiment: str) -> Trial:
-        """The latest run of an experiment, by its `namespace/name`."""
+        """Return the latest run of the chaos experiment called `namespace/name`."""
         return self._state.trials.get(experiment) or Trial()
 
     @property
     def heard_jobs(self) -> int:
-        """The entry up to which ends of jobs were given to triggers."""
+        """The log index up to which job completions have been passed to triggers."""
         return self._state.batches.heard
 
     @property
     def forgotten_events(self) -> int:
-        """The latest entry that took events which only the history knows; 0: there is none."""
+        """The latest log index whose accepted events are only in the history, or 0 if none."""
         return self._state.batches.forgotten
 
     def canary(self, job_id: JobId) -> Canary | None:
-        """How a job's new version is tried, if it is."""
+        """Return a job's canary, or None if it has none."""
         return self._state.canaries.get(job_id)
 
     def canaries(self) -> dict[JobId, Canary]:
-        """All versions that are tried, by their jobs."""
+        """Return all canaries, by job id."""
         with self._lock:
             return dict(self._state.canaries)
 
     def asked(self, job: Job, version: int = 0) -> Job:
-        """The job by a version that is in use; by the one that is not tried where none is named."""
+        """Return a job's canary version if `version` selects it, else its stable version."""
         with self._lock:
             return self._state.asked(job, version)
 
     def shared_out(self, job: Job, ahead: int) -> Job:
-        """The job by the version that takes its next run, with so many `ahead` of it."""
+        """Return the job version for its next run, or for the run after `ahead` more."""
         with self._lock:
             return self._state.shared_out(job, ahead)
 
     def last_run(self, job_id: JobId) -> LastRun | None:
-        """How the job's latest decided fire time went."""
+        """Return the outcome of a job's latest decided fire time."""
         return self._state.last_runs.get(job_id)
 
     def execution(self, execution_id: ExecutionId) -> Execution | None:
-        """An open execution."""
+        """Return the open run with this id, or None."""
         return self._state.executions.get(execution_id)
 
     def enclosing_runs(self, execution: Execution) -> list[tuple[Execution, Job]]:
-        """The open workflow runs that an execution is a step of, outermost first."""
+        """Return the open workflow runs that contain a run, with their jobs, outermost first."""
         with self._lock:
             return [
                 (run, self._state.sent_by(run)) for run in self._state.lineage(execution)[:0:-1]
             ]
 
     def is_busy(self, job_id: JobId) -> bool:
-        """Whether a job has any open execution."""
+        """Return whether a job has any open run."""
         return job_id in self._state.open_by_job
 
     def sent_by(self, execution: Execution) -> Job | None:
-        """The version of its job that sent an open execution's latest attempt, if it sent any."""
+        """Return the job version that dispatched an open run's latest attempt, if it is known."""
         with self._lock:
             part = execution.part
             is_known = execution.job_id in self._state.jobs or (
@@ -492,7 +494,7 @@ class View:
             return self._state.sent_by(execution) if is_known else None
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
-        """Executions that are not over, oldest first."""
+        """Return the open runs of one job or of all jobs, oldest first."""
         state = self._state
         if job_id is None:
             return list(state.executions.values())
@@ -500,9 +502,9 @@ class View:
             return [state.executions[key] for key in state.open_by_job.get(job_id, ())]
 
     def next_in_line(self, most: int) -> list[Execution]:
-        """Up to `most` executions that waited for places which are free now, first come first.
+        """Return up to `most` waiting runs that may now proceed, in the order they were queued.
 
-        Those come first that waited for other jobs, where something was decided of these.
+        Runs whose dependencies changed take precedence over runs whose slots became free.
         """
         if not (self._state.shares.lines or self._state.awaited.ready):
             return []
@@ -510,9 +512,9 @@ class View:
             return next_asked(self._state, most) or next_in_line(self._state, most)
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
-        """Whether something waits for its end: runs of other jobs, or the next step.
+        """Return whether dependent runs or a workflow's next step wait for this run to end.
 
-        It is asked for each that ends.
+        This is called for every run that ends.
         """
         waiting = self._state.awaited.waiting
         run = None
@@ -522,25 +524,27 @@ class View:
         return is_step or (run is not None and run.job_id in waiting)
 
     def reboot_jobs(self) -> tuple[JobId, ...]:
-        """The enabled jobs with the schedule `@reboot`; reads all jobs."""
+        """Return the ids of the enabled jobs with the schedule `@reboot`. This scans all jobs."""
         jobs = list(self._state.jobs.values())
         return tuple(job.id for job in jobs if job.enabled and is_reboot(job.spec.schedule))
 
     def spent_jobs(self) -> list[Job]:
-        """The jobs that are to be deleted after their last run, where that is over."""
-        known = self._passing
-        if known is None:
+        """Return the jobs that are set to be deleted after their last run and have finished it."""
+        candidates = self._passing
+        if candidates is None:
             edition, jobs = self._edition, list(self._state.jobs.values())
-            known = tuple(job for job in jobs if job.spec.after_last_run is AfterLastRun.DELETE)
+            candidates = tuple(
+                job for job in jobs if job.spec.after_last_run is AfterLastRun.DELETE
+            )
             with self._lock:
                 if self._edition == edition:
-                    self._passing = known
+                    self._passing = candidates
         with self._lock:
             state = self._state
-            return [job for job in known if job.id in state.jobs and is_spent(state, job)]
+            return [job for job in candidates if job.id in state.jobs and is_spent(state, job)]
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
-        """The jobs that wait for a job."""
+        """Return the jobs that depend on a job."""
         if not self._state.awaited.users:
             return []
         with self._lock:
@@ -548,91 +552,91 @@ class View:
             return [self._state.jobs[user] for user in users]
 
     def is_referenced(self, job: Job) -> bool:
-        """Whether a dependency, a workflow step or a trigger refers to a job."""
+        """Return whether a dependency, a workflow step or a trigger refers to a job."""
         with self._lock:
             return is_referenced(self._state, job)
 
     def use_of(self, semaphore: str, most: int) -> Use:
-        """Who has a permit of a semaphore, by its key, and who waits for one; `most` of each."""
+        """Return a semaphore's usage by resource key, with up to `most` holders and waiters."""
         with self._lock:
             return use_of(self._state, semaphore, most)
 
     def quotas(self, namespace: str) -> dict[str, int]:
-        """The quotas of a namespace, by their names; without a bound where there is none."""
+        """Return a namespace's quotas by name. A quota that is absent is unlimited."""
         return self._state.shares.quotas.get(namespace, {})
 
     def history_quotas(self) -> dict[str, int]:
-        """How much text the runs of namespaces may leave in a history, in bytes."""
+        """Return the bytes of text that each namespace's runs may store in the history."""
         quotas = list(self._state.shares.quotas.items())
-        return {name: one[HISTORY_BYTES] for name, one in quotas if HISTORY_BYTES in one}
+        return {name: limits[HISTORY_BYTES] for name, limits in quotas if HISTORY_BYTES in limits}
 
     def begun_this_minute(self, namespace: str) -> int:
-        """How many runs a namespace has begun in this minute, if it has a quota of them."""
+        """Return how many runs a namespace with a per-minute quota has started this minute."""
         with self._lock:
             return begun_this_minute(self._state, namespace)
 
     def weight(self, namespace: str) -> float:
-        """The share of dispatch that a namespace has beside others, each of which has 1."""
+        """Return a namespace's dispatch weight relative to others. The default is 1."""
         return weight_of(self._state, namespace)
 
     def reach(self, namespace: str) -> Reach | None:
-        """What the jobs of a namespace may call; None where that is anything."""
+        """Return the targets that a namespace's jobs may call, or None if unrestricted."""
         described = self._state.resources.get(key_of(NAMESPACE, "", namespace))
         return reach_of(namespace, described.body) if described else None
 
     def workers(self) -> list[Worker]:
-        """The workers, by name."""
+        """Return all workers, sorted by name."""
         with self._lock:
-            known = self._state.workers.known
-            return [known[name] for name in sorted(known)]
+            workers = self._state.workers.known
+            return [workers[name] for name in sorted(workers)]
 
     @property
     def has_workers(self) -> bool:
-        """Whether there are any workers; asked for each entry, so it is quick."""
+        """Whether any worker is registered. This is fast, as it is read for every log entry."""
         return bool(self._state.workers.known)
 
     def worker(self, name: str) -> Worker | None:
-        """The worker of that name."""
+        """Return the worker with this name, or None."""
         return self._state.workers.known.get(name)
 
     def silent_workers(self, at: Instant) -> list[str]:
-        """The workers of whose silence something follows now."""
+        """Return the unresponsive workers that must now be marked lost, lose runs or be removed."""
         if not self._state.workers.known:
             return []
         with self._lock:
             return silent(self._state, at)
 
-    def has_work(self, worker: Worker, places: Places) -> bool:
-        """Whether a run of these namespaces waits for a worker like this one."""
+    def has_work(self, worker: Worker, namespaces: Places) -> bool:
+        """Return whether a run in these namespaces is waiting for a worker like this one."""
         if not self._state.workers.waiting:
             return False
         with self._lock:
             lines = lines_for(self._state, worker.all_labels)
-            return next_for(self._state, lines, places) is not None
+            return next_for(self._state, lines, namespaces) is not None
 
-    def missed_workers(self, at: Instant, places: Places = EVERYWHERE) -> list[Missed]:
-        """What waits for workers that are not there, of some namespaces."""
+    def missed_workers(self, at: Instant, namespaces: Places = EVERYWHERE) -> list[Missed]:
+        """Return the groups of runs in these namespaces that no available worker can run."""
         if not self._state.workers.waiting:
             return []
         with self._lock:
-            return list(missed(self._state, at, places))
+            return list(missed(self._state, at, namespaces))
 
     def flows(self) -> list[ExecutionId]:
-        """The runs of workflows that are under way."""
+        """Return the ids of the workflow runs in progress."""
         return list(self._state.flows)
 
     def flow(self, run: ExecutionId) -> Progress | None:
-        """How far a run of a workflow is; None where no such run is open."""
+        """Return the progress of a workflow run, or None if no such run is open."""
         with self._lock:
             return progress_of(self._state, run)
 
     def is_step_blocked(self, job: Job, run: Execution) -> bool:
-        """Whether a step of a workflow run has to wait for other open runs of its job."""
+        """Return whether a step of a workflow run must wait for other open runs of its job."""
         with self._lock:
             return bool(blockers(self._state, job, run))
 
     def deadlock(self) -> Deadlock | None:
-        """A deadlock between workflow runs that the state machine can resolve, if there is any."""
+        """Return a deadlock between workflow runs that the state machine can resolve, if any."""
         if not self._state.flows or self._state.level < 4:
             return None
         with self._lock:
@@ -641,7 +645,7 @@ class View:
     def long_waits(
         self, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
     ) -> dict[str, int]:
-        """How many runs of these namespaces have waited longer than `limit_us`, by cause."""
+        """Count the runs in these namespaces that have waited longer than `limit_us`, by cause."""
         with self._lock:
             return long_waits(self._state, now, limit_us, namespaces)
 
@@ -651,82 +655,95 @@ class View:
         return bool(self._state.shares.lines)
 
     def circuits(self) -> list[Circuit]:
-        """The targets that are not called as usual."""
+        """Return the circuit breakers that are open or were set manually."""
         return list(self._state.circuits.values())
 
     def findings(self) -> list[Finding]:
-        """The findings that are not forgotten, in the order in which they were first reported."""
+        """Return all stored anomalies, in the order in which they were first reported."""
         with self._lock:
             return list(self._state.findings.values())
 
     def finding(self, finding_id: str) -> Finding | None:
-        """The finding with this id, unless it is forgotten."""
+        """Return the anomaly with this id, or None if it is no longer stored."""
         return self._state.findings.get(finding_id)
 
     def templates(self) -> list[tuple[PublishedTemplate, ...]]:
-        """Own templates by namespace, category and name; the versions of each, newest first."""
+        """Return user-defined templates, sorted by id, each with its versions newest first."""
         with self._lock:
             templates = self._state.templates
             return [tuple(templates[key]) for key in sorted(templates)]
 
     def models(self) -> list[tuple[ModelCard, ...]]:
-        """The versions of each kind and job, newest first; in the order of the first trainings."""
+        """Return each model's versions, newest first.
+
+        Models are ordered by their first training.
+        """
         with self._lock:
             return [tuple(versions) for versions in self._state.models.values()]
 
     def model(self, kind: str, job_id: JobId = "") -> ModelCard | None:
-        """The latest card of a kind, of a job or of the cluster."""
+        """Return the latest model card of a kind, for one job or for the whole cluster."""
         with self._lock:
             versions = self._state.models.get(f"{job_id}/{kind}")
             return versions[0] if versions else None
 
     def trainings(self) -> dict[JobId, Instant]:
-        """The trainings that wait, and since when; the empty id is that of all jobs."""
+        """Return when each pending training was requested, by job id; "" means all jobs."""
         with self._lock:
             return dict(self._state.trainings)
 
     def saved_queries(self) -> list[SavedQuery]:
-        """The saved queries, by name."""
+        """Return all saved queries, sorted by name."""
         with self._lock:
             queries = self._state.queries
             return [queries[name] for name in sorted(queries)]
 
     def saved_query(self, name: str) -> SavedQuery | None:
-        """The saved query of that name."""
+        """Return the saved query with this name, or None."""
         return self._state.queries.get(name)
 
     def resources(self, kind: str = "") -> list[Resource]:
-        """The resources of a kind, or of all, known here or not, by namespace and name."""
+        """Return the resources of one kind, or all resources, sorted by namespace and name.
+
+        This includes kinds that this node does not know.
+        """
         with self._lock:
-            resources = [one for one in self._state.resources.values() if kind in ("", one.kind)]
-        return sorted(resources, key=lambda one: (one.namespace, one.name))
+            resources = [
+                resource
+                for resource in self._state.resources.values()
+                if kind in ("", resource.kind)
+            ]
+        return sorted(resources, key=lambda resource: (resource.namespace, resource.name))
 
     def resource(self, key: str) -> Resource | None:
-        """The resource of that key; see `key_of`."""
+        """Return the resource with this key (see `key_of`), or None."""
         return self._state.resources.get(key)
 
     def ownerships(self) -> dict[str, Ownership]:
-        """The owners of what uses delegated permissions, by job id or resource key; a copy."""
+        """Return a copy of the owners of jobs and resources, by job id or resource key."""
         return self._state.ownerships.copy()
 
     def suspensions(self) -> Mapping[str, str]:
-        """Why jobs and resources are suspended, by job id or resource key."""
+        """Return the reason for each suspension, by job id or resource key."""
         if self._suspensions[0] != (changes := self._resource_changes):
             owned = self._state.ownerships.copy().items()
-            self._suspensions = changes, {key: one.suspension for key, one in owned if one.missing}
+            self._suspensions = (
+                changes,
+                {key: ownership.suspension for key, ownership in owned if ownership.missing},
+            )
         return self._suspensions[1]
 
     def suspension(self, key: str) -> str:
-        """Why a job or resource is suspended; empty if it is not."""
+        """Return why a job or resource is suspended, or "" if it is not."""
         ownership = self._state.ownerships.get(key)
         return ownership.suspension if ownership else ""
 
     def is_active(self, resource: Resource) -> bool:
-        """Whether a resource may act: it is neither disabled nor suspended."""
+        """Return whether a resource is active, that is, neither disabled nor suspended."""
         return bool(resource.body.get("enabled", True)) and not self.suspension(resource.key)
 
     def delegations(self, key: str) -> list[Need]:
-        """The delegated permissions of a resource, or of all versions of a job that are in use."""
+        """Return the delegated permissions of a resource, or of a job's versions in use."""
         if (resource := self.resource(key)) is not None:
             return list(resource_delegations(resource, self))
         job = self.job(key)
@@ -734,97 +751,102 @@ class View:
         return [need for version in versions for need in job_delegations(version.spec, self)]
 
     def last_use(self, key: str) -> Instant | None:
-        """When the key of a resource was used last, a few minutes late."""
+        """Return when an API key was last used, by resource key. It lags by a few minutes."""
         return self._state.last_uses.get(key)
 
     def ended_until(self, session: str) -> Instant:
-        """Until when sessions would have lasted that somebody ended by this name; 0 if none."""
+        """Return when the sessions revoked under this id would have expired, or 0 if none were."""
         return self._state.ended_sessions.get(session, 0)
 
     def identity(self, name: str) -> Identity | None:
-        """The single sign-on binding and last known groups of a user or service client."""
+        """Return the single sign-on binding and last known groups of a user or service client."""
         return self._state.identities.get(name)
 
     def identities(self) -> dict[str, Identity]:
-        """All single sign-on identities by name, oldest first."""
+        """Return all single sign-on identities by name, oldest first."""
         return self._state.identities.copy()
 
     def incidents(self) -> list[Incident]:
-        """The incidents that are not forgotten, in the order in which they began."""
+        """Return all stored incidents, in the order in which they were opened."""
         if not self._state.incidents:
             return []
         with self._lock:
             return list(self._state.incidents.values())
 
     def incident(self, identity: str) -> Incident | None:
-        """The incident with this id, unless it is forgotten."""
+        """Return the incident with this id, or None if it is no longer stored."""
         return self._state.incidents.get(identity)
 
     @property
     def audit_head(self) -> AuditHead | None:
-        """What was signed of the audit last."""
+        """The latest signed head of the audit log."""
         return self._state.audit_head
 
     @property
     def audit_signed(self) -> int:
-        """The entry by which it was signed; 0 where none was."""
+        """The index of the log entry that last signed the audit log, or 0 if none has."""
         return self._state.audit_signed
 
     def audit_checks(self) -> dict[str, AuditCheck]:
-        """The latest check of the audit log by each node, including former members."""
+        """Return each node's latest check of the audit log, including former members."""
         with self._lock:
             return dict(self._state.audit_checks)
 
     def member_ids(self) -> list[str]:
-        """The ids of the registered nodes that are still members."""
+        """Return the ids of the registered nodes that are still cluster members."""
         return [node.node for node in self._members(self._configured_members)]
 
     def erased(self) -> dict[str, str]:
-        """The names that were erased lately, by what stands in their place."""
+        """Return the recently erased names, by the pseudonym that replaced each."""
         with self._lock:
-            return {person: one.name for person, one in self._state.erased.items()}
+            return {person: erasure.name for person, erasure in self._state.erased.items()}
 
     def erased_at(self, person: str) -> Instant:
-        """When the name behind a pseudonym was erased; 0 if that was long ago or never."""
+        """Return when the name behind a pseudonym was erased, or 0 if long ago or never."""
         erased = self._state.erased.get(person)
         return erased.at if erased else 0
 
     def last_import(self, label: str) -> int:
-        """The index of the latest entry that may have imported executions under `label`."""
+        """Return the index of the latest log entry that may have imported runs under `label`."""
         return self._state.imports.get(label, self._state.imports_floor)
 
     def level(self, members: Collection[str] = ()) -> int:
-        """Up to which level of the log all nodes understand it; this build's while none is known.
+        """Return the highest log format level that all nodes support.
+
+        If no node is registered yet, return this build's level.
 
         Args:
-            members: the Raft addresses of the cluster. Where each of them is in the address book,
-                other entries of it are of nodes that are gone, and do not count. One that is not
-                there may be of the first release: a node that is new has no address book yet.
-                The default is the members in this node's configuration.
+            members: the Raft addresses of the cluster's members, by default from this node's
+                configuration. If all of them are registered, other registered nodes have left and
+                are ignored. An unregistered member may be running the first release, because a new
+                node has no node registrations yet.
         """
         members = members or self._configured_members
         least = min((node.level for node in self._members(members)), default=LEVEL)
         return min(least, RELEASED_LEVEL) if self._unheard(members) else least
 
     def older_than(self, level: int, members: Collection[str] = ()) -> list[str]:
-        """The members that may not understand a level; arguments as `level`."""
+        """Return the members that may not support a log format level.
+
+        `members` is as in `level`.
+        """
         older = [node.node for node in self._members(members) if node.level < level]
         return older + (self._unheard(members) if level > RELEASED_LEVEL else [])
 
     def _unheard(self, members: Collection[str]) -> list[str]:
-        """The members that are not in the address book; a cluster of one knows itself."""
+        """Return the members that have not registered. A single-node cluster has none."""
         if len(members) < 2:
             return []
-        known = {node.raft_address for node in self.nodes()}
-        return [address for address in members if address not in known]
+        registered = {node.raft_address for node in self.nodes()}
+        return [address for address in members if address not in registered]
 
     def _members(self, members: Collection[str]) -> list[NodeRegistered]:
-        nodes = self.nodes()  # no lock: the child that writes a snapshot asks
-        known = {node.raft_address for node in nodes}
-        if members and known.issuperset(members):
+        nodes = self.nodes()  # no lock: the child process that writes snapshots calls this
+        registered = {node.raft_address for node in nodes}
+        if members and registered.issuperset(members):
             return [node for node in nodes if node.raft_address in members]
         return nodes
 
     def nodes(self) -> list[NodeRegistered]:
-        """The address book."""
+        """Return the registered nodes with their addresses."""
         return list(self._state.nodes.values())

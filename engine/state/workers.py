@@ -1,7 +1,7 @@
-"""Workers: machines that run commands for the cluster, and the runs that wait for one.
+"""The state of workers, which run commands for the cluster, and of runs that wait for one.
 
-Runs are given out in fair turns: each namespace has its share by its weight, and in it each job has
-its turn. `engine/state/rules/workers.py` writes what is asked here.
+Runs are assigned by fair queueing: each namespace gets a share according to its weight, and the
+jobs within a namespace take turns.
 """
 
 from __future__ import annotations
@@ -25,19 +25,25 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 SILENCE_US: Final = 30 * SECOND_US
-"""A worker that was not heard of for so long loses what it runs."""
+"""How long a worker may be out of contact before it loses its runs."""
 FORGOTTEN_US: Final = 24 * 3600 * SECOND_US
-"""One that stays away for so long is none any more."""
+"""How long a worker may be out of contact before it is deregistered."""
 MISSED_US: Final = SILENCE_US
-"""Runs that waited for so long for a worker that is not there are worth an alarm."""
+"""How long runs may wait with no matching worker available before an alarm is raised."""
 
 
 class Worker(Record, frozen=True, kw_only=True):
-    """A worker: its process is known by its `session`, and whoever lets it in by `by`.
+    """A registered worker.
 
-    It runs `places` commands at once. `given` is what it got by its claim number `turn`, in case
-    the answer to that was lost. `is_lost`: it was silent for too long, and has what others can run
-    no more. Its key may run jobs of `namespaces`, or with `others` of all but those.
+    Attributes:
+        session: identifies the worker's process.
+        by: the caller that registered it.
+        places: the number of commands that it runs at once.
+        turn: the number of its latest claim.
+        given: the runs assigned by that claim, in case the response was lost.
+        is_lost: it was out of contact for too long, and lost the runs that other workers can run.
+        namespaces: the namespaces whose jobs its API key may run.
+        others: if set, the key may run jobs of all namespaces except `namespaces`.
     """
 
     name: str
@@ -56,25 +62,26 @@ class Worker(Record, frozen=True, kw_only=True):
 
     @property
     def scope(self) -> Places:
-        """The namespaces whose jobs it may run, as of its registration or latest claim."""
+        """The namespaces whose jobs the worker may run, as of its registration or latest claim."""
         return Places(frozenset(self.namespaces), self.others)
 
     @property
     def all_labels(self) -> frozenset[str]:
-        """Its labels, and the label that pins the entries of broadcasts to it."""
+        """The worker's labels, plus the label that pins broadcast entries to it."""
         return frozenset((*self.labels, PIN + self.name))
 
     def is_silent(self, at: Instant) -> bool:
-        """Whether it was not heard of for too long."""
+        """Return whether the worker has been out of contact for too long."""
         return at - self.heard_us > SILENCE_US
 
 
 @dataclass(slots=True)
 class Workers:
-    """The workers by their names, and the runs that wait for one.
+    """The registered workers by name, and the runs that are waiting for one.
 
-    `waiting` has these by the labels that they want, then by namespace and job. `turns` says when a
-    namespace has its next turn, on a clock that only turns move, and `turn` is the latest.
+    `waiting` holds the runs by their required labels, then by namespace and job. `turns` has each
+    namespace's next turn on a virtual clock that only advances with turns, and `turn` is the
+    clock's current value.
     """
 
     known: dict[str, Worker] = field(default_factory=dict)
@@ -86,7 +93,7 @@ class Workers:
 
 
 class Missed(NamedTuple):
-    """Runs that wait for a worker, and that none of those that are there may run."""
+    """A group of waiting runs that no available worker can run."""
 
     labels: str
     runs: int
@@ -94,7 +101,7 @@ class Missed(NamedTuple):
 
 
 def worker_words(labels: Collection[str]) -> str:
-    """What a run waits for.
+    """Describe the worker that a run with these labels is waiting for.
 
     >>> worker_words(("host=db1", "region=eu"))
     'a worker with host=db1, region=eu'
@@ -103,19 +110,19 @@ def worker_words(labels: Collection[str]) -> str:
 
 
 def lines_for(state: State, labels: Collection[str]) -> list[str]:
-    """What a worker with these labels may run of what waits, by the labels that it wants."""
-    own = frozenset(labels)
-    return [line for line in state.workers.waiting if _labels_in(line) <= own]
+    """Return the keys of the waiting-run queues that a worker with these labels can serve."""
+    worker_labels = frozenset(labels)
+    return [line for line in state.workers.waiting if _labels_in(line) <= worker_labels]
 
 
-def next_for(state: State, lines: Collection[str], places: Places) -> Execution | None:
-    """The run that is next for a worker, of these lines and namespaces."""
+def next_for(state: State, lines: Collection[str], namespaces: Places) -> Execution | None:
+    """Return the next run for a worker, from these queues and namespaces."""
     workers = state.workers
     best: tuple[float, dict[JobId, dict[ExecutionId, None]]] | None = None
     for line in lines:
         for namespace, jobs in workers.waiting.get(line, {}).items():
             turn = max(workers.turn, workers.turns.get(namespace, 0.0))
-            if namespace in places and (best is None or turn < best[0]):
+            if namespace in namespaces and (best is None or turn < best[0]):
                 best = turn, jobs
     if best is None:
         return None
@@ -124,46 +131,51 @@ def next_for(state: State, lines: Collection[str], places: Places) -> Execution 
 
 
 def runs_by_worker(executions: Iterable[Execution]) -> defaultdict[str, list[Execution]]:
-    """What each worker runs, of these."""
-    found: defaultdict[str, list[Execution]] = defaultdict(list)
-    for one in executions:
-        if one.lease and one.lease.worker:
-            found[one.lease.worker].append(one)
-    return found
+    """Group the given runs by the name of the worker that is running them."""
+    by_worker: defaultdict[str, list[Execution]] = defaultdict(list)
+    for execution in executions:
+        if execution.lease and execution.lease.worker:
+            by_worker[execution.lease.worker].append(execution)
+    return by_worker
 
 
 def forsaken(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[Execution]:
-    """What a silent worker runs and others can run, who are there; `runs` is all that it has.
+    """Return those of an unresponsive worker's `runs` that an available worker can take over.
 
-    What no other worker can run stays with it: if it was only cut off, its command goes on. An
-    entry of a broadcast is always lost, because its step must report that the worker disappeared.
+    A run that no other worker can run stays with it: if the worker was only disconnected, its
+    command continues. An entry of a broadcast is always lost, because its step must report that the
+    worker disappeared.
     """
     if not runs:
         return runs
-    there = [frozenset(one.labels) for one in state.workers.known.values() if not one.is_silent(at)]
+    available_labels = [
+        frozenset(worker.labels)
+        for worker in state.workers.known.values()
+        if not worker.is_silent(at)
+    ]
     return [
-        one
-        for one in runs
-        if pinned_worker(state, one)
-        or any(labels.issuperset(state.job_of(one).spec.labels) for labels in there)
+        run
+        for run in runs
+        if pinned_worker(state, run)
+        or any(labels.issuperset(state.job_of(run).spec.labels) for labels in available_labels)
     ]
 
 
 def silent(state: State, at: Instant) -> list[str]:
-    """The workers of whose silence something follows now."""
-    quiet = [one for one in state.workers.known.values() if one.is_silent(at)]
+    """Return the unresponsive workers that must now be marked lost, lose runs or be removed."""
+    quiet = [worker for worker in state.workers.known.values() if worker.is_silent(at)]
     runs = runs_by_worker(state.executions.values() if quiet else ())
     return [
-        one.name
-        for one in quiet
-        if not one.is_lost
-        or at - one.heard_us > FORGOTTEN_US
-        or forsaken(state, runs[one.name], at)
+        worker.name
+        for worker in quiet
+        if not worker.is_lost
+        or at - worker.heard_us > FORGOTTEN_US
+        or forsaken(state, runs[worker.name], at)
     ]
 
 
 def overdue(execution: Execution, at: Instant) -> str:
-    """Why an attempt under a lease is given up; empty while it is not."""
+    """Return why an attempt's lease has expired, or "" if it has not."""
     lease = execution.lease
     if lease is None or execution.status is not Status.RUNNING:
         return ""
@@ -176,7 +188,7 @@ def overdue(execution: Execution, at: Instant) -> str:
 
 
 def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
-    """The error for a workflow run or an accepted request that is past its timeout, or else ""."""
+    """Return the error for a workflow run or accepted request past its timeout, or else ""."""
     lease = execution.lease
     if lease is None or not 0 < lease.until_us < at:
         return ""
@@ -190,14 +202,16 @@ def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
 
 
 def missed(state: State, at: Instant, places: Places) -> Iterator[Missed]:
-    """What of some namespaces waits for workers that are not there."""
-    there = [worker.all_labels for worker in state.workers.known.values() if not worker.is_lost]
+    """Yield the groups of runs in these namespaces that no available worker can run."""
+    available_labels = [
+        worker.all_labels for worker in state.workers.known.values() if not worker.is_lost
+    ]
     for line, namespaces in state.workers.waiting.items():
         wants = _labels_in(line)
-        if any(wants <= labels for labels in there):
+        if any(wants <= labels for labels in available_labels):
             continue
-        mine = (jobs for namespace, jobs in namespaces.items() if namespace in places)
-        jobs = [runs for jobs in mine for runs in jobs.values()]
+        in_scope = (jobs for namespace, jobs in namespaces.items() if namespace in places)
+        jobs = [runs for jobs in in_scope for runs in jobs.values()]
         if not jobs:
             continue
         since_us = min(state.executions[next(iter(runs))].due_us for runs in jobs)

@@ -1,10 +1,12 @@
-"""Commands (intentions, imperative) and events (facts, past tense) of the replicated machine.
+"""The commands and events of the replicated state machine.
 
-Commands travel in the log and are versioned by `Entry`; events are recomputed by every node and
-never leave it, except as rows of its history. All instants are microseconds UTC.
+A command is a request, named in the imperative. Commands are stored in the Raft log and versioned
+by `Entry`. An event is a fact that follows from a command, named in the past tense. Every node
+computes the events itself, and they only leave the node as rows of its history. All instants are in
+microseconds, UTC.
 
-Each subject is a module of this package; what it does is a module of `engine/state/rules`. What
-other rooms must know of a command or an event, it says of itself.
+There is one module per subject, with a matching module of state machine rules. Each command and
+event declares what other packages need to know about it.
 """
 
 from __future__ import annotations
@@ -25,70 +27,82 @@ from engine.state.replicas import Notes
 
 
 class Command(Record, frozen=True, kw_only=True):
-    """Base of all that may stand in the log."""
+    """Base class of all commands that can be written to the Raft log."""
 
     ABOUT: ClassVar[str] = ""
-    """The field that names what it is about, for the audit."""
+    """The name of the field that identifies the command's subject in the audit log."""
     LEVEL: ClassVar[int] = 0
-    """It is proposed once all nodes have this level."""
+    """The log format level that all nodes must support before the command is proposed."""
     FEATURE: ClassVar[str] = ""
-    """What needs that level, for people."""
+    """A human-readable name of the feature that needs the command's log format level."""
     IS_AUTOMATIC: ClassVar[bool] = False
-    """The cluster proposes it by itself, and no person does: it is not audited."""
+    """Whether only the cluster itself proposes the command. Such commands are not audited."""
     IS_TIMED: ClassVar[bool] = False
-    """It says when something is due: refused where the clock that it goes by was wrong."""
+    """Whether the command contains due times. It is refused if they came from a wrong clock."""
     MOVES_JOBS: ClassVar[bool] = False
-    """It changes when jobs are due: it waits until all are aimed after a wrong time."""
+    """Whether the command changes when jobs are due.
+
+    After a clock correction, such a command waits until all jobs have been rescheduled.
+    """
     NEEDS: ClassVar[str] = ""
-    """The permission that a person needs for it; only the cluster proposes one without."""
+    """The permission that a user needs for the command. If empty, only the cluster proposes it."""
     JOB: ClassVar[str] = ""
-    """The field that names the job in whose namespace that is; else it is about the cluster."""
+    """The name of the field that holds the job in whose namespace the permission is needed.
+
+    If empty, the permission is needed for the whole cluster.
+    """
 
     @property
     def about(self) -> str:
-        """What it is about, in one word."""
+        """The name or id of the command's subject, for the audit log."""
         return str(attrgetter(self.ABOUT)(self)) if self.ABOUT else ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """What whoever proposes it must be permitted."""
+        """Return the permissions that the caller needs to propose this command."""
         if self.JOB:
             return on_job(self.NEEDS, known.job(attrgetter(self.JOB)(self)))
         return [Need(self.NEEDS)]
 
     def gives(self, known: Known) -> Iterable[Gift]:
-        """What others get by it: whoever proposes it must have that, too."""
+        """Return the access that this command grants to others, which the caller must have too."""
         return ()
 
     def needed(self) -> tuple[int, str]:
-        """The level that it needs, and what of it needs that level; 0 and "" where none does."""
+        """Return the log format level that this command needs and the feature that needs it.
+
+        Return 0 and "" if it works at every level.
+        """
         return self.LEVEL, self.FEATURE
 
 
 class Event(Record, frozen=True, kw_only=True):
-    """Base of all facts."""
+    """Base class of all events, which are the facts that result from commands."""
 
     KINDS: ClassVar[tuple[str, ...]] = ()
-    """By what those who follow events choose it; without any they are not shown it."""
+    """The kinds by which event stream clients select this event. If empty, they never see it."""
     LISTS_JOBS: ClassVar[bool] = False
-    """Jobs are listed differently after it."""
+    """Whether the event changes the job listing."""
     RESCHEDULES: ClassVar[bool] = False
-    """Fire times that were planned before it may not hold."""
+    """Whether the event may invalidate fire times that were planned before it."""
 
     def shown(self, reading: Reading) -> Document:
-        """What its followers read, where it has `KINDS`."""
+        """Return the document that event stream clients receive. Required if `KINDS` is set."""
         raise NotImplementedError
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Accepted:
-    """The command took effect; `value` names what came of it (ids, a version)."""
+    """The result of a command that took effect.
+
+    `value` is its outcome, such as an id or version.
+    """
 
     value: Any = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rejected:
-    """The command changed nothing; `code` is one of the contract's error codes."""
+    """The result of a command that changed nothing. `code` is one of the API's error codes."""
 
     code: str
     message: str
@@ -100,11 +114,13 @@ Result: TypeAlias = Accepted | Rejected
 
 
 class Origin(Value, frozen=True, kw_only=True):
-    """What the audit knows of a person's command beside it.
+    """Audit metadata that accompanies a user's command.
 
-    `address` is where the call came from, `namespace` the one that it is about, if it is one.
-    `salt` is random, so that the proof of the audit tells nothing of what was erased beside it.
-    `notes` say what the command writes is in other regions, where it comes from one.
+    Attributes:
+        address: the network address that the request came from.
+        namespace: the namespace that the command concerns, if there is exactly one.
+        salt: a random value, so that an audit proof reveals nothing about erased data.
+        notes: for a command replicated from another region, how other regions know what it writes.
     """
 
     address: str = ""
@@ -118,7 +134,7 @@ NO_ORIGIN: Final = Origin()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Committed:
-    """One applied entry, as every subscriber on every node sees it, in log order."""
+    """An applied log entry, as every subscriber on every node receives it, in log order."""
 
     index: int
     at: Instant
@@ -128,14 +144,14 @@ class Committed:
     events: tuple[Event, ...]
     result: Result
     repeated: bool = False
-    """Whether the request was answered before: this entry changed nothing."""
+    """Whether the entry repeats an earlier request, and therefore changed nothing."""
     origin: Origin = NO_ORIGIN
     person: str = ""
-    """By what the audit knows the actor; empty where the entry has no salt."""
+    """The actor's pseudonym in the audit log. Empty if the entry has no salt."""
     watched: tuple[str, ...] = ()
-    """Types of events that the history writes down as well, since somebody wants them."""
+    """Additional event types that the history records because a subscription wants them."""
 
 
 import_all(__name__, __path__)
-COMMANDS: Final = {one.__name__: one for one in Command.__subclasses__()}
-EVENTS: Final = {one.__name__: one for one in Event.__subclasses__()}
+COMMANDS: Final = {command_type.__name__: command_type for command_type in Command.__subclasses__()}
+EVENTS: Final = {event_type.__name__: event_type for event_type in Event.__subclasses__()}

@@ -1,4 +1,4 @@
-"""The audit: what was refused or read beside the log, its signed heads, and whom it forgets."""
+"""Commands and events of the audit log: refusals, secret use, signed heads and erasure."""
 
 from __future__ import annotations
 
@@ -10,13 +10,16 @@ from engine.proof.head import AuditHead
 from engine.state.messages import Command, Event
 
 CONTRADICTION: Final = "contradiction"
-"""The finding that a node's hash tree does not extend the latest signed head."""
+"""The audit finding that a node's hash tree does not extend the latest signed head."""
 PSEUDONYM: Final = "<erased>"
-"""Stands for the pseudonym in a `RedactedCopy`, which is made before the pseudonym is known."""
+"""Placeholder for the pseudonym in a `RedactedCopy`, which is made before that is known."""
 
 
 class RedactedCopy(Value, frozen=True, kw_only=True):
-    """The contents of a blanked record without the person; `detail` and `changes` are JSON."""
+    """A copy of an erased audit record without the person's data.
+
+    `detail` and `changes` are JSON.
+    """
 
     namespace: str
     target: str
@@ -26,9 +29,10 @@ class RedactedCopy(Value, frozen=True, kw_only=True):
 
 
 class Attempt(Value, frozen=True, kw_only=True):
-    """What somebody was refused, or a node read, so many times from `first_us` to `last_us`.
+    """A refused request, or a node's read of a secret, as recorded in the audit log.
 
-    `code` says why it was refused, empty where it was not; `permission` what was missing.
+    It occurred `times` times from `first_us` to `last_us`. `code` is the reason for the refusal, or
+    empty if it was not refused. `permission` is the permission that was missing.
     """
 
     action: str
@@ -45,20 +49,20 @@ class Attempt(Value, frozen=True, kw_only=True):
 
 
 class NoteAttempts(Command, frozen=True, kw_only=True):
-    """Note in the audit what is no command: refused calls, and secrets that were used."""
+    """Record audited actions that are not commands: refused requests and uses of secrets."""
 
     LEVEL = 3
-    FEATURE = "the audit of refusals"
+    FEATURE = "auditing refused requests"
     IS_AUTOMATIC = True
 
     attempts: tuple[Attempt, ...]
 
 
 class SignAudit(Command, frozen=True, kw_only=True):
-    """The leader of `epoch` has signed the audit as it is."""
+    """Record the leader's signature of the current audit log head, made in `epoch`."""
 
     LEVEL = 3
-    FEATURE = "signed heads of the audit"
+    FEATURE = "signed audit log heads"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -68,9 +72,9 @@ class SignAudit(Command, frozen=True, kw_only=True):
 class AuditCheck(Value, frozen=True, kw_only=True):
     """The result of a node's latest check of its own audit log.
 
-    `root` is that of its first `size` records. `problem` says why the log does not verify, and
-    `findings` identify what is wrong. `alarm` is the first problem since the last resolution, and
-    `accepted` are the findings that this resolution covered.
+    `root` is the root hash of the log's first `size` records. `problem` says why the log does not
+    verify, and `findings` identify what is wrong. `alarm` is the first problem since an alarm was
+    last resolved, and `accepted` are the findings which that resolution covered.
     """
 
     node: str
@@ -83,7 +87,7 @@ class AuditCheck(Value, frozen=True, kw_only=True):
 
 
 class ReportAuditCheck(Command, frozen=True, kw_only=True):
-    """A node reports the result of checking its audit log."""
+    """Report the result of a node's check of its own audit log."""
 
     LEVEL = 4
     FEATURE = "cluster-wide audit alarms"
@@ -93,7 +97,7 @@ class ReportAuditCheck(Command, frozen=True, kw_only=True):
 
 
 class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
-    """Close all audit alarms; `restart_signing` also gives up the signatures made so far.
+    """Close all audit alarms. `restart_signing` also discards the signatures made so far.
 
     `accepted` has the fields of each `Blank` that is attributed to an earlier release's erasure.
     """
@@ -110,9 +114,10 @@ class ResolveAuditAlarm(Command, frozen=True, kw_only=True):
 class ErasePerson(Command, frozen=True, kw_only=True):
     """Erase the name and addresses of a person who is no longer a user.
 
-    From level 4 on, it changes only the audit records that it lists: it removes the actor from
-    the records of the pseudonyms in `people`, and the contents from the ids in `records`. It
-    adds `copies` of those contents, which were made when `previous` was the latest pseudonym.
+    From log format level 4 on, only the listed audit records change. The actor is removed from the
+    records of the pseudonyms in `people`, and the contents are removed from the records whose ids
+    are in `records`. The command adds `copies` of those contents, which were made when `previous`
+    was the latest pseudonym.
     """
 
     LEVEL = 3
@@ -126,12 +131,11 @@ class ErasePerson(Command, frozen=True, kw_only=True):
     previous: str = ""
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`."""
         return 4 if self.people or self.records else self.LEVEL, self.FEATURE
 
 
 class AttemptsNoted(Event, frozen=True, kw_only=True):
-    """These were noted; `people` has what stands for the actor of each."""
+    """Refusals or secret uses were audited. `people` has the pseudonym of each one's actor."""
 
     attempts: tuple[Attempt, ...]
     people: tuple[str, ...]
@@ -161,7 +165,10 @@ class AuditAlarmResolved(Event, frozen=True, kw_only=True):
 
 
 class PersonErased(Event, frozen=True, kw_only=True):
-    """The pseudonym `person` replaces a name. Below level 4, `people` is None."""
+    """A person's name was replaced by the pseudonym `person`.
+
+    Below log format level 4, `people` is None.
+    """
 
     LISTS_JOBS = True
 

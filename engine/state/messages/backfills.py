@@ -1,4 +1,4 @@
-"""Backfills: past fire times of a job, run in order."""
+"""Commands and events of backfills, which run a job's past fire times in order."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from engine.state.reading import Reading
 
 
 class StartBackfill(Command, frozen=True, kw_only=True):
-    """Run past fire times of a job, from the backfill's cursor on.
+    """Start running a job's past fire times, beginning at the backfill's cursor.
 
-    They are those of the job's `generation`, as in `EnableJob`.
+    The fire times were computed for the job's schedule `generation`, as in `EnableJob`.
     """
 
     ABOUT = "backfill.job_id"
@@ -29,12 +29,12 @@ class StartBackfill(Command, frozen=True, kw_only=True):
     generation: int = 0
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`: more where it names the generation."""
+        """Return the required log format level, which is higher if `generation` is set."""
         return BY_GENERATION if self.generation else (self.LEVEL, self.FEATURE)
 
 
 class BeginBackfill(Command, frozen=True, kw_only=True):
-    """Begin a backfill's next fire times: each with the one that follows it."""
+    """Start runs for a backfill's next fire times, each paired with the one that follows it."""
 
     ABOUT = "id"
     IS_AUTOMATIC = True
@@ -46,7 +46,7 @@ class BeginBackfill(Command, frozen=True, kw_only=True):
 
 
 class CancelBackfill(Command, frozen=True, kw_only=True):
-    """Begin no more of a backfill."""
+    """Cancel a backfill, so that it starts no more runs."""
 
     ABOUT = "id"
     LEVEL = 1
@@ -55,43 +55,43 @@ class CancelBackfill(Command, frozen=True, kw_only=True):
     id: str
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where its job is."""
-        jobs = (known.job(one.job_id) for one in known.backfills() if one.id == self.id)
+        """Require `backfill:delete` in the namespace of the backfill's job."""
+        jobs = (
+            known.job(backfill.job_id) for backfill in known.backfills() if backfill.id == self.id
+        )
         yield from on_job("backfill:delete", next(jobs, None))
 
 
 class BackfillStarted(Event, frozen=True, kw_only=True):
-    """A backfill is running."""
+    """A backfill has started."""
 
     KINDS = ("backfill",)
 
     backfill: Backfill
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return _progress(self.backfill, reading)
 
 
 class BackfillAdvanced(Event, frozen=True, kw_only=True):
-    """A fire time more of a backfill was begun; followed by its `ExecutionAdded`."""
+    """A backfill started one more fire time. The run's `ExecutionAdded` event follows."""
 
     id: str
     next_us: Instant | None
 
 
 class BackfillEnded(Event, frozen=True, kw_only=True):
-    """A backfill begins no more before all of it was run."""
+    """A backfill was stopped before all of its fire times had run."""
 
     KINDS = ("backfill",)
 
     backfill: Backfill
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return _progress(self.backfill, reading)
 
 
 def _progress(backfill: Backfill, reading: Reading) -> Document:
-    said = f"{backfill.total:,} fire times, {backfill.begun:,} begun: {backfill.state}"
-    said += f", {backfill.reason}" if backfill.reason else ""
-    return reading.by_person("backfill", said) | reading.job(backfill.job_id)
+    description = f"{backfill.total:,} fire times, {backfill.begun:,} begun: {backfill.state}"
+    description += f", {backfill.reason}" if backfill.reason else ""
+    return reading.by_person("backfill", description) | reading.job(backfill.job_id)

@@ -1,15 +1,15 @@
-"""Backups: how far each is, and what people ask of them."""
+"""Commands and events of backups: progress reports and requests for a snapshot."""
 
 from __future__ import annotations
 
 from engine.model.archived import Archived
 from engine.state.messages import Command, Event
 
-FEATURE = "backups while the cluster runs"
+FEATURE = "online backups"
 
 
 class NoteBackup(Command, frozen=True, kw_only=True):
-    """A backup has so much; when somebody asked for it, the log knows better."""
+    """Record a backup's progress. The time of a user's request in the state is preserved."""
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -21,7 +21,7 @@ class NoteBackup(Command, frozen=True, kw_only=True):
 
 
 class AskBackup(Command, frozen=True, kw_only=True):
-    """Copy the state now."""
+    """Request an immediate backup of the cluster's state."""
 
     ABOUT = "backup"
     LEVEL = 3
@@ -32,7 +32,7 @@ class AskBackup(Command, frozen=True, kw_only=True):
 
 
 class BackupNoted(Event, frozen=True, kw_only=True):
-    """A backup is known otherwise."""
+    """The recorded status of a backup has changed."""
 
     backup: str
     archived: Archived

@@ -1,4 +1,4 @@
-"""Calendars: the days on which jobs do not run."""
+"""Commands and events of calendars, which list the days on which jobs do not run."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from engine.state.reading import Reading
 
 
 class SaveCalendar(Command, frozen=True, kw_only=True):
-    """Keep a calendar; `if_version` as in `SaveQuery`.
+    """Create or update a calendar. `if_version` works as in `SaveQuery`.
 
-    `moved` has each job that observes it: its id, its generation, and its next fire time by the
-    calendar as it will be; `superseded` is as in `UpdateJob`, of these jobs.
+    `moved` lists each job that uses the calendar, with its id, its generation and its next fire
+    time under the new calendar. `superseded` applies to these jobs as in `UpdateJob`.
     """
 
     ABOUT = "calendar.name"
@@ -32,7 +32,7 @@ class SaveCalendar(Command, frozen=True, kw_only=True):
 
 
 class DeleteCalendar(Command, frozen=True, kw_only=True):
-    """Forget a calendar that no job observes."""
+    """Delete a calendar that no job uses."""
 
     ABOUT = "name"
     LEVEL = 1
@@ -43,7 +43,7 @@ class DeleteCalendar(Command, frozen=True, kw_only=True):
 
 
 class CalendarSaved(Event, frozen=True, kw_only=True):
-    """A calendar is new or has a version more; its observers fire by it, next at these times."""
+    """A calendar was created or updated. `moved` has its jobs and their next fire times."""
 
     KINDS = ("calendar",)
     LISTS_JOBS = True
@@ -53,14 +53,13 @@ class CalendarSaved(Event, frozen=True, kw_only=True):
     moved: tuple[tuple[Job, Instant | None], ...]
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.calendar.name} saved, version {self.calendar.version}"
-        said += f"; {len(self.moved)} jobs observe it" if self.moved else ""
-        return reading.by_person("calendar", said)
+        description = f"{self.calendar.name} saved, version {self.calendar.version}"
+        description += f"; {len(self.moved)} jobs observe it" if self.moved else ""
+        return reading.by_person("calendar", description)
 
 
 class CalendarDeleted(Event, frozen=True, kw_only=True):
-    """A calendar is gone."""
+    """A calendar was deleted."""
 
     KINDS = ("calendar",)
     RESCHEDULES = True
@@ -68,5 +67,4 @@ class CalendarDeleted(Event, frozen=True, kw_only=True):
     name: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("calendar", f"{self.name} deleted")

@@ -1,4 +1,4 @@
-"""Callers: when their keys were used, which sessions they ended, and their identities."""
+"""Commands and events about callers: API key usage, ended sessions and SSO identities."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from engine.state.messages import Command, Event
 
 
 class NoteUses(Command, frozen=True, kw_only=True):
-    """Keys were used: when last, by the key of each in the cluster's resources."""
+    """Record when API keys were last used. `used` is keyed by each API key's resource key."""
 
     LEVEL = 3
-    FEATURE = "keys of the cluster"
+    FEATURE = "API keys stored in the cluster"
     IS_AUTOMATIC = True
 
     used: dict[str, Instant]
 
 
 class EndSession(Command, frozen=True, kw_only=True):
-    """Let nobody in by a session any more, which would last until `ends_us`.
+    """Revoke a login session that would otherwise last until `ends_us`.
 
-    It has a digest of the person before a `/`, and behind it when it began, or `*` for all of them
-    that would last no longer.
+    `session` is a digest of the user, a `/` and the session's start time. A `*` instead of the
+    start time revokes all of the user's sessions that expire no later than `ends_us`.
     """
 
     LEVEL = 3
@@ -34,25 +34,25 @@ class EndSession(Command, frozen=True, kw_only=True):
     ends_us: Instant
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: whoever has it may end it."""
+        """Require no permission, because anyone who holds a session may end it."""
         return ()
 
 
 class UsesNoted(Event, frozen=True, kw_only=True):
-    """Keys were used last at these times."""
+    """The last-used times of API keys were recorded."""
 
     used: dict[str, Instant]
 
 
 class SessionEnded(Event, frozen=True, kw_only=True):
-    """A session lets nobody in any more."""
+    """A login session was revoked and can no longer be used."""
 
     session: str
     ends_us: Instant
 
 
 class RecordIdentity(Command, frozen=True, kw_only=True):
-    """Store a caller's single sign-on binding and groups, if `previous` is still what is stored."""
+    """Store a caller's single sign-on binding and groups, if `previous` is still current."""
 
     LEVEL = 4
     FEATURE = "single sign-on bindings"
@@ -64,7 +64,7 @@ class RecordIdentity(Command, frozen=True, kw_only=True):
 
 
 class IdentityRecorded(Event, frozen=True, kw_only=True):
-    """A caller was bound, or presented different groups."""
+    """A caller was bound to a single sign-on identity, or presented different groups."""
 
     name: str
     identity: Identity

@@ -1,4 +1,7 @@
-"""Canaries: a new version takes a share of a job's runs until it is promoted or taken back."""
+"""Commands and events of canary rollouts.
+
+A job's new version takes a share of its runs until it is promoted or rolled back.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,10 @@ from engine.state.reading import Reading, of_job
 
 
 class EndCanary(Command, frozen=True, kw_only=True):
-    """Give all runs to the new version, or make the version before the newest again.
+    """End a canary by promoting the new version or by rolling back to the previous one.
 
-    Refused where `version` is not the one that is tried: what was decided of another is no answer.
+    Refused if `version` is not the canary's version, because a decision about one version must not
+    apply to another.
     """
 
     ABOUT = "job_id"
@@ -28,15 +32,15 @@ class EndCanary(Command, frozen=True, kw_only=True):
     reason: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`."""
         job = known.job(self.job_id)
         return _rollout_needs(job, known) if self.is_promoted else on_job("job:update", job)
 
 
 class RaiseCanary(Command, frozen=True, kw_only=True):
-    """Have the new version take its next share, that of the step of this number, from 0.
+    """Raise a canary's share of runs to that of rollout step `step`, counted from 0.
 
-    Refused where another step comes next: who raises it twice, or with others, raises it once.
+    Refused if a different step is next, so that repeated or concurrent requests raise the share
+    only once.
     """
 
     ABOUT = "job_id"
@@ -49,19 +53,18 @@ class RaiseCanary(Command, frozen=True, kw_only=True):
     reason: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`."""
         return _rollout_needs(known.job(self.job_id), known)
 
 
 def _rollout_needs(job: Job | None, known: Known) -> Iterable[Need]:
-    """Giving more runs to the new version needs the same permissions as writing it."""
+    """Yield the permissions to give a canary more runs: the same as for writing its version."""
     yield from on_job("job:update", job)
     if job is not None:
         yield from of_target(job.spec, known.asked(job).spec)
 
 
 class CanaryBegan(Event, frozen=True, kw_only=True):
-    """A new version takes a share of the runs."""
+    """A canary began: a job's new version now takes a share of its runs."""
 
     KINDS = ("canary",)
 
@@ -69,12 +72,11 @@ class CanaryBegan(Event, frozen=True, kw_only=True):
     canary: Canary
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("canary", self.canary.words) | of_job(self.job)
 
 
 class CanaryRaised(Event, frozen=True, kw_only=True):
-    """The new version takes a larger share of the runs."""
+    """A canary's new version now takes a larger share of the job's runs."""
 
     KINDS = ("canary",)
 
@@ -83,13 +85,12 @@ class CanaryRaised(Event, frozen=True, kw_only=True):
     reason: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = self.canary.words + (f": {self.reason}" if self.reason else "")
-        return reading.by_person("canary", said) | of_job(self.job)
+        description = self.canary.words + (f": {self.reason}" if self.reason else "")
+        return reading.by_person("canary", description) | of_job(self.job)
 
 
 class CanaryEnded(Event, frozen=True, kw_only=True):
-    """One version takes all runs again."""
+    """A canary was promoted or rolled back, so one version takes all runs again."""
 
     KINDS = ("canary",)
 
@@ -99,11 +100,12 @@ class CanaryEnded(Event, frozen=True, kw_only=True):
     reason: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("canary", self.said) | of_job(self.job)
 
     @property
     def said(self) -> str:
-        """What came of it, and why."""
-        what = "promoted" if self.is_promoted else f"rolled back to version {self.canary.base}"
-        return f"version {self.canary.version} {what}" + (f": {self.reason}" if self.reason else "")
+        """A description of how the canary ended and why."""
+        outcome = "promoted" if self.is_promoted else f"rolled back to version {self.canary.base}"
+        return f"version {self.canary.version} {outcome}" + (
+            f": {self.reason}" if self.reason else ""
+        )

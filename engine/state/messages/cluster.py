@@ -1,4 +1,4 @@
-"""The cluster: its leader, its starts, and how each node is reached."""
+"""Commands and events about the cluster: leadership, startup and node addresses."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from engine.state.messages import Command, Event
 from engine.state.reading import Reading, summary
 
 CERTIFICATE_LEVEL: Final = 3
-"""From this level on nodes keep each other's certificates."""
+"""The log format level from which nodes store each other's TLS certificates."""
 
 
 class ClaimLeadership(Command, frozen=True, kw_only=True):
-    """The elected node asks to be the owner; the entry's index becomes its epoch."""
+    """Claim scheduling for a newly elected leader. The entry's index becomes its epoch."""
 
     ABOUT = "node"
     IS_AUTOMATIC = True
@@ -24,9 +24,10 @@ class ClaimLeadership(Command, frozen=True, kw_only=True):
 
 
 class RegisterNode(Command, frozen=True, kw_only=True):
-    """A node tells how it is reached, and up to which level it understands the log.
+    """Register a node's addresses and the highest log format level that it supports.
 
-    `certificate` is what its REST API shows, as PEM; where there is none, that speaks plain HTTP.
+    `certificate` is the PEM certificate of the node's REST API. If it is empty, the API uses plain
+    HTTP.
     """
 
     ABOUT = "node"
@@ -41,9 +42,10 @@ class RegisterNode(Command, frozen=True, kw_only=True):
 
 
 class ReportNodeStart(Command, frozen=True, kw_only=True):
-    """A node that started at `started_us` has joined the cluster; sent only if `jobs` has any.
+    """Report that a node which started at `started_us` has joined the cluster.
 
-    `jobs` are the `@reboot` jobs, and `quorum` is the size of a majority of the nodes.
+    `jobs` are the `@reboot` jobs; the command is only sent if there are any. `quorum` is the size
+    of a majority of the nodes.
     """
 
     ABOUT = "node"
@@ -58,13 +60,13 @@ class ReportNodeStart(Command, frozen=True, kw_only=True):
 
 
 class Barrier(Command, frozen=True, kw_only=True):
-    """Changes nothing; its answer proves that everything before it is applied."""
+    """A no-op command whose result proves that all earlier log entries have been applied."""
 
     IS_AUTOMATIC = True
 
 
 class LeadershipClaimed(Event, frozen=True, kw_only=True):
-    """`node` owns scheduling from here on, under `epoch`."""
+    """A node became the leader, and schedules jobs from now on under `epoch`."""
 
     KINDS = ("leader",)
 
@@ -72,13 +74,12 @@ class LeadershipClaimed(Event, frozen=True, kw_only=True):
     epoch: int
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.node} leads, epoch {self.epoch}"
-        return summary("leader", said) | {"node_id": self.node}
+        description = f"{self.node} leads, epoch {self.epoch}"
+        return summary("leader", description) | {"node_id": self.node}
 
 
 class NodeRegistered(Event, frozen=True, kw_only=True):
-    """`node` is reached at these addresses and understands the log up to this level."""
+    """A node registered its addresses and the highest log format level that it supports."""
 
     KINDS = ("node",)
 
@@ -90,13 +91,12 @@ class NodeRegistered(Event, frozen=True, kw_only=True):
     certificate: str = ""
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.node} is reached at {self.http_address}, version {self.version}"
-        return summary("node", said) | {"node_id": self.node}
+        description = f"{self.node} is reached at {self.http_address}, version {self.version}"
+        return summary("node", description) | {"node_id": self.node}
 
 
 class NodeStarted(Event, frozen=True, kw_only=True):
-    """`node` was starting, and not yet serving, from `started_us` to `joined_us`."""
+    """A node joined the cluster. It was starting, not serving, from `started_us` to `joined_us`."""
 
     node: str
     started_us: Instant

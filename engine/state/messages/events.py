@@ -1,4 +1,7 @@
-"""Events that start jobs: taken by any node, and started by the leader."""
+"""Commands and events of event triggers.
+
+Any node accepts incoming events, and the leader starts their runs.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +15,15 @@ from engine.state.messages import Command, Event
 
 
 class TakenEvent(NamedTuple):
-    """An event that passed the filter of a trigger.
+    """An incoming event that passed a trigger's filter.
 
-    `intake` is the number of that one's, `mark` stands for the event there, and `key` is the value
-    by which events belong together. `run` is the id of the run if the event is its first. Of a
-    sequence `fits` has a bit for each step that it may be, and one more if it calls that off.
+    Attributes:
+        intake: the index of the trigger in the command's `intakes`.
+        mark: the event's fingerprint for that trigger.
+        run: the id to give the run if this is the first event of its batch.
+        key: the value by which events are grouped.
+        fits: for a sequence, one bit for each step that the event matches, and one more bit if the
+            event cancels the sequence.
     """
 
     intake: int
@@ -28,7 +35,10 @@ class TakenEvent(NamedTuple):
 
 
 class LeftEvent(NamedTuple):
-    """An event that starts nothing by itself, and why; with a `mark` it counts once, too."""
+    """An incoming event that starts no run by itself, with the reason.
+
+    If it has a fingerprint in `mark`, it is deduplicated like an accepted event.
+    """
 
     intake: int
     event: str
@@ -37,10 +47,13 @@ class LeftEvent(NamedTuple):
 
 
 class TakeEvents(Command, frozen=True, kw_only=True):
-    """Events for triggers, each once; `known_upto` as in `TriggerJob`."""
+    """Accept incoming events for triggers, each at most once.
+
+    `known_upto` works as in `TriggerJob`.
+    """
 
     LEVEL = 3
-    FEATURE = "events that start jobs"
+    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     intakes: tuple[Intake, ...]
@@ -50,20 +63,21 @@ class TakeEvents(Command, frozen=True, kw_only=True):
 
 
 class HearJobs(Command, frozen=True, kw_only=True):
-    """The ends of jobs up to the entry `upto` were given to triggers."""
+    """Record that job completions up to log index `upto` have been passed to triggers."""
 
     LEVEL = 3
-    FEATURE = "events that start jobs"
+    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     upto: int
 
 
 class ReadyBatch(NamedTuple):
-    """A batch whose run may start, if it still has so many events, and what that run sends.
+    """An event batch whose run may start, provided that it still has `events` events.
 
-    With an `error` it fails at once: its job asks for something that the events do not have. A
-    workflow has `inputs` instead of a change. `version` is that of the job by which they were made.
+    `change` is what the run sends; a workflow has `inputs` instead. `version` is the job version
+    from which they were built. If `error` is set, the run fails immediately, because its job refers
+    to data that the events do not contain.
     """
 
     id: ExecutionId
@@ -75,10 +89,10 @@ class ReadyBatch(NamedTuple):
 
 
 class StartBatches(Command, frozen=True, kw_only=True):
-    """Start the runs of batches that are due, as far as their jobs allow."""
+    """Start the runs of event batches that are due, as far as their jobs allow."""
 
     LEVEL = 3
-    FEATURE = "events that start jobs"
+    FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -86,9 +100,10 @@ class StartBatches(Command, frozen=True, kw_only=True):
 
 
 class EventsTaken(Event, frozen=True, kw_only=True):
-    """A batch is new or has more events: `events`, by the entry `index`.
+    """The log entry `index` created an event batch or added `events` to it.
 
-    Others may join it while it `grows`; the next one starts not before `next_us`, if that is set.
+    More events may join the batch while `grows` is true. If `next_us` is set, the next batch does
+    not start before then.
     """
 
     batch: EventBatch
@@ -100,7 +115,7 @@ class EventsTaken(Event, frozen=True, kw_only=True):
 
 
 class EventsLeft(Event, frozen=True, kw_only=True):
-    """A trigger started nothing by these events; `job` is None where there is none."""
+    """A trigger received events that started no run. `job` is None if there is no such job."""
 
     trigger: str
     job: Job | None
@@ -109,7 +124,10 @@ class EventsLeft(Event, frozen=True, kw_only=True):
 
 
 class SequenceMoved(Event, frozen=True, kw_only=True):
-    """What there is of a sequence at a place, until an instant; nothing where that is 0."""
+    """The partial match of an event sequence changed for the grouping key `place`.
+
+    The match expires at `until_us`. A value of 0 removes it.
+    """
 
     place: str
     until_us: Instant
@@ -117,12 +135,12 @@ class SequenceMoved(Event, frozen=True, kw_only=True):
 
 
 class JobsHeard(Event, frozen=True, kw_only=True):
-    """No leader looks again for ends of jobs up to an entry."""
+    """Job completions up to log index `upto` were passed to triggers and are not read again."""
 
     upto: int
 
 
 class BatchLeft(Event, frozen=True, kw_only=True):
-    """A batch waits no more: its run follows, or its job or trigger is gone."""
+    """An event batch stopped waiting: its run starts, or its job or trigger was deleted."""
 
     id: ExecutionId

@@ -1,4 +1,4 @@
-"""Executions: from a fire time to an end."""
+"""Commands and events for the life cycle of a run, from its fire time to its end."""
 
 from __future__ import annotations
 
@@ -22,11 +22,16 @@ from engine.state.reading import Reading, length, of_job, short, summary
 class TriggerJob(Command, frozen=True, kw_only=True):
     """Run a job now, outside its schedule.
 
-    `known_upto` is the entry up to which the proposer's history has no such run, 0 where nobody
-    looked: refused where the answer to the same request may have been forgotten since. A workflow
-    runs with `inputs`, and resumes another run with `checkpoint`, or below level 4 with the step
-    outputs in `kept`. `force` allows a second resume. `version` is the one to run of a job that
-    tries a new one; 0 is the one before.
+    Attributes:
+        known_upto: the log index up to which the proposer's history has no such run, or 0 if it was
+            not checked. The command is refused if the result of the same request may have been
+            forgotten since then.
+        inputs: the inputs of a workflow.
+        checkpoint: the point from which a workflow resumes another run.
+        kept: the step outputs to resume from, used instead of `checkpoint` below log format level
+            4.
+        force: allows a run to be resumed a second time.
+        version: the version to run if the job has a canary; 0 means the stable version.
     """
 
     ABOUT = "job_id"
@@ -45,7 +50,6 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     force: bool = False
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`."""
         if self.checkpoint:
             return 4, "resuming a fan-out or a sub-workflow"
         if self.traceparent:
@@ -53,11 +57,11 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         if self.change and change_has_escapes(self.change):
             return 4, "literal text that looks like a secret reference"
         if self.version:
-            return 3, "a version that is tried"
-        return (3, "inputs of workflows") if self.inputs or self.kept else (0, "")
+            return 3, "running a canary version"
+        return (3, "workflow inputs") if self.inputs or self.kept else (0, "")
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: to run again what ran is a permission of its own."""
+        """Yield the permissions to start the run. A replay needs a permission of its own."""
         job = known.job(self.job_id)
         yield from on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
@@ -68,7 +72,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
 
 
 class CancelExecution(Command, frozen=True, kw_only=True):
-    """End an open execution as cancelled."""
+    """Cancel a run that has not ended yet."""
 
     ABOUT = "id"
 
@@ -76,13 +80,16 @@ class CancelExecution(Command, frozen=True, kw_only=True):
     reason: str = "cancelled on request"
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where its job is."""
+        """Require `execution:cancel` in the namespace of the run's job."""
         execution = known.execution(self.id)
         yield from on_job("execution:cancel", known.job(execution.job_id) if execution else None)
 
 
 class Skip(NamedTuple):
-    """Fire times `first_us`..`last_us` are decided as not run; `next_us` comes after them."""
+    """A decision to skip a job's fire times from `first_us` to `last_us`.
+
+    `next_us` is the first fire time after them.
+    """
 
     job_id: JobId
     generation: int
@@ -94,7 +101,7 @@ class Skip(NamedTuple):
 
 
 class Fire(NamedTuple):
-    """The claim of one fire time: accepted once, while it is the job's next one."""
+    """A claim on one fire time. It is accepted only once, while it is the job's next one."""
 
     job_id: JobId
     generation: int
@@ -103,16 +110,20 @@ class Fire(NamedTuple):
 
 
 class Begin(NamedTuple):
-    """Start attempt number `attempt` of a pending execution, by its job's latest version."""
+    """A request to start attempt number `attempt` of a pending run.
+
+    The attempt uses the job's latest version.
+    """
 
     execution_id: ExecutionId
     attempt: int
 
 
 class StartExecutions(Command, frozen=True, kw_only=True):
-    """All that a leader of `epoch` found due in one tick: skips first, then fires, then begins.
+    """Start everything that the leader of `epoch` found due in one scheduler tick.
 
-    `in_line` are fires that wait while their job has anything open, where others would be skipped.
+    `skips` are applied first, then `fires`, then `begins`. `in_line` are fire times that wait while
+    their job has an open run, instead of being skipped.
     """
 
     IS_AUTOMATIC = True
@@ -126,7 +137,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
 
 
 class RecordExecutions(Command, frozen=True, kw_only=True):
-    """Results of attempts, gathered."""
+    """Record the results of a batch of attempts."""
 
     IS_AUTOMATIC = True
 
@@ -134,7 +145,7 @@ class RecordExecutions(Command, frozen=True, kw_only=True):
 
 
 class RecoverExecutions(Command, frozen=True, kw_only=True):
-    """Attempts begun under an epoch older than `epoch` are lost: their executions wait again."""
+    """Mark attempts started before `epoch` as lost, so that their runs are pending again."""
 
     IS_AUTOMATIC = True
 
@@ -142,17 +153,17 @@ class RecoverExecutions(Command, frozen=True, kw_only=True):
 
 
 class Lost(NamedTuple):
-    """An attempt that is running as far as the log knows, and that its dispatcher lost."""
+    """An attempt that the log shows as running, but that its dispatcher no longer tracks."""
 
     execution_id: ExecutionId
     attempt: int
 
 
 class LoseAttempts(Command, frozen=True, kw_only=True):
-    """Attempts of `epoch` whose dispatcher no longer holds them: nobody will end them."""
+    """Mark attempts of `epoch` as lost, because their dispatcher will never finish them."""
 
     LEVEL = 2
-    FEATURE = "attempts that were lost"
+    FEATURE = "recovering lost attempts"
     IS_AUTOMATIC = True
 
     epoch: int
@@ -160,10 +171,11 @@ class LoseAttempts(Command, frozen=True, kw_only=True):
 
 
 class ExecutionAdded(Event, frozen=True, kw_only=True):
-    """An execution waits for its first attempt: asked for, or `claimed` for later in its window.
+    """A run was created and is waiting for its first attempt.
 
-    `next_us` is set when a fire was claimed. With `covers_latest`, dependent jobs count the run
-    for the job's latest fire time, if that did not succeed.
+    It was either requested, or `claimed` for a later start within its window. `next_us` is set if a
+    fire time was claimed. With `covers_latest`, dependent jobs count the run for the job's latest
+    fire time, if that did not succeed.
     """
 
     KINDS = ("queued",)
@@ -174,30 +186,33 @@ class ExecutionAdded(Event, frozen=True, kw_only=True):
     covers_latest: bool = False
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.execution.trigger.value} by {reading.actor}"
+        description = f"{self.execution.trigger.value} by {reading.actor}"
         if self.execution.waited:
-            said = f"waits for {self.execution.waited}"
+            description = f"waits for {self.execution.waited}"
         elif self.claimed:
-            said = f"starts in {length(self.execution.due_us - reading.at)}, within its window"
-        return summary("queued", said) | reading.execution(self.execution)
+            description = (
+                f"starts in {length(self.execution.due_us - reading.at)}, within its window"
+            )
+        return summary("queued", description) | reading.execution(self.execution)
 
 
 class ExecutionQueued(Event, frozen=True, kw_only=True):
-    """An execution that was to begin waits for something else, such as its places."""
+    """A run that was due to start is waiting for something, such as a concurrency slot."""
 
     KINDS = ("queued",)
 
     execution: Execution
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"waits for {self.execution.waited or 'its moment'}"
-        return summary("queued", said) | reading.execution(self.execution)
+        description = f"waits for {self.execution.waited or 'its moment'}"
+        return summary("queued", description) | reading.execution(self.execution)
 
 
 class AttemptBegun(Event, frozen=True, kw_only=True):
-    """An attempt runs; `execution` is as it is now. `next_us` is set when a fire was claimed."""
+    """An attempt started. `execution` is the run's updated state.
+
+    `next_us` is set if a fire time was claimed.
+    """
 
     KINDS = ("claimed", "started")
 
@@ -206,22 +221,21 @@ class AttemptBegun(Event, frozen=True, kw_only=True):
     next_us: Instant | None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         execution = self.execution
         late_us = execution.attempt_started_us - execution.scheduled_us
-        said = f"{length(late_us)} after its fire time" if self.claimed else ""
+        description = f"{length(late_us)} after its fire time" if self.claimed else ""
         kind = "claimed" if self.claimed else "started"
-        return summary(kind, said) | reading.execution(execution)
+        return summary(kind, description) | reading.execution(execution)
 
 
 class RunLabelled(Event, frozen=True, kw_only=True):
-    """An experiment affected an open run, or one of its steps."""
+    """A chaos experiment affected an open run, or one of its steps."""
 
     execution: Execution
 
 
 class AttemptEnded(Event, frozen=True, kw_only=True):
-    """An attempt is over. Followed by `RetryScheduled` or `ExecutionEnded` in the same entry."""
+    """An attempt ended. `RetryScheduled` or `ExecutionEnded` follows in the same log entry."""
 
     execution: Execution
     job: Job
@@ -229,22 +243,21 @@ class AttemptEnded(Event, frozen=True, kw_only=True):
 
 
 class RetryScheduled(Event, frozen=True, kw_only=True):
-    """The execution waits until `execution.due_us` for its next attempt."""
+    """A run will be retried: its next attempt is due at `execution.due_us`."""
 
     KINDS = ("retrying",)
 
     execution: Execution
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         ended, wait_us = reading.ended, self.execution.due_us - reading.at
-        why = f"{ended.outcome.value}: {ended.error}" if ended else "the attempt was lost"
-        said = f"{short(why)}; again in {length(wait_us)}"
-        return summary("retrying", said) | reading.execution(self.execution)
+        cause = f"{ended.outcome.value}: {ended.error}" if ended else "the attempt was lost"
+        description = f"{short(cause)}; again in {length(wait_us)}"
+        return summary("retrying", description) | reading.execution(self.execution)
 
 
 class ExecutionEnded(Event, frozen=True, kw_only=True):
-    """An execution is final; `result` is its last attempt's, if any ran to an answer."""
+    """A run reached its final status. `result` is that of its last attempt, if there is one."""
 
     KINDS = ("ended",)
 
@@ -256,19 +269,18 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     result: AttemptResult | None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         execution, result = self.execution, self.result
         took_us = self.completed_us - execution.started_us if execution.started_us else 0
-        why = (result.error if result else "") or self.reason
-        said = f"after {length(took_us)}" + (f": {why}" if why else "")
-        whose = reading.execution(execution, self.job)
-        return summary("ended", said) | whose | {"status": self.status.value}
+        cause = (result.error if result else "") or self.reason
+        description = f"after {length(took_us)}" + (f": {cause}" if cause else "")
+        run_fields = reading.execution(execution, self.job)
+        return summary("ended", description) | run_fields | {"status": self.status.value}
 
 
 class FiresSkipped(Event, frozen=True, kw_only=True):
-    """`fires` fire times were decided as not run. `id` is the execution id of the first.
+    """A job's fire times were skipped. `fires` is their number, and `id` the first one's run id.
 
-    `experiment` is set if they were skipped because of a run that it affected.
+    `experiment` is set if they were skipped because of a run that a chaos experiment affected.
     """
 
     KINDS = ("skipped",)
@@ -283,14 +295,13 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
     experiment: str = ""
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         fires = f"{self.fires} fire times" if self.fires > 1 else "one fire time"
         fate = {"status": "skipped", "execution_id": self.id}
         return summary("skipped", f"{fires}: {self.reason}") | of_job(self.job) | fate
 
 
 class CountTestRequest(Command, frozen=True, kw_only=True):
-    """Counts a test request against a namespace's `max_executions_per_minute`."""
+    """Count a test request against a namespace's `max_executions_per_minute` quota."""
 
     LEVEL = 4
     FEATURE = "quotas for test requests"
@@ -300,6 +311,6 @@ class CountTestRequest(Command, frozen=True, kw_only=True):
 
 
 class TestRequestCounted(Event, frozen=True, kw_only=True):
-    """A test request took the place of one run in the current minute."""
+    """A test request was counted as one run in the namespace's quota for the current minute."""
 
     namespace: str

@@ -1,4 +1,4 @@
-"""Experiments: how each goes, and what people ask of them."""
+"""Commands and events of chaos experiments: progress, and start and halt requests."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ FEATURE = "experiments"
 
 
 class NoteTrial(Command, frozen=True, kw_only=True):
-    """An experiment goes so; what somebody asked for meanwhile, the log knows better."""
+    """Record a chaos experiment's progress. Requests that users made meanwhile are preserved."""
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -25,13 +25,15 @@ class NoteTrial(Command, frozen=True, kw_only=True):
     trial: Trial
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`."""
         is_released = self.trial == for_older_nodes(self.trial)
         return self.LEVEL if is_released else UNKNOWN_LEVEL, self.FEATURE
 
 
 class AskTrial(Command, frozen=True, kw_only=True):
-    """Begin an experiment, by its `namespace/name`; or with `halts` end it, and without one all."""
+    """Start the chaos experiment called `namespace/name`, or stop it if `halts` is set.
+
+    With `halts` and no name, stop all experiments.
+    """
 
     ABOUT = "experiment"
     LEVEL = 3
@@ -42,16 +44,16 @@ class AskTrial(Command, frozen=True, kw_only=True):
     halts: bool = False
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: in its namespace, and for the fault of a node in the whole cluster."""
+        """Require permission in the experiment's namespace, and cluster-wide for a node fault."""
         yield Need(self.NEEDS, self.experiment.partition("/")[0])
-        one = known.resource(f"{EXPERIMENT}/{self.experiment}")
-        if one is not None and not self.halts:
-            spec = ExperimentSpec.model_construct(None, **one.body)
+        resource = known.resource(f"{EXPERIMENT}/{self.experiment}")
+        if resource is not None and not self.halts:
+            spec = ExperimentSpec.model_construct(None, **resource.body)
             yield from map(Need, spec.asks())
 
 
 class TrialNoted(Event, frozen=True, kw_only=True):
-    """An experiment is known otherwise."""
+    """The recorded status of a chaos experiment has changed."""
 
     experiment: str
     trial: Trial

@@ -1,4 +1,4 @@
-"""Findings: what is unusual about jobs, and what people say of it."""
+"""Commands and events of anomalies: their detection, and users' responses to them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.state.reading import Reading, of_job
 
 
 class RecordFindings(Command, frozen=True, kw_only=True):
-    """What the leader's analyst found in the runs of jobs, new and known findings alike."""
+    """Record the new and updated anomalies that the leader detected in the runs of jobs."""
 
     IS_AUTOMATIC = True
 
@@ -21,7 +21,7 @@ class RecordFindings(Command, frozen=True, kw_only=True):
 
 
 class ChangeFinding(Command, frozen=True, kw_only=True):
-    """A person says what becomes of a finding."""
+    """Change the state of an anomaly on a user's request, with an optional note."""
 
     ABOUT = "id"
 
@@ -30,13 +30,16 @@ class ChangeFinding(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where its job is."""
+        """Require `finding:update` in the namespace of the anomaly's job."""
         finding = known.finding(self.id)
         yield from on_job("finding:update", known.job(finding.job_id) if finding else None)
 
 
 class FindingChanged(Event, frozen=True, kw_only=True):
-    """A finding is new, has more evidence, or another state; an imported job is no job of ours."""
+    """An anomaly was detected, gained evidence or changed state.
+
+    `job` is None for a job that only exists in imported history.
+    """
 
     KINDS = ("finding",)
 
@@ -44,19 +47,22 @@ class FindingChanged(Event, frozen=True, kw_only=True):
     job: Job | None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         finding = self.finding
-        said = f"{finding.state.value}: {finding.evidence}"
-        whose = {
+        description = f"{finding.state.value}: {finding.evidence}"
+        job_fields = {
             "job_id": finding.job_id,
             "job_name": finding.job_name,
             "namespace": finding.namespace,
         }
         run = {"execution_id": finding.execution_id}
-        return reading.by_person("finding", said) | (of_job(self.job) if self.job else whose) | run
+        return (
+            reading.by_person("finding", description)
+            | (of_job(self.job) if self.job else job_fields)
+            | run
+        )
 
 
 class FindingsForgotten(Event, frozen=True, kw_only=True):
-    """Resolved findings whose last run lies before `before_us` have left the state."""
+    """Resolved anomalies whose last run was before `before_us` were removed from the state."""
 
     before_us: Instant

@@ -1,4 +1,4 @@
-"""Executions that ended elsewhere."""
+"""Commands and events for importing run history from other schedulers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.state.reading import Reading
 
 
 class ImportedJob(NamedTuple):
-    """A job as the executions of an `ImportExecutions` name it; it need not exist here."""
+    """A job that imported runs refer to. It does not have to exist in this cluster."""
 
     id: JobId
     namespace: str
@@ -23,7 +23,7 @@ class ImportedJob(NamedTuple):
 
 
 class ImportedRun(NamedTuple):
-    """One execution that ended elsewhere; `job` is a place in the command's `jobs`."""
+    """A finished run from another system. `job` is an index into the command's `jobs`."""
 
     id: ExecutionId
     job: int
@@ -38,10 +38,11 @@ class ImportedRun(NamedTuple):
 
 
 class ImportExecutions(Command, frozen=True, kw_only=True):
-    """Take these executions of the past into the history, under `label`.
+    """Import finished runs into the history under `label`.
 
-    The proposer has left out what its history holds of the label up to the entry `known_upto`;
-    refused when a later entry brought more, so that no execution comes twice.
+    The proposer has left out the runs that its history already holds for the label, up to log index
+    `known_upto`. The command is refused if a later entry imported more, so that no run is imported
+    twice.
     """
 
     ABOUT = "label"
@@ -52,12 +53,15 @@ class ImportExecutions(Command, frozen=True, kw_only=True):
     runs: tuple[ImportedRun, ...]
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where each of its jobs is."""
-        return [Need("execution:create", one) for one in {job.namespace for job in self.jobs}]
+        """Require `execution:create` in the namespace of each imported job."""
+        return [
+            Need("execution:create", namespace)
+            for namespace in {job.namespace for job in self.jobs}
+        ]
 
 
 class ExecutionsImported(Event, frozen=True, kw_only=True):
-    """Executions that ended elsewhere belong to the history from here on."""
+    """Finished runs from another system were added to the history."""
 
     KINDS = ("imported",)
 
@@ -67,6 +71,5 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
     runs: tuple[ImportedRun, ...]
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{len(self.runs)} executions under {self.label}"
-        return reading.by_person("imported", said)
+        description = f"{len(self.runs)} executions under {self.label}"
+        return reading.by_person("imported", description)

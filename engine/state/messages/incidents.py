@@ -1,4 +1,4 @@
-"""Incidents: what is wrong, who was told of it, and who answered."""
+"""Commands and events of incidents: problems, notifications and acknowledgements."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.state.reading import Reading
 
 
 class RecordIncidents(Command, frozen=True, kw_only=True):
-    """Incidents as the leader of `epoch` sees them, with the messages that it makes and sends."""
+    """Record incidents and their notifications, as seen by the leader of `epoch`."""
 
     LEVEL = 3
     FEATURE = "notifications"
@@ -23,7 +23,7 @@ class RecordIncidents(Command, frozen=True, kw_only=True):
 
 
 class AnswerIncident(Command, frozen=True, kw_only=True):
-    """A person has seen an incident, or says that it is over."""
+    """Acknowledge an incident, or resolve it if `is_over` is set."""
 
     ABOUT = "id"
     LEVEL = 3
@@ -34,7 +34,7 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where each of its jobs is."""
+        """Require `incident:update` in the namespace of each of the incident's jobs."""
         incident = known.incident(self.id)
         if incident is not None and not incident.jobs:
             yield Need("incident:update")
@@ -43,9 +43,10 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
 
 
 class IncidentChanged(Event, frozen=True, kw_only=True):
-    """An incident is new, or something of it changed; `by` is the person who did it.
+    """An incident was opened or changed. `by` is the user who changed it.
 
-    `jobs` names those of its jobs that there are, as `namespace/name`; for a step, its workflow.
+    `jobs` names the incident's jobs that still exist, as `namespace/name`. A step is named by its
+    workflow.
     """
 
     KINDS = ("incident",)
@@ -56,12 +57,11 @@ class IncidentChanged(Event, frozen=True, kw_only=True):
     by: str = ""
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        one = self.incident
-        return reading.by_person("incident", f"{one.state}: {one.title}")
+        incident = self.incident
+        return reading.by_person("incident", f"{incident.state}: {incident.title}")
 
 
 class IncidentsForgotten(Event, frozen=True, kw_only=True):
-    """These incidents are long over and have left the state."""
+    """Incidents that were resolved long ago were removed from the state."""
 
     ids: tuple[str, ...]

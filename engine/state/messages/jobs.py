@@ -1,4 +1,4 @@
-"""Jobs: made, edited, switched, deleted."""
+"""Commands and events for creating, editing, enabling, disabling and deleting jobs."""
 
 from __future__ import annotations
 
@@ -21,10 +21,13 @@ from engine.state.reading import Reading, of_job
 
 
 class NewJob(Record, frozen=True, kw_only=True):
-    """One job of a `CreateJobs`; `next_us` is its first fire time, if it is enabled.
+    """One job of a `CreateJobs` command.
 
-    `by_calendar` is the version of the calendar by which that was computed, 0 without one.
-    `generation` is that of the same job in other regions. `ping_key` is as in `Job`.
+    Attributes:
+        next_us: the job's first fire time, if it is enabled.
+        by_calendar: the calendar version used to compute `next_us`, or 0 without a calendar.
+        generation: the schedule generation of the same job in other regions.
+        ping_key: as in `Job`.
     """
 
     id: JobId
@@ -46,13 +49,13 @@ _FIELDS: Final = attrgetter(
 
 
 def _needs_of(job: NewJob) -> object:
-    """All of a new job that says what it needs."""
+    """Return the fields of a new job that determine the permissions needed to create it."""
     target = job.spec.target
     return *_FIELDS(job), target if job.spec.is_workflow else is_login(target)
 
 
 class CreateJobs(Command, frozen=True, kw_only=True):
-    """Create these jobs, all or none."""
+    """Create several jobs atomically: either all of them or none."""
 
     IS_TIMED = True
 
@@ -60,11 +63,11 @@ class CreateJobs(Command, frozen=True, kw_only=True):
 
     @property
     def about(self) -> str:
-        """As in `Command`."""
+        """The job's id, or the number of jobs if there are several."""
         return self.jobs[0].id if len(self.jobs) == 1 else f"{len(self.jobs)} jobs"
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`: what the jobs' fields need."""
+        """Return the highest log format level that the new jobs' fields need."""
         if any(job.ping_key for job in self.jobs):
             return PING_KEYS
         if any(job.generation != 1 for job in self.jobs):
@@ -72,9 +75,10 @@ class CreateJobs(Command, frozen=True, kw_only=True):
         return max((needed_by(job.spec) for job in self.jobs), default=(0, ""))
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: each job where it will be, and what it uses of others.
+        """Yield the permissions for each job's namespace and for the resources that it uses.
 
-        Thousands that are alike need the same, which is said once.
+        Consecutive jobs that need the same permissions are checked once, since there may be
+        thousands.
         """
         for _, alike in groupby(self.jobs, _needs_of):
             job = next(alike)
@@ -87,13 +91,18 @@ class CreateJobs(Command, frozen=True, kw_only=True):
 
 
 class UpdateJob(Command, frozen=True, kw_only=True):
-    """Replace a job's spec; refused when `if_version` names another version than the current.
+    """Replace a job's spec.
 
-    `superseded` has the fire times that are due and that nobody has decided: the edit does. With
-    `is_exact` it is refused where others became due meanwhile, so that none is left out, and
-    where `next_us` is no longer ahead, so that none is decided twice. `by_calendar` as in `NewJob`.
-    With a `canary` the present version goes on beside the new one. `generation` is that of the same
-    job in other regions; with 0 the edit counts it. A `ping_key` replaces that of the job.
+    Attributes:
+        if_version: if set, the command is refused unless this is the job's current version.
+        superseded: the due fire times that are still undecided, which this edit decides.
+        is_exact: refuse the command if other fire times became due meanwhile, so that none is left
+            out, or if `next_us` is no longer in the future, so that none is decided twice.
+        by_calendar: as in `NewJob`.
+        canary: if set, the current version keeps running alongside the new one.
+        generation: the schedule generation of the same job in other regions. If 0, the edit
+            determines the generation itself.
+        ping_key: if set, replaces the job's ping key.
     """
 
     ABOUT = "id"
@@ -114,7 +123,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     ping_key: str = ""
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`: what the job's fields need."""
+        """Return the log format level that the edited job's fields need."""
         if self.ping_key:
             return PING_KEYS
         if self.generation:
@@ -122,19 +131,22 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         return (3, "canaries") if self.canary else needed_by(self.spec)
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: also where the job moves to, its switch, and what it uses anew."""
-        job, place, tags = known.job(self.id), self.spec.namespace, self.spec.tags
+        """Yield the permissions to edit the job.
+
+        More are needed if the edit moves the job, enables or disables it, or uses new resources.
+        """
+        job, namespace, tags = known.job(self.id), self.spec.namespace, self.spec.tags
         yield from on_job("job:update", job)
-        if job is not None and job.namespace != place:
-            yield Need(of_kind("job:create", self.spec), place, tags)
+        if job is not None and job.namespace != namespace:
+            yield Need(of_kind("job:create", self.spec), namespace, tags)
         elif job is not None and (
             job.spec.tags != tags or job.spec.is_workflow != self.spec.is_workflow
         ):
-            yield Need(of_kind("job:update", self.spec), place, tags)
+            yield Need(of_kind("job:update", self.spec), namespace, tags)
         if job is not None and job.enabled != self.enabled:
             yield from on_job("job:enable" if self.enabled else "job:disable", job)
         if self.enabled and (job is None or job.spec != self.spec):
-            yield Need("job:enable", place, tags, is_new=True)
+            yield Need("job:enable", namespace, tags, is_new=True)
         before = job.spec if job else None
         yield from of_target(self.spec, before)
         if is_job_takeover(self.spec, before):
@@ -142,10 +154,11 @@ class UpdateJob(Command, frozen=True, kw_only=True):
 
 
 class DeleteJob(Command, frozen=True, kw_only=True):
-    """Forget a job and cancel what it has open; its history stays.
+    """Delete a job and cancel its open runs. Its history is retained.
 
-    `superseded` as in `UpdateJob`. With `if_spent` it is refused while the job can run again.
-    `deleted_with` lists workflows that are deleted next, so their steps may still refer to the job.
+    `superseded` works as in `UpdateJob`. With `if_spent`, the command is refused while the job can
+    still run again. `deleted_with` lists workflows that are deleted next, so their steps may still
+    refer to the job.
     """
 
     ABOUT = "id"
@@ -162,9 +175,10 @@ class DeleteJob(Command, frozen=True, kw_only=True):
 
 
 class EnableJob(Command, frozen=True, kw_only=True):
-    """Let a job fire again, first at `next_us`.
+    """Enable a job, with `next_us` as its first fire time.
 
-    That was computed of the job's `generation`: refused at another, 0 stands for any.
+    `next_us` was computed for the schedule `generation`, and the command is refused if the job has
+    a different one. A `generation` of 0 matches any.
     """
 
     ABOUT = "id"
@@ -180,14 +194,14 @@ class EnableJob(Command, frozen=True, kw_only=True):
     generation: int = 0
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`: more where it names the generation."""
+        """Return the required log format level, which is higher if `generation` is set."""
         return BY_GENERATION if self.generation else (0, "")
 
 
 class DisableJob(Command, frozen=True, kw_only=True):
-    """Stop a job from firing; an attempt under way goes on, and no other follows it.
+    """Disable a job. An attempt in progress continues, but is not retried.
 
-    `superseded` as in `UpdateJob`.
+    `superseded` works as in `UpdateJob`.
     """
 
     ABOUT = "id"
@@ -202,7 +216,7 @@ class DisableJob(Command, frozen=True, kw_only=True):
 
 
 class JobCreated(Event, frozen=True, kw_only=True):
-    """A job exists; its first version."""
+    """A job was created, in its first version."""
 
     KINDS = ("job_created",)
     LISTS_JOBS = True
@@ -211,14 +225,13 @@ class JobCreated(Event, frozen=True, kw_only=True):
     next_us: Instant | None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("job_created", "") | of_job(self.job)
 
 
 class JobUpdated(Event, frozen=True, kw_only=True):
-    """A job has a new version, and had the one `before`.
+    """A job was edited and has a new version. `before` is the previous version.
 
-    `former` is that one again, if open executions were sent by it.
+    `former` is also the previous version, but is only set if open runs still use it.
     """
 
     KINDS = ("job_updated",)
@@ -232,13 +245,12 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     before: Job | None = None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")
-        return reading.by_person("job_updated", said) | of_job(self.job)
+        description = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")
+        return reading.by_person("job_updated", description) | of_job(self.job)
 
 
 class JobSwitched(Event, frozen=True, kw_only=True):
-    """A job was enabled or disabled; not a new version."""
+    """A job was enabled or disabled. This does not create a new version."""
 
     KINDS = ("job_enabled", "job_disabled")
     LISTS_JOBS = True
@@ -248,13 +260,12 @@ class JobSwitched(Event, frozen=True, kw_only=True):
     next_us: Instant | None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         kind = "job_enabled" if self.job.enabled else "job_disabled"
         return reading.by_person(kind, "") | of_job(self.job)
 
 
 class JobDeleted(Event, frozen=True, kw_only=True):
-    """A job is gone."""
+    """A job was deleted."""
 
     KINDS = ("job_deleted",)
     LISTS_JOBS = True
@@ -263,5 +274,4 @@ class JobDeleted(Event, frozen=True, kw_only=True):
     job: Job
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("job_deleted", "") | of_job(self.job)

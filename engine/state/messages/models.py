@@ -1,4 +1,4 @@
-"""Models: learnt by the leader, asked for by people."""
+"""Commands and events of forecast models, which users request and the leader trains."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from engine.state.reading import Reading
 
 
 class RecordModels(Command, frozen=True, kw_only=True):
-    """What the leader's trainer learned; `answers` are the requested trainings that it ends."""
+    """Record the models that the leader trained.
+
+    `answers` are the job ids of the training requests that this completes.
+    """
 
     IS_AUTOMATIC = True
 
@@ -22,21 +25,21 @@ class RecordModels(Command, frozen=True, kw_only=True):
 
 
 class TrainModels(Command, frozen=True, kw_only=True):
-    """A person wants models trained: of one job, or of all where `job_id` is empty."""
+    """Request model training for one job, or for all jobs if `job_id` is empty."""
 
     ABOUT = "job_id"
 
     job_id: JobId = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where its job is, or everywhere."""
+        """Require `model:create` in the job's namespace, or cluster-wide to train all jobs."""
         if not self.job_id:
             return [Need("model:create")]
         return on_job("model:create", known.job(self.job_id))
 
 
 class ModelsTrained(Event, frozen=True, kw_only=True):
-    """Models have a new version each; the trainings `answers` are done."""
+    """New model versions were trained, completing the training requests in `answers`."""
 
     KINDS = ("model",)
 
@@ -45,14 +48,15 @@ class ModelsTrained(Event, frozen=True, kw_only=True):
     at: Instant
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        shown = sum(card.is_told for card in self.models)
-        said = f"{len(self.models)} models trained, {shown} of them are shown or their floor is"
-        return reading.by_person("model", said)
+        shown_count = sum(card.is_told for card in self.models)
+        description = (
+            f"{len(self.models)} models trained, {shown_count} of them or their baselines are shown"
+        )
+        return reading.by_person("model", description)
 
 
 class TrainingRequested(Event, frozen=True, kw_only=True):
-    """A training waits for the leader: of one job, or of all where `job_id` is empty."""
+    """Model training was requested for one job, or for all jobs if `job_id` is empty."""
 
     KINDS = ("model",)
 
@@ -60,6 +64,5 @@ class TrainingRequested(Event, frozen=True, kw_only=True):
     at: Instant
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = "training asked for" + ("" if self.job_id else ", of all models")
-        return reading.by_person("model", said) | reading.job(self.job_id)
+        description = "training requested" + ("" if self.job_id else ", for all models")
+        return reading.by_person("model", description) | reading.job(self.job_id)

@@ -1,4 +1,7 @@
-"""Owners of jobs and resources. A `key` is a job's id or a resource's key."""
+"""Commands and events about the owners of jobs and resources.
+
+A `key` is a job's id or a resource's key.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +13,11 @@ from engine.model.ownership import Ownership
 from engine.state.messages import Command, Event
 
 LEVEL: Final = 4
-FEATURE: Final = "owners of resources"
+FEATURE: Final = "resource owners"
 
 
 class Review(NamedTuple):
-    """A new `ownership`, which applies only while the stored one is still `expected`."""
+    """A change of ownership that only applies if the stored ownership is still `expected`."""
 
     key: str
     expected: Ownership | None
@@ -22,7 +25,7 @@ class Review(NamedTuple):
 
 
 class ReviewOwners(Command, frozen=True, kw_only=True):
-    """Suspend and resume jobs and resources, and adopt those of earlier releases."""
+    """Suspend or resume jobs and resources, and assign owners to those of earlier releases."""
 
     LEVEL = LEVEL
     FEATURE = FEATURE
@@ -33,7 +36,7 @@ class ReviewOwners(Command, frozen=True, kw_only=True):
 
 
 class TransferOwnership(Command, frozen=True, kw_only=True):
-    """Give jobs and resources to a new owner, and resume them."""
+    """Transfer jobs and resources to a new owner, and resume them."""
 
     LEVEL = LEVEL
     FEATURE = FEATURE
@@ -43,18 +46,21 @@ class TransferOwnership(Command, frozen=True, kw_only=True):
 
     @property
     def about(self) -> str:
-        """As in `Command`."""
+        """The key of the job or resource, or their number if there are several."""
         return self.keys[0] if len(self.keys) == 1 else f"{len(self.keys)} resources"
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`; the caller cannot resume what they could not have written."""
+        """Require `admin:users`, and the permissions to write everything that is resumed."""
         yield Need("admin:users")
         for key in self.keys:
             yield from known.delegations(key)
 
 
 class OwnershipChanged(Event, frozen=True, kw_only=True):
-    """A job or resource has another owner, or was suspended or resumed. None: it was deleted."""
+    """A job or resource has a new owner, or was suspended or resumed.
+
+    `ownership` is None if it was deleted.
+    """
 
     RESCHEDULES = True
 
@@ -63,7 +69,7 @@ class OwnershipChanged(Event, frozen=True, kw_only=True):
 
 
 class OwnershipTransferred(Event, frozen=True, kw_only=True):
-    """An administrator gave a job or resource to a new owner; `name` is for the audit log."""
+    """An administrator transferred a job or resource. `name` is for the audit log."""
 
     RESCHEDULES = True
 

@@ -1,4 +1,4 @@
-"""Pauses: spans in which jobs do not run."""
+"""Commands and events of pauses, which are periods in which jobs do not run."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.state.reading import Reading, of_job
 
 
 class PauseJobs(Command, frozen=True, kw_only=True):
-    """Decide the fire times of the pause's jobs as not run, from its start to its end."""
+    """Pause jobs, so that their fire times are skipped from the pause's start to its end."""
 
     ABOUT = "pause.scope"
     LEVEL = 1
@@ -24,12 +24,12 @@ class PauseJobs(Command, frozen=True, kw_only=True):
     pause: Pause
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: in the namespace that it is about."""
+        """Require `pause:create` in the namespace that the pause applies to."""
         return _of_scope("pause:create", self.pause.scope, known)
 
 
 class ResumeJobs(Command, frozen=True, kw_only=True):
-    """End a pause now, or take back one that has not begun."""
+    """End a pause now, or cancel one that has not started."""
 
     ABOUT = "id"
     LEVEL = 1
@@ -38,8 +38,8 @@ class ResumeJobs(Command, frozen=True, kw_only=True):
     id: str
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: in the namespace that its pause is about."""
-        scopes = [one.scope for one in known.pauses() if one.id == self.id]
+        """Require `pause:delete` in the namespace that the pause applies to."""
+        scopes = [pause.scope for pause in known.pauses() if pause.id == self.id]
         return [need for scope in scopes for need in _of_scope("pause:delete", scope, known)]
 
 
@@ -50,7 +50,10 @@ def _of_scope(permission: str, scope: Scope, known: Known) -> list[Need]:
 
 
 class JobsPaused(Event, frozen=True, kw_only=True):
-    """A pause holds or will hold; the pauses `forgotten` are long over."""
+    """A pause was created, for now or for later.
+
+    `forgotten` lists pauses that ended long ago and are removed from the state.
+    """
 
     KINDS = ("paused",)
     RESCHEDULES = True
@@ -59,12 +62,11 @@ class JobsPaused(Event, frozen=True, kw_only=True):
     forgotten: tuple[str, ...] = ()
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("paused", pause_words(self.pause)) | _whose(self.pause, reading)
 
 
 class JobsResumed(Event, frozen=True, kw_only=True):
-    """A pause is over, at its `until_us`."""
+    """A pause was ended. Its `until_us` is the time at which it ended."""
 
     KINDS = ("resumed",)
     RESCHEDULES = True
@@ -72,10 +74,9 @@ class JobsResumed(Event, frozen=True, kw_only=True):
     pause: Pause
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         pause = self.pause
-        said = f"{pause.scope}: the pause of {rfc3339(pause.from_us)} by {pause.by} is over"
-        return reading.by_person("resumed", said) | _whose(pause, reading)
+        description = f"{pause.scope}: the pause of {rfc3339(pause.from_us)} by {pause.by} is over"
+        return reading.by_person("resumed", description) | _whose(pause, reading)
 
 
 def _whose(pause: Pause, reading: Reading) -> Document:

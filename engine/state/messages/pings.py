@@ -1,4 +1,4 @@
-"""Pings: what jobs that run elsewhere report of their runs."""
+"""Commands and events of heartbeat pings, by which external jobs report their runs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from engine.state.reading import Reading, summary
 
 
 class Signal(StrEnum):
-    """What a ping says. `overdue`: nothing came, and the leader notes that."""
+    """The type of a heartbeat ping. The leader records `overdue` when no ping arrives."""
 
     START = "start"
     SUCCESS = "success"
@@ -24,12 +24,15 @@ class Signal(StrEnum):
 
 
 class Ping(Record, frozen=True, kw_only=True):
-    """One report, as the node took it at `at_us`.
+    """One heartbeat ping, which a node received at `at_us`.
 
-    `run` is the name that the run has for itself, if it has any. `fire` is the claim of the fire
-    time that a run answers if it begins with this ping, after those of `skip`; `execution_id` is
-    its id where it answers none. `due_us` is set where that fire time was only the latest at which
-    the run was expected: the run was due when it came.
+    Attributes:
+        run: the name that the external run gave itself, if any.
+        fire: the claim on the fire time that a run starting with this ping belongs to. It follows
+            the fire times in `skip`.
+        execution_id: the run's id if it belongs to no fire time.
+        due_us: set if the fire time was only the deadline for the run. The run then counts as due
+            when it arrived.
     """
 
     job_id: JobId
@@ -46,7 +49,7 @@ class Ping(Record, frozen=True, kw_only=True):
 
 
 class RecordPings(Command, frozen=True, kw_only=True):
-    """Pings in the order in which they came."""
+    """Record heartbeat pings in the order in which they arrived."""
 
     LEVEL = 3
     FEATURE = "heartbeats"
@@ -56,7 +59,7 @@ class RecordPings(Command, frozen=True, kw_only=True):
 
 
 class RunReported(Event, frozen=True, kw_only=True):
-    """A run elsewhere goes on, and said something."""
+    """A run outside the cluster reported a message and is still in progress."""
 
     KINDS = ("reported",)
 
@@ -64,5 +67,4 @@ class RunReported(Event, frozen=True, kw_only=True):
     text: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return summary("reported", self.text) | reading.execution(self.execution)

@@ -1,4 +1,4 @@
-"""Saved queries."""
+"""Commands and events of saved SQL queries."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from engine.state.reading import Reading
 
 
 class SaveQuery(Command, frozen=True, kw_only=True):
-    """Keep a query; `if_version` is the version that was edited, 0 for a new one, None for any."""
+    """Create or update a saved query.
+
+    `if_version` is the version that was edited, 0 for a new query, or None for any version.
+    """
 
     ABOUT = "query.name"
 
@@ -20,14 +23,14 @@ class SaveQuery(Command, frozen=True, kw_only=True):
     if_version: int | None = None
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where it is, and where it was."""
+        """Require `query:update` in both the query's new and its previous namespace."""
         stored = known.saved_query(self.query.name)
         for namespace in {self.query.namespace, stored.namespace if stored else ""} - {""}:
             yield Need("query:update", namespace)
 
 
 class DeleteQuery(Command, frozen=True, kw_only=True):
-    """Forget a saved query."""
+    """Delete a saved query."""
 
     ABOUT = "name"
 
@@ -35,31 +38,29 @@ class DeleteQuery(Command, frozen=True, kw_only=True):
     if_version: int | None = None
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where it is."""
+        """Require `query:delete` in the query's namespace."""
         if (stored := known.saved_query(self.name)) is not None:
             yield Need("query:delete", stored.namespace, found=self.name)
 
 
 class QuerySaved(Event, frozen=True, kw_only=True):
-    """A saved query has a version more, or is new."""
+    """A saved query was created or updated."""
 
     KINDS = ("query",)
 
     query: SavedQuery
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.query.name} saved, version {self.query.version}"
-        return reading.by_person("query", said) | {"namespace": self.query.namespace}
+        description = f"{self.query.name} saved, version {self.query.version}"
+        return reading.by_person("query", description) | {"namespace": self.query.namespace}
 
 
 class QueryDeleted(Event, frozen=True, kw_only=True):
-    """A saved query is gone."""
+    """A saved query was deleted."""
 
     KINDS = ("query",)
 
     name: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         return reading.by_person("query", f"{self.name} deleted")

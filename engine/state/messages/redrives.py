@@ -1,4 +1,4 @@
-"""Redrives: runs that failed for good, sent again at a pace."""
+"""Commands and events of redrives, which replay permanently failed runs at a set rate."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.state.messages import Command, Event
 
 
 class StartRedrive(Command, frozen=True, kw_only=True):
-    """Send runs that failed once more, each as a replay of its own."""
+    """Start a redrive, which sends each of the failed runs again as a separate replay."""
 
     ABOUT = "redrive.id"
     LEVEL = 3
@@ -20,12 +20,12 @@ class StartRedrive(Command, frozen=True, kw_only=True):
     redrive: Redrive
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: what a replay of each needs."""
+        """Require the permission to replay each of the redrive's runs."""
         return _replays(self.redrive, known)
 
 
 class BeginRedrive(Command, frozen=True, kw_only=True):
-    """Begin some runs of a redrive, as far as its pace and their jobs allow."""
+    """Start some runs of a redrive, as far as its rate limit and their jobs allow."""
 
     ABOUT = "id"
     LEVEL = 3
@@ -38,7 +38,7 @@ class BeginRedrive(Command, frozen=True, kw_only=True):
 
 
 class CancelRedrive(Command, frozen=True, kw_only=True):
-    """Begin no more of a redrive."""
+    """Cancel a redrive, so that it starts no more runs."""
 
     ABOUT = "id"
     LEVEL = 3
@@ -47,19 +47,22 @@ class CancelRedrive(Command, frozen=True, kw_only=True):
     id: str
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: what a replay of those needs that are left."""
-        found = next((one for one in known.redrives() if one.id == self.id), None)
-        return _replays(found, known) if found else [Need("execution:replay")]
+        """Require the permission to replay the redrive's remaining runs."""
+        redrive = next((redrive for redrive in known.redrives() if redrive.id == self.id), None)
+        return _replays(redrive, known) if redrive else [Need("execution:replay")]
 
 
 class RedriveStarted(Event, frozen=True, kw_only=True):
-    """A redrive is running."""
+    """A redrive has started."""
 
     redrive: Redrive
 
 
 class RedriveAdvanced(Event, frozen=True, kw_only=True):
-    """One of its runs was begun, if its job is still there; the next may be at `next_us`."""
+    """A redrive processed one run. The next one may start at `next_us`.
+
+    The run was only started if its job still exists.
+    """
 
     id: str
     run: ExecutionId
@@ -68,7 +71,7 @@ class RedriveAdvanced(Event, frozen=True, kw_only=True):
 
 
 class RedriveEnded(Event, frozen=True, kw_only=True):
-    """A redrive begins no more."""
+    """A redrive has ended and starts no more runs."""
 
     redrive: Redrive
 

@@ -1,4 +1,4 @@
-"""Regions: what this one promised and accepted, and which shared jobs it runs."""
+"""Commands and events for consensus between regions and for handoffs of shared jobs."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from engine.federation.assignments import Handoff, HandoffChange
 from engine.federation.register import Ballot, Register
 from engine.state.messages import Command, Event
 
-FEATURE = "regions that share jobs"
+FEATURE = "sharing jobs between regions"
 
 
 class NoteRegister(Command, frozen=True, kw_only=True):
-    """This region promised or accepted something, and will answer for it."""
+    """Durably record what this region promised or accepted in the consensus between regions."""
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -22,7 +22,7 @@ class NoteRegister(Command, frozen=True, kw_only=True):
 
 
 class ChangeHandoffs(Command, frozen=True, kw_only=True):
-    """Stores the assignments of shared jobs, and starts or stops running them in this region."""
+    """Store the assignments of shared jobs, and start or stop running them in this region."""
 
     LEVEL = 4
     FEATURE = "handoffs between regions"
@@ -34,7 +34,7 @@ class ChangeHandoffs(Command, frozen=True, kw_only=True):
 
 
 class ClearHandoffs(Command, frozen=True, kw_only=True):
-    """Deletes all assignments, because this cluster no longer hands jobs to other regions."""
+    """Delete all assignments, because this cluster no longer hands jobs to other regions."""
 
     LEVEL = 4
     FEATURE = ChangeHandoffs.FEATURE
@@ -44,12 +44,12 @@ class ClearHandoffs(Command, frozen=True, kw_only=True):
 
 
 class HandoffsChanged(Event, frozen=True, kw_only=True):
-    """This region's records of these jobs changed. None stands for a deleted record."""
+    """This region's handoff records of shared jobs changed. None means a deleted record."""
 
     handoffs: dict[JobId, Handoff | None]
 
 
 class RegisterNoted(Event, frozen=True, kw_only=True):
-    """What the regions agree on may have changed."""
+    """This region's record of the consensus between regions was updated."""
 
     register: Register

@@ -1,15 +1,18 @@
-"""Documents that other regions have, too: what became of them, and of edits made at once."""
+"""Commands and events of documents replicated between regions, and of edit conflicts."""
 
 from __future__ import annotations
 
 from engine.state.messages import Command, Event
 from engine.state.replicas import Notes
 
-FEATURE = "regions that share jobs"
+FEATURE = "sharing jobs between regions"
 
 
 class NoteReplicas(Command, frozen=True, kw_only=True):
-    """Documents consist of these edits; what was edited here meanwhile is left out."""
+    """Record which edits each replicated document contains.
+
+    Documents that were edited in this region meanwhile are left out.
+    """
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -20,7 +23,7 @@ class NoteReplicas(Command, frozen=True, kw_only=True):
 
 
 class DecideConflict(Command, frozen=True, kw_only=True):
-    """The document is as it should be, and the edit that it lacks is not needed any more."""
+    """Resolve an edit conflict: the document is correct, and the losing edit is discarded."""
 
     ABOUT = "conflict"
     LEVEL = 3
@@ -31,6 +34,6 @@ class DecideConflict(Command, frozen=True, kw_only=True):
 
 
 class ReplicasNoted(Event, frozen=True, kw_only=True):
-    """Documents are known otherwise."""
+    """The replication status of documents shared between regions has changed."""
 
     notes: Notes

@@ -1,4 +1,4 @@
-"""Git repositories: what came of their commits, and what people say to them."""
+"""Commands and events of GitOps repositories: sync results and sync requests."""
 
 from __future__ import annotations
 
@@ -11,10 +11,12 @@ FEATURE = "Git repositories"
 
 
 class NoteSync(Command, frozen=True, kw_only=True):
-    """A commit was tried: `kept` are the things that it brought or changed, `gone` the others.
+    """Record the result of syncing a Git commit.
 
-    The rest is as in `Synced`; without a `fault` and `removing` the cluster has all of it.
-    `ignored` is set only from level 4 on; None leaves it unchanged.
+    `kept` are the resources that the commit added or changed, and `gone` the ones no longer
+    managed. The other fields are as in `Synced`. If `fault` and `removing` are empty, the commit
+    was applied completely. `ignored` is only set from log format level 4 on; None leaves it
+    unchanged.
     """
 
     LEVEL = 3
@@ -32,7 +34,10 @@ class NoteSync(Command, frozen=True, kw_only=True):
 
 
 class AskSync(Command, frozen=True, kw_only=True):
-    """Look at a repository now; with `agreed` remove what that commit removes."""
+    """Request an immediate sync of a Git repository.
+
+    `agreed` names a commit whose deletions the user has approved.
+    """
 
     ABOUT = "repository"
     LEVEL = 3
@@ -44,7 +49,7 @@ class AskSync(Command, frozen=True, kw_only=True):
 
 
 class RepositorySynced(Event, frozen=True, kw_only=True):
-    """A repository is known otherwise."""
+    """The recorded sync status of a Git repository has changed."""
 
     repository: str
     synced: Synced

@@ -1,4 +1,4 @@
-"""Resources: documents of any kind, saved and deleted together or not at all."""
+"""Commands and events for atomically saving and deleting resources of any kind."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ LEVEL_4_FIELDS: Final = {
     "trigger": ("settle",),
     "user": ("sso_subject", "sso_binding_version"),
 }
-"""By kind, the fields that older nodes would ignore."""
+"""The fields that nodes below log format level 4 would ignore, by resource kind."""
 
 
 class Draft(Record, frozen=True, kw_only=True):
-    """A document to save, its parts as in `Resource`; `if_version` as in `SaveQuery`.
+    """A resource to be saved. Its fields are as in `Resource`.
 
-    What a thing has of its `own` stays where that is None.
+    `if_version` works as in `SaveQuery`. If `own` is None, the stored `own` data is left unchanged.
     """
 
     kind: str
@@ -48,11 +48,11 @@ class Draft(Record, frozen=True, kw_only=True):
 
     @property
     def key(self) -> str:
-        """By what it will be known."""
+        """The key under which the resource will be stored."""
         return key_of(self.kind, self.namespace, self.name)
 
     def as_resource(self) -> Resource:
-        """The document as a resource without a version history."""
+        """Return the draft as a resource without a version history."""
         return Resource(
             kind=self.kind,
             namespace=self.namespace,
@@ -63,7 +63,7 @@ class Draft(Record, frozen=True, kw_only=True):
 
 
 class ApplyResources(Command, frozen=True, kw_only=True):
-    """Save these documents and delete these keys, all or nothing; what others name stays."""
+    """Save and delete resources atomically. A resource that others refer to is not deleted."""
 
     LEVEL = 3
     FEATURE = "secrets and other resources"
@@ -73,26 +73,30 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     comment: str = ""
 
     def needed(self) -> tuple[int, str]:
-        """As in `Command`; some fields need a higher level than their kind."""
+        """Return the required log format level. Some fields need a higher one than their kind."""
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body:
                     return 4, f"the field {name} of a {draft.kind}"
             if draft.kind == "rule" and AlertKind.EXPERIMENT in draft.body.get("on", ()):
-                return 4, "an alert rule for experiments"
+                return 4, "an alert rule for chaos experiments"
         return self.LEVEL, self.FEATURE
 
     @property
     def about(self) -> str:
-        """As in `Command`."""
+        """The resource's key, or the number of resources if there are several."""
         keys = [*(draft.key for draft in self.save), *self.delete]
         return keys[0] if len(keys) == 1 else f"{len(keys)} resources"
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: each by its kind, and to read what it will show, or name elsewhere."""
+        """Yield the permissions that each resource's kind requires.
+
+        The caller must also be allowed to read what a resource exposes, and the resources in other
+        namespaces that it refers to.
+        """
         for draft in self.save:
             kind, stored = KINDS.get(draft.kind), known.resource(draft.key)
-            if kind is None:  # only newer nodes know it, and propose it
+            if kind is None:  # only newer nodes know this kind and propose it
                 yield Need(f"{draft.kind}:update", draft.namespace)
                 continue
             author = stored.updated_by if stored else ""
@@ -105,13 +109,13 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             if is_resource_takeover(resource, stored):
                 yield from resource_delegations(resource, known)
             for ref in draft.refs:
-                other, place, _ = ref.split("/")
-                if place not in ("", draft.namespace) and ref not in (
+                ref_kind, ref_namespace, _ = ref.split("/")
+                if ref_namespace not in ("", draft.namespace) and ref not in (
                     stored.refs if stored else ()
                 ):
-                    known_kind = KINDS.get(other)
-                    read = known_kind.permission("read") if known_kind else f"{other}:read"
-                    yield Need(read, place)
+                    known_kind = KINDS.get(ref_kind)
+                    read = known_kind.permission("read") if known_kind else f"{ref_kind}:read"
+                    yield Need(read, ref_namespace)
         for key in self.delete:
             name, namespace, _ = key.split("/")
             kind, stored = KINDS.get(name), known.resource(key)
@@ -120,7 +124,6 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             yield Need(permission, namespace, owner=owner)
 
     def gives(self, known: Known) -> Iterable[Gift]:
-        """As in `Command`."""
         for draft in self.save:
             yield from gifts(known, draft.kind, draft.name, draft.body, draft.own)
         for key in self.delete:
@@ -129,9 +132,10 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
 
 def _owner(kind: Kind, draft: Draft, stored: Resource | None) -> str:
-    """Whose it is, before and after; a password is its person's.
+    """Return the user who owns a resource both before and after an edit, or "".
 
-    Nobody says by themselves that a certificate is theirs: who else bears it would be locked out.
+    A password belongs to its user. Users cannot claim a certificate for themselves, because that
+    would lock out anyone else who presents it.
     """
     named = draft.body.get("certificate")
     if named and (stored is None or stored.body.get("certificate") != named):
@@ -143,7 +147,7 @@ def _owner(kind: Kind, draft: Draft, stored: Resource | None) -> str:
 
 
 class ResourceSaved(Event, frozen=True, kw_only=True):
-    """A resource is new, or has a version more; `fields` are those that differ from before."""
+    """A resource was created or updated. `fields` names the fields that changed."""
 
     KINDS = ("resource",)
 
@@ -153,14 +157,13 @@ class ResourceSaved(Event, frozen=True, kw_only=True):
     before: Resource | None = None
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        one = self.resource
-        said = f"{one.kind} {one.name} saved, version {one.version}"
-        return reading.by_person("resource", said) | {"namespace": one.namespace}
+        resource = self.resource
+        description = f"{resource.kind} {resource.name} saved, version {resource.version}"
+        return reading.by_person("resource", description) | {"namespace": resource.namespace}
 
 
 class ResourceDeleted(Event, frozen=True, kw_only=True):
-    """A resource is gone."""
+    """A resource was deleted."""
 
     KINDS = ("resource",)
 
@@ -168,7 +171,6 @@ class ResourceDeleted(Event, frozen=True, kw_only=True):
     comment: str = ""
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        one = self.resource
-        said = f"{one.kind} {one.name} deleted"
-        return reading.by_person("resource", said) | {"namespace": one.namespace}
+        resource = self.resource
+        description = f"{resource.kind} {resource.name} deleted"
+        return reading.by_person("resource", description) | {"namespace": resource.namespace}

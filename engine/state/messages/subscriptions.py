@@ -1,4 +1,7 @@
-"""Events for subscriptions: written down by any node, and delivered by the leader."""
+"""Commands and events of event subscriptions.
+
+Any node records published events, and the leader delivers them.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +13,11 @@ from engine.guard.need import Known, Need
 from engine.state.messages import Command, Event
 from engine.state.subscriptions import Delivered
 
-FEATURE = "subscriptions to events"
+FEATURE = "event subscriptions"
 
 
 class PublishedEvent(NamedTuple):
-    """An event for the subscriptions that hear of a namespace; `mark` stands for it there."""
+    """An event published to a namespace's subscriptions. `mark` is its fingerprint there."""
 
     namespace: str
     mark: int
@@ -22,7 +25,7 @@ class PublishedEvent(NamedTuple):
 
 
 class PublishEvents(Command, frozen=True, kw_only=True):
-    """Write events down that somebody sent, each once."""
+    """Record events that callers have published, each at most once."""
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -32,7 +35,7 @@ class PublishEvents(Command, frozen=True, kw_only=True):
 
 
 class Moved(NamedTuple):
-    """How far a subscription is; the fields are those of `Delivered`."""
+    """The delivery progress of a subscription. The fields are those of `Delivered`."""
 
     subscription: str
     turn: int
@@ -44,7 +47,7 @@ class Moved(NamedTuple):
 
 
 class Undelivered(NamedTuple):
-    """An event that a subscription was not given, after so many attempts, and why."""
+    """An event whose delivery to a subscription was abandoned, with the attempts and error."""
 
     subscription: str
     event: str
@@ -54,7 +57,7 @@ class Undelivered(NamedTuple):
 
 
 class MoveSubscriptions(Command, frozen=True, kw_only=True):
-    """Events were delivered, and others given up."""
+    """Record subscriptions' delivery progress and the events whose delivery was abandoned."""
 
     LEVEL = 3
     FEATURE = FEATURE
@@ -66,7 +69,10 @@ class MoveSubscriptions(Command, frozen=True, kw_only=True):
 
 
 class ResendEvents(Command, frozen=True, kw_only=True):
-    """Deliver all events behind an entry again; where that is None, those that were given up."""
+    """Redeliver a subscription's events after the log index `after`.
+
+    If `after` is None, redeliver only the events whose delivery was abandoned.
+    """
 
     ABOUT = "subscription"
     LEVEL = 3
@@ -76,25 +82,25 @@ class ResendEvents(Command, frozen=True, kw_only=True):
     after: int | None = None
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`; the caller must be allowed to read the events."""
+        """Require `subscription:update` and the permissions to read the subscription's events."""
         yield Need("subscription:update", self.subscription.split("/")[1])
         yield from known.delegations(self.subscription)
 
 
 class EventsPublished(Event, frozen=True, kw_only=True):
-    """These events are for subscriptions."""
+    """Events were published for delivery to subscriptions."""
 
     events: tuple[PublishedEvent, ...]
 
 
 class EventsUndelivered(Event, frozen=True, kw_only=True):
-    """These events were given up."""
+    """The delivery of events to subscriptions was abandoned."""
 
     events: tuple[Undelivered, ...]
 
 
 class SubscriptionMoved(Event, frozen=True, kw_only=True):
-    """A subscription is elsewhere now."""
+    """The delivery position of a subscription has changed."""
 
     subscription: str
     delivered: Delivered

@@ -1,4 +1,4 @@
-"""Targets that take no runs: who found out or said so, and which runs wait for them."""
+"""Commands and events of circuit breakers, and of the runs that wait for their targets."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.state.reading import Reading, summary
 
 
 class SwitchTarget(Command, frozen=True, kw_only=True):
-    """A person has no run sent to a target, or all of them, until `until_us`."""
+    """Force a target's circuit breaker open or closed until `until_us`, on a user's request."""
 
     ABOUT = "target"
     LEVEL = 3
@@ -27,7 +27,7 @@ class SwitchTarget(Command, frozen=True, kw_only=True):
     until_us: Instant
 
     def circuit(self, at: Instant, actor: str) -> Circuit:
-        """What holds from then on."""
+        """Return the circuit breaker state that this command sets."""
         return Circuit(
             target=self.target,
             is_open=self.is_open,
@@ -39,9 +39,9 @@ class SwitchTarget(Command, frozen=True, kw_only=True):
 
 
 class RecordTargets(Command, frozen=True, kw_only=True):
-    """Targets that do not answer, as the leader of `epoch` finds, and those that do again.
+    """Record the circuit breakers that the leader of `epoch` opened and closed.
 
-    Of those that are open already it says whether they are tried.
+    For a breaker that is already open, the entry says whether its target is being probed.
     """
 
     LEVEL = 3
@@ -54,9 +54,9 @@ class RecordTargets(Command, frozen=True, kw_only=True):
 
 
 class PutOff(NamedTuple):
-    """An attempt that was begun at `begun_us` and not sent: it waits for its target.
+    """An attempt that began at `begun_us`, but was not sent and waits for its target.
 
-    `waited` says why, and `until_us` for how long at most.
+    `waited` is the reason, and `until_us` the time until which it waits at most.
     """
 
     execution_id: ExecutionId
@@ -68,7 +68,7 @@ class PutOff(NamedTuple):
 
 
 class PutOffAttempts(Command, frozen=True, kw_only=True):
-    """Nothing of these attempts left; they are begun again once their targets take them."""
+    """Defer attempts that were not sent. They start again once their targets accept requests."""
 
     LEVEL = 3
     FEATURE = "circuit breakers"
@@ -80,7 +80,7 @@ class PutOffAttempts(Command, frozen=True, kw_only=True):
 
 
 class GiveUpRuns(Command, frozen=True, kw_only=True):
-    """These have waited for their targets for as long as they may."""
+    """End the runs that have waited for their targets for the maximum time."""
 
     LEVEL = 3
     FEATURE = "circuit breakers"
@@ -91,20 +91,19 @@ class GiveUpRuns(Command, frozen=True, kw_only=True):
 
 
 class TargetsChanged(Event, frozen=True, kw_only=True):
-    """What holds of some targets now; those in `closed` are called as usual."""
+    """Circuit breakers changed state. The targets in `closed` are called normally again."""
 
     circuits: tuple[Circuit, ...] = ()
     closed: tuple[str, ...] = ()
 
 
 class AttemptPutOff(Event, frozen=True, kw_only=True):
-    """An execution waits for its target, with the attempt that was begun still to be made."""
+    """A run is waiting for its target. The attempt that had begun is still to be made."""
 
     KINDS = ("queued",)
 
     execution: Execution
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"waits for {self.execution.waited}"
-        return summary("queued", said) | reading.execution(self.execution)
+        description = f"waits for {self.execution.waited}"
+        return summary("queued", description) | reading.execution(self.execution)

@@ -1,4 +1,4 @@
-"""Templates of one's own."""
+"""Commands and events of user-defined job templates."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from engine.state.reading import Reading
 
 
 class PublishTemplate(Command, frozen=True, kw_only=True):
-    """Keep a version of an own template; `id` is namespace/category/name, `text` its YAML."""
+    """Publish a version of a user-defined template.
+
+    `id` is `namespace/category/name`, and `text` is the template's YAML.
+    """
 
     ABOUT = "id"
 
@@ -21,12 +24,12 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     text: str
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: in its namespace."""
+        """Require `template:create` in the template's namespace."""
         yield Need("template:create", self.id.partition("/")[0])
 
 
 class WithdrawTemplate(Command, frozen=True, kw_only=True):
-    """Forget one version of an own template, or with an empty `version` all of them."""
+    """Delete one version of a user-defined template, or all versions if `version` is empty."""
 
     ABOUT = "id"
 
@@ -34,26 +37,25 @@ class WithdrawTemplate(Command, frozen=True, kw_only=True):
     version: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: in its namespace."""
+        """Require `template:delete` in the template's namespace."""
         yield Need("template:delete", self.id.partition("/")[0])
 
 
 class TemplatePublished(Event, frozen=True, kw_only=True):
-    """An own template has a version more."""
+    """A new version of a user-defined template was published."""
 
     KINDS = ("template",)
 
     template: PublishedTemplate
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         template = self.template
-        said = f"{template.category}/{template.name} {template.version} published"
-        return reading.by_person("template", said) | {"namespace": template.namespace}
+        description = f"{template.category}/{template.name} {template.version} published"
+        return reading.by_person("template", description) | {"namespace": template.namespace}
 
 
 class TemplateWithdrawn(Event, frozen=True, kw_only=True):
-    """A version of an own template is gone; all of them where `version` is empty."""
+    """A version of a user-defined template was deleted, or all if `version` is empty."""
 
     KINDS = ("template",)
 
@@ -61,6 +63,5 @@ class TemplateWithdrawn(Event, frozen=True, kw_only=True):
     version: str
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
-        said = f"{self.id} {self.version or 'as a whole'} withdrawn"
-        return reading.by_person("template", said)
+        description = f"{self.id} {self.version or 'as a whole'} withdrawn"
+        return reading.by_person("template", description)

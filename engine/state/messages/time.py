@@ -1,4 +1,4 @@
-"""The log's time when it was wrong: set back, and the jobs aimed anew."""
+"""Commands and events for setting the log's time back and rescheduling jobs afterwards."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from engine.timing.schedule import Span
 
 
 class SetTimeBack(Command, frozen=True, kw_only=True):
-    """The log's time is wrong: it is ahead of the cluster's, which is `to_us`."""
+    """Set the log's time back to `to_us`, because it is ahead of the cluster's time."""
 
     LEVEL = 3
     NEEDS = "admin:cluster"
-    FEATURE = "a time that is set back"
+    FEATURE = "setting the time back"
 
     epoch: int
     to_us: Instant
 
 
 class Aim(NamedTuple):
-    """The next fire time of a job after the time was set back.
+    """A job's next fire time after the log's time was set back.
 
-    `ran` has the spans of fire times to come that ran already, by the time that was wrong.
+    `ran` lists the ranges of future fire times that already ran while the time was wrong.
     """
 
     job_id: JobId
@@ -34,13 +34,14 @@ class Aim(NamedTuple):
 
 
 class AimJobs(Command, frozen=True, kw_only=True):
-    """Have jobs fire by the time that was set right.
+    """Reschedule a batch of jobs after the log's time was corrected.
 
-    Of the jobs that wait for it, `left` in number, the first `done` need no more than `aims`.
+    `left` jobs are waiting to be rescheduled. This command completes the first `done` of them;
+    `aims` lists those whose schedule state must change.
     """
 
     LEVEL = 3
-    FEATURE = "a time that is set back"
+    FEATURE = "setting the time back"
     IS_AUTOMATIC = True
     IS_TIMED = True
 
@@ -51,7 +52,7 @@ class AimJobs(Command, frozen=True, kw_only=True):
 
 
 class TimeSetBack(Event, frozen=True, kw_only=True):
-    """The log's time was `from_us` and is `to_us` from the entry `index` on."""
+    """The log's time was set back from `from_us` to `to_us`, starting at log entry `index`."""
 
     KINDS = ("time",)
     LISTS_JOBS = True
@@ -62,14 +63,16 @@ class TimeSetBack(Event, frozen=True, kw_only=True):
     to_us: Instant
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         wrong_us = self.from_us - self.to_us
-        said = f"the cluster's time was {length(wrong_us)} ahead and is set back"
-        return summary("time", said) | {"node_id": reading.actor}
+        description = f"the cluster's time was {length(wrong_us)} ahead and is set back"
+        return summary("time", description) | {"node_id": reading.actor}
 
 
 class JobsAimed(Event, frozen=True, kw_only=True):
-    """The first `done` of the jobs that waited for it fire by the right time, some by `aims`."""
+    """The first `done` waiting jobs were rescheduled after a time correction.
+
+    `aims` lists those whose schedule state changed.
+    """
 
     LISTS_JOBS = True
 

@@ -1,4 +1,4 @@
-"""Workers: who is there, what each takes, and what is reported of attempts under a lease."""
+"""Commands and events of workers: registration, claims, and reports on leased attempts."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from engine.state.workers import Worker, worker_words
 
 
 class RegisterWorker(Command, frozen=True, kw_only=True):
-    """A process begins to run commands under a worker's name.
+    """Register a process that runs commands under a worker's name.
 
-    What an earlier process of that name ran and did not report is lost. `namespaces` and
-    `others` are as in `ClaimAttempts`, and are ignored below level 4.
+    Unreported attempts of an earlier process with that name are lost. `namespaces` and `others` are
+    as in `ClaimAttempts`, and are ignored below log format level 4.
     """
 
     LEVEL = 3
@@ -35,15 +35,15 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     others: bool = True
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: the route asks, and each claim says where a worker may run anything."""
+        """Require nothing: the API route checks access, and each claim limits the namespaces."""
         return ()
 
 
 class ClaimAttempts(Command, frozen=True, kw_only=True):
-    """A worker takes up to `most` runs that wait for one like it, of some namespaces.
+    """Assign a worker up to `most` of the runs that are waiting for a matching worker.
 
-    These are those of `namespaces`, or with `others` all but those. A claim with the number of the
-    one before gets the same answer.
+    The runs come from `namespaces`, or from all other namespaces if `others` is set. A claim that
+    repeats the previous `turn` number gets the same result.
     """
 
     LEVEL = 3
@@ -59,7 +59,7 @@ class ClaimAttempts(Command, frozen=True, kw_only=True):
 
 
 class Said(NamedTuple):
-    """An attempt is under way, and wrote this since its last report."""
+    """The output that a running attempt has written since its last report."""
 
     execution_id: ExecutionId
     attempt: int
@@ -67,14 +67,14 @@ class Said(NamedTuple):
 
 
 class ReportAttempts(Command, frozen=True, kw_only=True):
-    """What a worker, or without one their targets, report of attempts.
+    """Record results and output of attempts, from a worker or, without one, from targets.
 
-    The answer has the numbers of those `results` and then `said` that are about no attempt of
-    theirs that is under way.
+    The result lists the reports that match no running attempt of the reporter, as indexes into
+    `results` followed by `said`.
     """
 
     LEVEL = 3
-    FEATURE = "attempts that are reported later"
+    FEATURE = "asynchronous attempts"
     IS_AUTOMATIC = True
 
     worker: str = ""
@@ -83,7 +83,7 @@ class ReportAttempts(Command, frozen=True, kw_only=True):
 
 
 class NoteWorkers(Command, frozen=True, kw_only=True):
-    """These workers were heard of."""
+    """Record that these workers were recently in contact with the cluster."""
 
     LEVEL = 3
     FEATURE = "workers"
@@ -93,7 +93,7 @@ class NoteWorkers(Command, frozen=True, kw_only=True):
 
 
 class DismissWorker(Command, frozen=True, kw_only=True):
-    """A worker's process ends, and what it still had is lost."""
+    """Deregister a worker whose process is exiting. Its unfinished attempts are lost."""
 
     LEVEL = 3
     FEATURE = "workers"
@@ -104,10 +104,10 @@ class DismissWorker(Command, frozen=True, kw_only=True):
 
 
 class EndLeases(Command, frozen=True, kw_only=True):
-    """Give up what is overdue of these attempts, and what these workers run if they are silent."""
+    """End the leases of overdue attempts, and of the attempts of unresponsive workers."""
 
     LEVEL = 3
-    FEATURE = "attempts that are reported later"
+    FEATURE = "asynchronous attempts"
     IS_AUTOMATIC = True
 
     attempts: tuple[Lost, ...] = ()
@@ -122,14 +122,13 @@ class WorkerJoined(Event, frozen=True, kw_only=True):
     worker: Worker
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         worker = self.worker
-        said = f"{worker.name} is {worker_words(worker.labels)}, version {worker.version}"
-        return summary("worker", said) | {"node_id": worker.name}
+        description = f"{worker.name} is {worker_words(worker.labels)}, version {worker.version}"
+        return summary("worker", description) | {"node_id": worker.name}
 
 
 class WorkerGone(Event, frozen=True, kw_only=True):
-    """A worker is silent and lost what it ran, or where it `is_over`, it is none any more."""
+    """A worker stopped responding and lost its attempts. With `is_over`, it was removed."""
 
     KINDS = ("worker",)
 
@@ -137,21 +136,20 @@ class WorkerGone(Event, frozen=True, kw_only=True):
     is_over: bool
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         worker = self.worker
-        said = f"{worker.name} {'has ended' if self.is_over else 'is silent'}"
-        return summary("worker", said) | {"node_id": worker.name}
+        description = f"{worker.name} {'has ended' if self.is_over else 'is silent'}"
+        return summary("worker", description) | {"node_id": worker.name}
 
 
 class WorkersHeard(Event, frozen=True, kw_only=True):
-    """These workers are there."""
+    """Workers were confirmed to be alive at the time `at`."""
 
     names: tuple[str, ...]
     at: Instant
 
 
 class AttemptsGiven(Event, frozen=True, kw_only=True):
-    """A worker got these runs by its claim of a number."""
+    """Runs were assigned to a worker in response to its claim number `turn`."""
 
     worker: str
     turn: int
@@ -167,8 +165,9 @@ class AttemptLeased(Event, frozen=True, kw_only=True):
     execution: Execution
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         text = (
-            "its command is being stopped" if self.execution.stop_reason else "its target works on"
+            "its command is being stopped"
+            if self.execution.stop_reason
+            else ("its target is still working")
         )
         return summary("reported", text) | reading.execution(self.execution)

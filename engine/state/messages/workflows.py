@@ -1,4 +1,4 @@
-"""Workflows: runs whose steps follow each other."""
+"""Commands and events of workflows, whose runs consist of steps that follow each other."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from engine.state.reading import Reading, of_job, summary
 
 
 class Spread(NamedTuple):
-    """The list over which a step runs."""
+    """The list of values that a fan-out step runs over."""
 
     run: ExecutionId
     node: str
@@ -24,7 +24,7 @@ class Spread(NamedTuple):
 
 
 class Going(NamedTuple):
-    """A step, or an entry of its list, that begins as a run of a job."""
+    """A workflow step, or one entry of a fan-out step, that starts as a run of a job."""
 
     run: ExecutionId
     node: str
@@ -35,7 +35,7 @@ class Going(NamedTuple):
 
 
 class Settled(NamedTuple):
-    """A step that the cluster did by itself; one that waits has `due_us`."""
+    """The result of a step that the cluster performed itself. A waiting step has `due_us`."""
 
     run: ExecutionId
     node: str
@@ -46,7 +46,7 @@ class Settled(NamedTuple):
 
 
 class AdvanceWorkflows(Command, frozen=True, kw_only=True):
-    """What a leader of `epoch` found to go on with, of any runs."""
+    """Advance workflow runs by the steps that the leader of `epoch` found ready."""
 
     LEVEL = 3
     FEATURE = "workflows"
@@ -57,13 +57,16 @@ class AdvanceWorkflows(Command, frozen=True, kw_only=True):
     settled: tuple[Settled, ...] = ()
     going: tuple[Going, ...] = ()
     over: tuple[ExecutionId, ...] = ()
-    """Runs of which no step is open."""
+    """Workflow runs that have no open step left."""
     deadlocked: tuple[ExecutionId, ...] = ()
-    """Runs that the leader found in a deadlock (level 4). The state machine checks again."""
+    """Runs that the leader found in a deadlock (log format level 4).
+
+    The state machine checks them again.
+    """
 
 
 class AnswerStep(Command, frozen=True, kw_only=True):
-    """A person approves a step, or does not."""
+    """Approve or reject a workflow's approval step on a user's request."""
 
     ABOUT = "run"
     LEVEL = 3
@@ -75,16 +78,16 @@ class AnswerStep(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def needs(self, known: Known) -> Iterable[Need]:
-        """As in `Command`: where its workflow is."""
+        """Require `workflow:approve` in the workflow's namespace."""
         run = known.execution(self.run)
         yield from on_job("workflow:approve", known.job(run.job_id) if run else None)
 
 
 class FlowPrepared(Event, frozen=True, kw_only=True):
-    """A run of a workflow was asked for with inputs, or goes on from another one.
+    """A workflow run was requested with inputs, or resumes another run.
 
-    It reuses the work in `checkpoint`, or below level 4 the step outputs in `kept`. `namespace` is
-    set from level 4 on, when the history records this event.
+    It reuses the work in `checkpoint`, or below log format level 4 the step outputs in `kept`.
+    `namespace` is set from level 4 on, when the history records this event.
     """
 
     run: ExecutionId
@@ -95,7 +98,7 @@ class FlowPrepared(Event, frozen=True, kw_only=True):
 
 
 class StepSpread(Event, frozen=True, kw_only=True):
-    """A step runs over a list. `namespace` is as in `FlowPrepared`."""
+    """A fan-out step received its list of values. `namespace` is as in `FlowPrepared`."""
 
     spread: Spread
     namespace: str = ""
@@ -103,7 +106,7 @@ class StepSpread(Event, frozen=True, kw_only=True):
 
 
 class StepBegun(Event, frozen=True, kw_only=True):
-    """A step, or an entry of its list, begins as an execution."""
+    """A workflow step, or one entry of a fan-out step, started as a run."""
 
     part: Part
     execution: ExecutionId
@@ -111,7 +114,7 @@ class StepBegun(Event, frozen=True, kw_only=True):
 
 
 class EntriesAbandoned(Event, frozen=True, kw_only=True):
-    """The entries of a fan-out step that have not started will not start, and count as failed."""
+    """The unstarted entries of a fan-out step were abandoned, and count as failed."""
 
     run: ExecutionId
     node: str
@@ -119,7 +122,7 @@ class EntriesAbandoned(Event, frozen=True, kw_only=True):
 
 
 class FlowAborted(Event, frozen=True, kw_only=True):
-    """A run was cancelled or timed out, and executes its cleanup steps before it ends."""
+    """A workflow run was cancelled or timed out, and runs its cleanup steps before it ends."""
 
     execution: Execution
     outcome: AttemptOutcome
@@ -127,13 +130,13 @@ class FlowAborted(Event, frozen=True, kw_only=True):
 
 
 class FlowUndone(Event, frozen=True, kw_only=True):
-    """A run failed, and the latest of its steps that can be undone is."""
+    """A failed workflow run starts rolling back the latest step that can be undone."""
 
     run: ExecutionId
 
 
 class StepSettled(Event, frozen=True, kw_only=True):
-    """A step that is no run of a job is over, or waits."""
+    """A workflow step that does not run a job has ended or is waiting."""
 
     KINDS = ("step",)
 
@@ -144,7 +147,6 @@ class StepSettled(Event, frozen=True, kw_only=True):
     by: str = ""
 
     def shown(self, reading: Reading) -> Document:
-        """As in `Event`."""
         step = self.settled
-        said = f"{step.node}: {step.status}" + (f": {step.error}" if step.error else "")
-        return summary("step", said) | of_job(self.job) | {"execution_id": step.run}
+        description = f"{step.node}: {step.status}" + (f": {step.error}" if step.error else "")
+        return summary("step", description) | of_job(self.job) | {"execution_id": step.run}

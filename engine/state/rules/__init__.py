@@ -1,4 +1,4 @@
-"""The law of the machine, one subject a module; importing this package registers them all."""
+"""The state machine's rules, one module per subject. Importing this package registers them."""
 
 from engine.core.registry import import_all
 

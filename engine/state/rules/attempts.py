@@ -1,4 +1,4 @@
-"""What comes of attempts: results, retries, and what is lost with who had them."""
+"""State machine rules for attempts: results, retries, and attempts lost with their node."""
 
 from __future__ import annotations
 
@@ -36,16 +36,16 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 LOST_ATTEMPTS_MAX = 10
-"""After so many dispatchers died under it an execution is `unknown`, not tried for ever."""
+"""Number of lost attempts after which a run ends as `unknown` instead of being retried."""
 
-# What each run asks for, as in `executions.py`.
+# Module-level aliases, because these enum members are looked up for every run.
 _RUNNING, _SUCCESS, _SUCCEEDED = Status.RUNNING, Status.SUCCESS, AttemptOutcome.SUCCESS
 _LOST = AttemptOutcome.LOST
 
 
 @decides(RecordExecutions)
 def record(state: State, command: RecordExecutions, context: Context) -> Decision:
-    """Results of running attempts; one for an attempt that is no longer running comes too late."""
+    """Record the results of running attempts, ignoring those that are no longer running."""
     late = 0
     for reported in command.results:
         result = _timely(reported, context.at) if state.clock else reported
@@ -60,7 +60,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         if (label := result.injected) is not UNSET:
             if context.level >= 4:
                 execution = yield from _label(state, execution, label.experiment, result)
-            else:  # older nodes would write other rows
+            else:  # older nodes would write different history rows
                 result = structs.replace(result, injected=UNSET)
             if label.is_held:
                 continue
@@ -80,7 +80,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
 def _label(
     state: State, execution: Execution, experiment: str, result: AttemptResult
 ) -> Generator[Event, None, Execution]:
-    """Label a run, and the workflow runs that it is a step of."""
+    """Mark a run, and the workflow runs that contain it, as affected by a chaos experiment."""
     for workflow_run in state.lineage(execution)[1:]:
         if workflow_run.exposure is UNSET:
             yield RunLabelled(execution=workflow_run.exposed(experiment, fails_attempt=False))
@@ -91,36 +91,36 @@ def _label(
 
 @evolves(RunLabelled)
 def labelled(state: State, event: RunLabelled) -> None:
-    """The run stays open, with its label."""
+    """Store an open run with its chaos experiment label."""
     state.executions[event.execution.id] = event.execution
 
 
 def _leased(execution: Execution, result: AttemptResult, context: Context) -> Execution:
-    """The attempt as it goes on at its target, or as that says again that it does."""
-    known = execution.lease
+    """Return the run with a new or renewed lease, while its target continues working."""
+    previous = execution.lease
     assert result.lease is not UNSET
     lease = structs.replace(
         result.lease,
         heard_us=context.at,
-        until_us=known.until_us if known else result.lease.until_us,
-        steps=known.steps if known else steps_so_far(result.trace),
+        until_us=previous.until_us if previous else result.lease.until_us,
+        steps=previous.steps if previous else steps_so_far(result.trace),
         stop_reason=execution.stop_reason,
         expects_state=result.lease.expects_state and context.level >= 4,
     )
-    said = result.response or execution.said
-    return structs.replace(execution, epoch=ELSEWHERE, lease=lease, said=said)
+    output = result.response or execution.said
+    return structs.replace(execution, epoch=ELSEWHERE, lease=lease, said=output)
 
 
 @evolves(AttemptLeased)
 def leased(state: State, event: AttemptLeased) -> None:
-    """No change of leadership loses it."""
+    """Store a run whose attempt is under a lease, so that it survives a change of leader."""
     state.executions[event.execution.id] = event.execution
 
 
 def conclude(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, None]:
-    """A running attempt is over, and with it its execution, or another attempt follows."""
+    """End a running attempt, and then either end its run or schedule a retry."""
     if execution.lease is not None and execution.stop_reason:
         yield from end_stopped(state, execution, result, context)
         return
@@ -133,7 +133,10 @@ def conclude(
 
 
 def _timely(result: AttemptResult, at: Instant) -> AttemptResult:
-    """The same; as long ago as it took where a time stamped it that has been set back since."""
+    """Shift a result's times back so that it does not end in the future.
+
+    This happens if the time was set back after they were recorded. The duration is preserved.
+    """
     ahead_us = result.finished_us - at
     if ahead_us <= 0:
         return result
@@ -144,7 +147,7 @@ def _timely(result: AttemptResult, at: Instant) -> AttemptResult:
 def _what_follows(
     state: State, sender: Job, execution: Execution, result: AttemptResult, context: Context
 ) -> Event:
-    """The end of an execution, or its next attempt by what its job says today."""
+    """Return the event that ends a run or retries it, by its job's current retry policy."""
     at = context.at
     if result.outcome is _SUCCEEDED:
         return end_execution(sender, execution, _SUCCESS, "", at, result)
@@ -183,7 +186,7 @@ def _what_follows(
 
 
 def _is_doubtful(execution: Execution, result: AttemptResult, context: Context) -> bool:
-    """Whether a failed attempt may have had its effect."""
+    """Return whether a failed attempt may have had its effect on the target."""
     if context.level < 4:
         return result.reached and not result.status_code
     # If a status poll could not be sent, the target has still accepted the work.
@@ -192,14 +195,14 @@ def _is_doubtful(execution: Execution, result: AttemptResult, context: Context) 
 
 
 def _free(execution: Execution) -> Execution:
-    """The same, in nobody's hands."""
+    """Return the run without its lease, so that no worker or target holds it."""
     if execution.lease is None:
         return execution
     return structs.replace(execution, lease=None, said="", epoch=0)
 
 
 def _is_last(job: Job, execution: Execution, context: Context) -> bool:
-    """Whether no attempt follows, since the job was disabled while this one was under way."""
+    """Return whether a run gets no retry because its job was disabled during the attempt."""
     return not job.enabled and ends_when_disabled(execution) and context.level >= 3
 
 
@@ -209,22 +212,23 @@ def _doubt(error: str) -> str:
 
 @evolves(AttemptEnded)
 def attempt_ended(state: State, event: AttemptEnded) -> None:
-    """A fact for the history; what it means for the execution is the next event."""
+    """Change nothing. The event is for the history, and the next event updates the run."""
 
 
 @evolves(RetryScheduled)
 def retry_scheduled(state: State, event: RetryScheduled) -> None:
-    """The execution waits for its next attempt."""
+    """Store a run that is waiting for its next attempt."""
     state.executions[event.execution.id] = event.execution
 
 
 @decides(RecoverExecutions)
 def recover(state: State, command: RecoverExecutions, context: Context) -> Decision:
-    """A new leader's first act: attempts of older epochs are lost, and tried again at once.
+    """Mark the attempts of earlier epochs as lost. This is a new leader's first command.
 
-    Nobody knows whether the target saw them. By the job's guarantee they are sent again with the
-    same execution id, so that a target that remembers it sees one fire; or the target is asked
-    first; or they are not sent again. A command may still be running, so it stays with its node.
+    It is unknown whether the targets received these attempts. Depending on the job's delivery
+    guarantee, an attempt is resent at once with the same run id, so that the target can deduplicate
+    it; or the target is queried first; or it is not resent. A command may still be running, so it
+    stays with its node.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
@@ -241,7 +245,7 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
 
 @decides(LoseAttempts)
 def lose(state: State, command: LoseAttempts, context: Context) -> Decision:
-    """What the leader's dispatcher holds no longer is lost, as if the dispatcher had died."""
+    """Mark attempts that the leader's dispatcher no longer tracks as lost, as if it had died."""
     if refusal := fenced(state, command.epoch):
         return refusal
     recovered = 0
@@ -266,7 +270,7 @@ def lose_attempt(
     *,
     reported: AttemptResult | None = None,
 ) -> Generator[Event, None, RetryScheduled | ExecutionEnded]:
-    """The attempt ends as lost; what follows is as the job's guarantee says."""
+    """End an attempt as lost, and retry or end its run by the job's delivery guarantee."""
     at, error = context.at, error or f"the dispatcher on {execution.node} was lost"
     result = reported or cut_short(execution, AttemptOutcome.LOST, error, context)
     if execution.stop_reason:

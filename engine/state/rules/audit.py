@@ -1,4 +1,4 @@
-"""Who is who in the audit, what was signed of it, and how somebody is forgotten."""
+"""State machine rules for the audit log: pseudonyms, signed heads, alarms and erasure."""
 
 from __future__ import annotations
 
@@ -32,21 +32,27 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import Erased, State, full_name
 
 PEOPLE_MAX: Final = 10_000
-"""Of more, whoever was met first is somebody new when they act again."""
+"""Maximum number of stored pseudonyms.
+
+Beyond it the oldest is dropped, and that user gets a new one when they next act.
+"""
 AWAY_US: Final = 30 * 86_400_000_000
-"""A node that was away for so long still forgets who was erased meanwhile."""
+"""How long erasures are remembered, so that a node that was down still applies them."""
 HOLD: Final = "hold"
-"""The kind of what keeps things from being removed."""
+"""The resource kind of legal holds, which prevent data from being removed."""
 _NOT_ERASED: Final = ("erased", "requests")
-"""Nodes that were down need the name, and a repeated request must get the same answer."""
+"""State fields that an erasure skips.
+
+Nodes that were down need the name, and a repeated request must get the same result.
+"""
 _NAMING: Final = ("updated_by", "published_by", "by", "owner")
 _OF_EXCEPTIONS: Final = ("owner", "approved_by")
-"""Fields of exceptions that name people; the `owner` of other things is a team."""
+"""Fields of policy exceptions that name users. The `owner` of other resources is a team."""
 T = TypeVar("T")
 
 
 def know(state: State, name: str, index: int) -> str:
-    """What stands for whoever acts by the entry `index`."""
+    """Return an actor's audit pseudonym, creating it from the log index if necessary."""
     person = state.people.get(name)
     if person is None:
         person = person_id(index, 0)
@@ -63,39 +69,39 @@ def _keep(state: State, name: str, person: str) -> None:
 
 
 def _forget_old(state: State, before: Instant) -> None:
-    for person in [key for key, one in state.erased.items() if one.at < before]:
+    for person in [key for key, erasure in state.erased.items() if erasure.at < before]:
         del state.erased[person]
 
 
 @decides(NoteAttempts)
 def note(state: State, command: NoteAttempts, context: Context) -> Decision:
-    """Each is kept; who was met before is known by the same id."""
+    """Record every refusal or secret use, reusing the pseudonyms of known actors."""
     fresh: dict[str, str] = {"": ""}
-    for position, one in enumerate(command.attempts, 1):
-        if one.actor not in fresh:
-            known = state.people.get(one.actor)
-            fresh[one.actor] = known or person_id(context.index, position)
-    people = tuple(fresh[one.actor] for one in command.attempts)
+    for position, attempt in enumerate(command.attempts, 1):
+        if attempt.actor not in fresh:
+            pseudonym = state.people.get(attempt.actor)
+            fresh[attempt.actor] = pseudonym or person_id(context.index, position)
+    people = tuple(fresh[attempt.actor] for attempt in command.attempts)
     yield AttemptsNoted(attempts=command.attempts, people=people)
     return Accepted(value=len(people))
 
 
 @evolves(AttemptsNoted)
 def noted(state: State, event: AttemptsNoted) -> None:
-    """The people are known from now on."""
-    for one, person in zip(event.attempts, event.people, strict=True):
-        if person and one.actor not in state.people:
-            _keep(state, one.actor, person)
+    """Store the pseudonyms of actors that appear in the audit log for the first time."""
+    for attempt, person in zip(event.attempts, event.people, strict=True):
+        if person and attempt.actor not in state.people:
+            _keep(state, attempt.actor, person)
 
 
 @decides(SignAudit)
 def sign(state: State, command: SignAudit, context: Context) -> Decision:
-    """A head is for more records than the one before."""
+    """Accept a signed audit log head if it covers more records than the previous one."""
     if refusal := fenced(state, command.epoch):
         return refusal
-    known = state.audit_head
-    if known is not None and command.head.size <= known.size:
-        message = f"{known.size} records are signed already"
+    previous = state.audit_head
+    if previous is not None and command.head.size <= previous.size:
+        message = f"{previous.size} audit records are already signed"
         return Rejected(code="CONFLICT", message=message, field="size")
     salt = command.head.signature[:16] if context.level >= 4 else ""
     yield AuditSigned(index=context.index, head=command.head, salt=salt)
@@ -104,30 +110,32 @@ def sign(state: State, command: SignAudit, context: Context) -> Decision:
 
 @evolves(AuditSigned)
 def signed(state: State, event: AuditSigned) -> None:
-    """The latest head is what each node compares its own records with."""
+    """Store the latest signed head, against which each node checks its own audit records."""
     state.audit_head, state.audit_signed = event.head, event.index
 
 
 @decides(ReportAuditCheck)
 def report(state: State, command: ReportAuditCheck, context: Context) -> Decision:
-    """A report can raise an alarm, but never clears one."""
+    """Record a node's audit check. A report can raise an alarm, but never clears one."""
     check = command.check
-    if known := state.audit_checks.get(check.node):
-        accepted = tuple(one for one in known.accepted if one in check.findings)
-        check = msgspec.structs.replace(check, alarm=known.alarm or check.alarm, accepted=accepted)
+    if previous := state.audit_checks.get(check.node):
+        accepted = tuple(finding for finding in previous.accepted if finding in check.findings)
+        check = msgspec.structs.replace(
+            check, alarm=previous.alarm or check.alarm, accepted=accepted
+        )
     yield AuditChecked(check=check)
     return Accepted()
 
 
 @evolves(AuditChecked)
 def checked(state: State, event: AuditChecked) -> None:
-    """Keep the latest check of each node."""
+    """Store the latest audit check of a node."""
     state.audit_checks[event.check.node] = event.check
 
 
 @decides(ResolveAuditAlarm)
 def resolve(state: State, command: ResolveAuditAlarm, context: Context) -> Decision:
-    """Refused if there is nothing to resolve."""
+    """Resolve all audit alarms, or refuse if there is nothing to resolve."""
     checks = tuple(check for check in state.audit_checks.values() if check.alarm)
     if not (checks or command.restart_signing or command.accepted):
         return Rejected(code="CONFLICT", message="there is no audit alarm to resolve")
@@ -142,7 +150,7 @@ def resolve(state: State, command: ResolveAuditAlarm, context: Context) -> Decis
 
 @evolves(AuditAlarmResolved)
 def resolved(state: State, event: AuditAlarmResolved) -> None:
-    """What is still wrong raises no further alarm, but anything new does."""
+    """Clear the audit alarms. Existing problems raise no further alarm, but new ones do."""
     for check in event.checks:
         closed = msgspec.structs.replace(check, alarm="", accepted=check.findings)
         state.audit_checks[check.node] = closed
@@ -152,20 +160,25 @@ def resolved(state: State, event: AuditAlarmResolved) -> None:
 
 @decides(ErasePerson)
 def erase(state: State, command: ErasePerson, context: Context) -> Decision:
-    """Refused while something grants the person access, or a legal hold names them."""
+    """Erase a person, unless something still grants them access or a legal hold names them."""
     name = command.name
     user = next(_users(state, name), None)
     if user is None and context.level >= 4:
         user = next(_approvals(state, name), None)
     if user:
-        return _conflict(f"{user} names {name}", "delete or change that first")
-    for one in state.resources.values():
-        if one.kind == HOLD and name in one.body.get("people", ()):
-            return _conflict(f"the legal hold {one.name} keeps what {name} did", "lift it first")
+        return _conflict(
+            f"{user} names {name}", "delete or edit the resource that names the person first"
+        )
+    for resource in state.resources.values():
+        if resource.kind == HOLD and name in resource.body.get("people", ()):
+            return _conflict(
+                f"the legal hold {resource.name} preserves the records of {name}",
+                "lift the legal hold first",
+            )
     if command.copies and next(reversed(state.erased), command.previous) != command.previous:
         # The copies could bring back the name of that other person.
         return _conflict("another erasure ran at the same time", "try again")
-    # 0 is whoever asks for it, if they are new.
+    # Position 0 is reserved for the caller, in case they have no pseudonym yet.
     person = state.people.get(name) or person_id(context.index, 1)
     people = command.people if context.level >= 4 else None
     yield PersonErased(
@@ -180,16 +193,23 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
 
 
 def _users(state: State, name: str) -> Iterator[str]:
-    """What makes somebody who they are: their account, teams and keys."""
-    for one in state.resources.values():
-        is_own = one.kind == "user" and one.name == name
-        is_key = one.kind == "key" and name in (f"key:{one.name}", one.body.get("owner"))
-        if is_own or is_key or (one.kind == "team" and name in one.body.get("members", ())):
-            yield f"the {one.kind} {one.name}"
+    """Yield descriptions of the user account, teams and API keys that name a person."""
+    for resource in state.resources.values():
+        is_own = resource.kind == "user" and resource.name == name
+        is_key = resource.kind == "key" and name in (
+            f"key:{resource.name}",
+            resource.body.get("owner"),
+        )
+        if (
+            is_own
+            or is_key
+            or (resource.kind == "team" and name in resource.body.get("members", ()))
+        ):
+            yield f"the {resource.kind} {resource.name}"
 
 
 def _approvals(state: State, name: str) -> Iterator[str]:
-    """The workflows that name a person as an approver."""
+    """Yield descriptions of the workflows that name a person as an approver."""
     if key_of("team", "", name) in state.resources:
         return
     for job in state.jobs.values():
@@ -204,7 +224,7 @@ def _conflict(message: str, hint: str) -> Rejected:
 
 @evolves(PersonErased)
 def erased(state: State, event: PersonErased) -> None:
-    """Replace the name with the pseudonym."""
+    """Replace an erased person's name with their pseudonym throughout the state."""
     name, person = event.name, event.person
     state.people.pop(name, None)
     forget_identity(state, name)
@@ -221,33 +241,33 @@ def erased(state: State, event: PersonErased) -> None:
 
 
 def _erase_as_level_3(state: State, name: str, person: str) -> None:
-    """Change exactly what nodes of the previous release change."""
+    """Erase a name from exactly the fields that nodes of the previous release change."""
     for field in ("jobs", "resources", "calendars", "pauses", "backfills", "redrives", "findings"):
         _rename(getattr(state, field), name, person)
     _rename(state.queries, name, person)
     _rename(state.incidents, name, person)
     _rename(state.ownerships, name, person)
     for key, versions in state.former.items():
-        state.former[key] = tuple(renamed(one, name, person) for one in versions)
+        state.former[key] = tuple(renamed(version, name, person) for version in versions)
     for templates in state.templates.values():
-        templates[:] = [renamed(one, name, person) for one in templates]
+        templates[:] = [renamed(template, name, person) for template in templates]
 
 
 def _rename(values: dict[str, Any], name: str, person: str) -> None:
     for key, value in values.items():
         changed = renamed(value, name, person)
         if changed is not value:
-            values[key] = changed  # the same key: the map keeps its order
+            values[key] = changed  # assigning to an existing key preserves the order
 
 
 def renamed(value: T, name: str, person: str) -> T:
-    """The same thing, done by `person` where it was done by `name`."""
+    """Return a record with `name` replaced by the pseudonym `person` in its actor fields."""
     changes: dict[str, Any] = {
         field: person for field in _NAMING if getattr(value, field, None) == name
     }
     if isinstance(value, Resource) and name in _values(value.set_by):
         changes["set_by"] = {
-            field: person if by == name else by for field, by in value.set_by.items()
+            field: person if actor == name else actor for field, actor in value.set_by.items()
         }
     if isinstance(value, Resource) and value.kind == "exception":
         named = {field: person for field in _OF_EXCEPTIONS if value.body.get(field) == name}
@@ -257,8 +277,9 @@ def renamed(value: T, name: str, person: str) -> T:
         return value
     if isinstance(value, msgspec.Struct):
         return msgspec.structs.replace(value, **changes)
-    return dataclasses.replace(value, **changes)  # type: ignore[type-var]  # all others are
+    # all others are dataclasses
+    return dataclasses.replace(value, **changes)  # type: ignore[type-var]
 
 
-def _values(found: dict[str, str]) -> Collection[str]:
-    return found.values()
+def _values(mapping: dict[str, str]) -> Collection[str]:
+    return mapping.values()

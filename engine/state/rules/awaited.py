@@ -1,4 +1,4 @@
-"""What follows from facts for jobs that others wait for, and for the runs that do."""
+"""Updates the dependency state when upstream jobs and their dependent runs change."""
 
 from __future__ import annotations
 
@@ -16,23 +16,30 @@ from engine.state.state import State
 
 REASON_MAX: Final = 200
 
-# ---- who waits ----------------------------------------------------------------------------------
+# ---- dependent jobs ------------------------------------------------------------------------------
 
 
 def follow(state: State, job: Job, old: Job | None) -> None:
-    """A job waits for others than before; its runs that wait already are asked anew."""
-    before, after = (one.spec.depends_on if one else () for one in (old, job))
+    """Register a job's changed dependencies, and recheck its runs that are already waiting."""
+    before, after = (version.spec.depends_on if version else () for version in (old, job))
     for name in after:
-        other = job_named(state, name)
-        if other not in state.awaited.users:
-            state.awaited.users[other] = {}
-            state.awaited.fates[other] = _known(state, state.jobs[other])
-        state.awaited.users[other][job.id] = None
+        upstream_id = job_named(state, name)
+        if upstream_id not in state.awaited.users:
+            state.awaited.users[upstream_id] = {}
+            state.awaited.fates[upstream_id] = _known(state, state.jobs[upstream_id])
+        state.awaited.users[upstream_id][job.id] = None
     for name in before:
         if name not in after:
             _unfollow(state, job.id, job_named(state, name))
-    said, given = old.spec.dependencies if old else None, job.spec.dependencies
-    longer_us = given.timeout_us - said.timeout_us if said and given else 0
+    old_dependencies, new_dependencies = (
+        old.spec.dependencies if old else None,
+        job.spec.dependencies,
+    )
+    longer_us = (
+        new_dependencies.timeout_us - old_dependencies.timeout_us
+        if old_dependencies and new_dependencies
+        else 0
+    )
     for key in state.open_by_job.get(job.id, ()):
         if (run := state.executions[key]).after:
             state.executions[key] = run = structs.replace(run, due_us=run.due_us + longer_us)
@@ -40,20 +47,20 @@ def follow(state: State, job: Job, old: Job | None) -> None:
 
 
 def forget(state: State, job: Job) -> None:
-    """A job is gone, and waits for nobody."""
+    """Unregister the dependencies of a deleted job."""
     for name in job.spec.depends_on:
         _unfollow(state, job.id, job_named(state, name))
 
 
-def _unfollow(state: State, user: JobId, other: JobId) -> None:
-    users = state.awaited.users[other]
+def _unfollow(state: State, user: JobId, upstream_id: JobId) -> None:
+    users = state.awaited.users[upstream_id]
     del users[user]
     if not users:
-        del state.awaited.users[other], state.awaited.fates[other]
+        del state.awaited.users[upstream_id], state.awaited.fates[upstream_id]
 
 
 def _known(state: State, job: Job) -> list[Fate]:
-    """What the state has of a job's fire times when the first other job waits for it."""
+    """Build a job's fire time outcomes from the state when it gains its first dependent job."""
     fates = []
     if last := state.last_runs.get(job.id):
         run = execution_id(job.id, job.generation, last.scheduled_us)
@@ -66,7 +73,7 @@ def _known(state: State, job: Job) -> list[Fate]:
     return sorted(fates, key=lambda fate: fate.fire_us)
 
 
-# ---- what is waited for -------------------------------------------------------------------------
+# ---- upstream jobs -------------------------------------------------------------------------------
 
 
 def _begun(execution: Execution) -> Fate:
@@ -79,19 +86,19 @@ def _disabled(at: Instant) -> Fate:
 
 
 def note_run(state: State, execution: Execution, *, claimed: bool) -> None:
-    """A run was added: of a fire time, or again of one that did not succeed."""
+    """Track a new run of an upstream job: a fire time, or a rerun of an unsuccessful one."""
     fates = state.awaited.fates.get(execution.job_id)
     if fates is None:
         return
     if claimed:
         _note(state, execution.job_id, _begun(execution))
         return
-    for place, fate in enumerate(fates):
+    for index, fate in enumerate(fates):
         is_again = execution.replay_of in fate.runs or (
             bool(execution.backfill) and execution.scheduled_us == fate.last_us
         )
         if is_again and fate.status is not Status.SUCCESS:
-            _reopen(state, execution, place)
+            _reopen(state, execution, index)
 
 
 def note_manual_run(state: State, execution: Execution) -> None:
@@ -103,7 +110,7 @@ def note_manual_run(state: State, execution: Execution) -> None:
 
 
 def _reopen(state: State, execution: Execution, index: int) -> None:
-    """Let a later run decide the outcome of a fire time."""
+    """Make a fire time's outcome pending again, so that a later run decides it."""
     fates = state.awaited.fates[execution.job_id]
     fate = fates[index]
     runs = (*fate.runs[:1], execution.id)
@@ -112,7 +119,7 @@ def _reopen(state: State, execution: Execution, index: int) -> None:
 
 
 def note_skip(state: State, event: FiresSkipped) -> None:
-    """Fire times were decided as not run."""
+    """Record the skipped fire times of a job that other jobs depend on."""
     if event.job.id in state.awaited.fates:
         fate = Fate(
             fire_us=event.first_us,
@@ -126,20 +133,23 @@ def note_skip(state: State, event: FiresSkipped) -> None:
 
 
 def note_end(state: State, event: ExecutionEnded) -> None:
-    """A run is over."""
+    """Record the final status of a run of a job that other jobs depend on."""
     run = event.execution
     fates = state.awaited.fates.get(run.job_id, [])
-    for place, fate in enumerate(fates):
+    for index, fate in enumerate(fates):
         if fate.status is Status.PENDING and fate.runs[-1] == run.id:
             reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
-            fates[place] = structs.replace(
+            fates[index] = structs.replace(
                 fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET
             )
             settle(state, run.job_id, fate.fire_us)
 
 
 def note_switch(state: State, job: Job) -> None:
-    """A job is stored anew: switched off, its next fire time is the first that will not run."""
+    """Update an upstream job's outcomes when it is enabled or disabled.
+
+    If it is disabled, its next fire time is the first one that will not run.
+    """
     fates = state.awaited.fates.get(job.id)
     if fates is None:
         return
@@ -151,7 +161,7 @@ def note_switch(state: State, job: Job) -> None:
 
 
 def _note(state: State, job_id: JobId, fate: Fate) -> None:
-    """Add the latest fate; what was decided by a time that was set back since goes."""
+    """Append a job's latest outcome, dropping later ones from before the time was set back."""
     fates = state.awaited.fates[job_id]
     while fates and fates[-1].fire_us >= fate.fire_us:
         fates.pop()
@@ -161,56 +171,59 @@ def _note(state: State, job_id: JobId, fate: Fate) -> None:
 
 
 def _forget_old(state: State, job_id: JobId, fates: list[Fate]) -> None:
-    """Keep what is open, and what belongs to fire times that others have yet to decide.
+    """Drop old outcomes, except pending ones and those that dependent jobs may still need.
 
-    One more is kept, for a time that is set back.
+    One extra outcome is retained in case the time is set back.
     """
     awaited, next_us = state.awaited, state.next_us
     due = [next_us[user] for user in awaited.users[job_id] if user in next_us]
     first = place_of(fates, min([state.now, *due])) - 1
     if first > 0:
         runs = (state.executions[key] for key in awaited.waiting.get(job_id, ()))
-        wanted = {place_of(fates, run.scheduled_us) for run in runs}
+        needed_indexes = {place_of(fates, run.scheduled_us) for run in runs}
         fates[:first] = [
             fate
-            for place, fate in enumerate(fates[:first])
-            if place in wanted or fate.status is Status.PENDING
+            for index, fate in enumerate(fates[:first])
+            if index in needed_indexes or fate.status is Status.PENDING
         ]
 
 
 def settle(state: State, job_id: JobId, since_us: Instant = 0) -> None:
-    """Something of a job was decided that is about fire times of others from `since_us` on."""
+    """Recheck the runs waiting for a job whose fire times are at or after `since_us`."""
     for key in state.awaited.waiting.get(job_id, ()):
         if (run := state.executions[key]).scheduled_us >= since_us:
             _look(state, run)
 
 
 def settle_all(state: State) -> None:
-    """Jobs fire at other times than before."""
+    """Recheck all runs that wait for dependencies, after jobs' fire times have changed."""
     for job_id in tuple(state.awaited.waiting):
         settle(state, job_id)
 
 
 def _look(state: State, run: Execution) -> None:
-    """A run is to be asked where the answer would be another than it was."""
-    answer = asked(state, state.jobs[run.job_id].spec, run.scheduled_us)
-    if (answer.after, answer.words) != (run.after, run.waited):
+    """Flag a waiting run for the leader if the result of its dependency check has changed."""
+    check = asked(state, state.jobs[run.job_id].spec, run.scheduled_us)
+    if (check.after, check.words) != (run.after, run.waited):
         state.awaited.ready[run.id] = None
     else:
         state.awaited.ready.pop(run.id, None)
 
 
-# ---- runs that wait -----------------------------------------------------------------------------
+# ---- waiting runs --------------------------------------------------------------------------------
 
 
-def change_wait(state: State, known: Execution | None, execution: Execution | None) -> None:
-    """A run waits for others, or does no more; only then it counts for its namespace's minute."""
+def change_wait(state: State, previous: Execution | None, execution: Execution | None) -> None:
+    """Update the index of runs that wait for dependencies when a run starts or stops waiting.
+
+    A run only counts against its namespace's per-minute quota once it stops waiting.
+    """
     awaited = state.awaited
-    if known is not None and known.after:
-        awaited.ready.pop(known.id, None)
-        for job_id in known.after:
+    if previous is not None and previous.after:
+        awaited.ready.pop(previous.id, None)
+        for job_id in previous.after:
             runs = awaited.waiting[job_id]
-            del runs[known.id]
+            del runs[previous.id]
             if not runs:
                 del awaited.waiting[job_id]
         if execution is not None and not execution.after and state.shares.quotas:

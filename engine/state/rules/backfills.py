@@ -1,4 +1,4 @@
-"""Backfills: past fire times that are run now, begun by the leader as there is room."""
+"""State machine rules for backfills, whose runs the leader starts as concurrency allows."""
 
 from __future__ import annotations
 
@@ -28,29 +28,44 @@ from engine.state.state import State
 
 RUNNING_MAX: Final = 100
 KEPT_MAX: Final = 300
-"""Backfills that are over are forgotten beyond so many; their runs stay in the history."""
+"""Maximum number of stored backfills.
+
+Beyond it the oldest finished ones are removed; their runs stay in the history.
+"""
 
 
 @decides(StartBackfill)
 def start(state: State, command: StartBackfill, context: Context) -> Decision:
-    """A backfill is running; of one job there may be several."""
+    """Start a backfill. One job may have several running at once."""
     backfill = command.backfill
     job = state.jobs.get(backfill.job_id)
     if job is None:
         return missing(backfill.job_id)
     if refusal := retimed(job, command.generation):
         return refusal
-    if sum(one.state is BackfillState.RUNNING for one in state.backfills.values()) >= RUNNING_MAX:
-        message = f"{RUNNING_MAX} backfills are running, which is the most"
-        return Rejected(code="CONFLICT", message=message, field="from", hint="wait, or cancel one")
+    if (
+        sum(existing.state is BackfillState.RUNNING for existing in state.backfills.values())
+        >= RUNNING_MAX
+    ):
+        message = f"the limit of {RUNNING_MAX} running backfills has been reached"
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field="from",
+            hint=("wait for a backfill to finish, or cancel one"),
+        )
     yield BackfillStarted(backfill=replace(backfill, started_us=context.at))
     return Accepted(value=backfill.id)
 
 
 @evolves(BackfillStarted)
 def started(state: State, event: BackfillStarted) -> None:
-    """The newest stands last; of those that are over the oldest makes room."""
-    over = [one.id for one in state.backfills.values() if one.state is not BackfillState.RUNNING]
+    """Append a new backfill, removing the oldest finished ones if the limit is reached."""
+    over = [
+        existing.id
+        for existing in state.backfills.values()
+        if existing.state is not BackfillState.RUNNING
+    ]
     for identity in over[: max(0, len(state.backfills) - KEPT_MAX + 1)]:
         del state.backfills[identity]
     state.backfills[event.backfill.id] = event.backfill
@@ -58,9 +73,10 @@ def started(state: State, event: BackfillStarted) -> None:
 
 @decides(BeginBackfill)
 def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
-    """Add runs for the backfill's next fire times, as far as the job's concurrency allows.
+    """Add runs for a backfill's next fire times, as far as the job's concurrency allows.
 
-    A compare-and-set on its cursor, under the leader's epoch: what lost its race changes nothing.
+    This is a compare-and-set on the backfill's cursor under the leader's epoch, so a command that
+    loses a race changes nothing.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
@@ -94,14 +110,14 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
 
 @evolves(BackfillAdvanced)
 def advanced(state: State, event: BackfillAdvanced) -> None:
-    """One fire time more was begun."""
+    """Advance a backfill's cursor by one fire time."""
     backfill = state.backfills[event.id]
     state.backfills[event.id] = replace(backfill, next_us=event.next_us, begun=backfill.begun + 1)
 
 
 @decides(CancelBackfill)
 def cancel(state: State, command: CancelBackfill, context: Context) -> Decision:
-    """Cancel the backfill and its runs that have not started; the others continue. Idempotent."""
+    """Cancel a backfill and its unstarted runs. Started runs continue. This is idempotent."""
     backfill = state.backfills.get(command.id)
     if backfill is None:
         message = f"there is no backfill {command.id}"
@@ -119,5 +135,5 @@ def cancel(state: State, command: CancelBackfill, context: Context) -> Decision:
 
 @evolves(BackfillEnded)
 def ended(state: State, event: BackfillEnded) -> None:
-    """It is kept as it ended."""
+    """Store the final state of a backfill."""
     state.backfills[event.backfill.id] = event.backfill

@@ -1,4 +1,4 @@
-"""Backups: how far each is."""
+"""State machine rules for the progress of backups."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ from engine.state.state import State
 
 @decides(NoteBackup)
 def note(state: State, command: NoteBackup, context: Context) -> Decision:
-    """Keep how far a backup is; not of one that is gone."""
+    """Record a backup's progress, unless the backup has been deleted."""
     if refusal := fenced(state, command.epoch):
         return refusal
     if key_of(BACKUP, "", command.backup) in state.resources:
-        known = state.backups.get(command.backup, Archived())
-        now = structs.replace(command.archived, asked_us=known.asked_us)
+        previous = state.backups.get(command.backup, Archived())
+        now = structs.replace(command.archived, asked_us=previous.asked_us)
         yield BackupNoted(backup=command.backup, archived=now)
     return Accepted()
 
 
 @decides(AskBackup)
 def ask(state: State, command: AskBackup, context: Context) -> Decision:
-    """Have the leader copy the state."""
+    """Record a request for the leader to back up the state now."""
     if key_of(BACKUP, "", command.backup) not in state.resources:
         message = f"there is no backup {command.backup}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
-    known = state.backups.get(command.backup, Archived())
-    now = structs.replace(known, asked_us=context.at)
+    previous = state.backups.get(command.backup, Archived())
+    now = structs.replace(previous, asked_us=context.at)
     yield BackupNoted(backup=command.backup, archived=now)
     return Accepted()
 
 
 @evolves(BackupNoted)
 def noted(state: State, event: BackupNoted) -> None:
-    """As the fact says."""
+    """Store a backup's new status."""
     state.backups[event.backup] = event.archived

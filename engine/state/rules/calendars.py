@@ -1,4 +1,4 @@
-"""Calendars: kept by name, edited by whoever saw the latest version, and with the jobs in step."""
+"""State machine rules for calendars: versioned edits that also reschedule their jobs."""
 
 from __future__ import annotations
 
@@ -25,33 +25,34 @@ CALENDARS_MAX: Final = 200
 
 @decides(SaveCalendar)
 def save(state: State, command: SaveCalendar, context: Context) -> Decision:
-    """A new calendar or the next version of one; the jobs that observe it move to `moved`.
+    """Create or update a calendar, and move its jobs to the fire times in `moved`.
 
-    Refused when these are not exactly the jobs that observe it, at their present generations: the
-    proposer reads again. So no job goes on by a calendar that is no longer there.
+    Refused unless `moved` lists exactly the jobs that use the calendar, at their current
+    generations; the proposer then reads the state again. This ensures that no job keeps following
+    an outdated calendar.
     """
     calendar = command.calendar
-    known = state.calendars.get(calendar.name)
-    version = known.version if known else 0
+    stored = state.calendars.get(calendar.name)
+    version = stored.version if stored else 0
     if command.if_version is not None and command.if_version != version:
         message = f"calendar {calendar.name} is at version {version}, not {command.if_version}"
-        if not known:
-            message = f"there is no calendar {calendar.name} any more"
+        if not stored:
+            message = f"the calendar {calendar.name} no longer exists"
         if command.if_version == 0:
-            message = f"there is a calendar {calendar.name} already"
-        hint = "read it again and repeat the edit"
+            message = f"the calendar {calendar.name} already exists"
+        hint = "reload the calendar and repeat the edit"
         return Rejected(code="CONFLICT", message=message, field="version", hint=hint)
-    if known and context.level >= 3:
-        made = {name: getattr(known, name) for name in ("version", "updated_at", "updated_by")}
-        if replace(calendar, **made) == known:  # jobs and backfills go on as they were
+    if stored and context.level >= 3:
+        metadata = {name: getattr(stored, name) for name in ("version", "updated_at", "updated_by")}
+        if replace(calendar, **metadata) == stored:  # unchanged: leave jobs and backfills alone
             return Accepted(value=version)
-    if known is None and len(state.calendars) >= CALENDARS_MAX:
-        message = f"there are {CALENDARS_MAX} calendars, which is the most"
+    if stored is None and len(state.calendars) >= CALENDARS_MAX:
+        message = f"the limit of {CALENDARS_MAX} calendars has been reached"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
     observers = {job.id: job for job in state.jobs.values() if job.spec.calendar == calendar.name}
     stated = {job_id: generation for job_id, generation, _ in command.moved}
     if stated != {job.id: job.generation for job in observers.values()}:
-        message = "the jobs that observe it changed meanwhile"
+        message = "the jobs that use the calendar changed during the edit"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     if command.is_exact:
         skips = {skip.job_id: skip for skip in command.superseded}
@@ -76,7 +77,7 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
 
 @evolves(CalendarSaved)
 def saved(state: State, event: CalendarSaved) -> None:
-    """The calendar as it is now, and each observer in a generation of its own."""
+    """Store a calendar, and the new generation and next fire time of each job that uses it."""
     state.calendars[event.calendar.name] = event.calendar
     for job, next_us in event.moved:
         restart_handoff(state, job.id, next_us, is_retimed=True)
@@ -91,15 +92,15 @@ def saved(state: State, event: CalendarSaved) -> None:
 
 @decides(DeleteCalendar)
 def delete(state: State, command: DeleteCalendar, context: Context) -> Decision:
-    """Forget a calendar that no job observes."""
+    """Delete a calendar, unless a job uses it."""
     if command.name not in state.calendars:
         message = f"there is no calendar {command.name[:80]!r}"
         return Rejected(code="NOT_FOUND", message=message, field="calendar")
     observers = [job.name for job in state.jobs.values() if job.spec.calendar == command.name]
     if observers:
-        others = f" and {len(observers) - 1} more" if len(observers) > 1 else ""
-        message = f"{observers[0]}{others} observes it"
-        hint = "let these jobs observe another calendar, or none"
+        more = f" and {len(observers) - 1} more" if len(observers) > 1 else ""
+        message = f"the calendar is used by {observers[0]}{more}"
+        hint = "change these jobs to use another calendar, or none"
         return Rejected(code="CONFLICT", message=message, field="calendar", hint=hint)
     yield CalendarDeleted(name=command.name)
     return Accepted(value=command.name)
@@ -107,5 +108,5 @@ def delete(state: State, command: DeleteCalendar, context: Context) -> Decision:
 
 @evolves(CalendarDeleted)
 def deleted(state: State, event: CalendarDeleted) -> None:
-    """Nothing of it stays."""
+    """Remove a calendar from the state."""
     del state.calendars[event.name]

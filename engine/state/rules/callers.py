@@ -1,4 +1,4 @@
-"""Callers: what is known of their keys, sessions and identities beside documents."""
+"""State machine rules for API key usage, revoked sessions and single sign-on identities."""
 
 from __future__ import annotations
 
@@ -21,16 +21,19 @@ from engine.state.state import State
 
 ENDED_MAX: Final = 10_000
 IDENTITIES_MAX: Final = 20_000
-"""Beyond this number, the oldest identity without any role is dropped for each new one."""
+"""Maximum number of SSO identities. Beyond it, each new one evicts the oldest without a role."""
 
 
 @decides(NoteUses)
 def note(state: State, command: NoteUses, context: Context) -> Decision:
-    """Never refused: a key may be gone by now, or another node may know of a later use."""
+    """Record when API keys were last used.
+
+    Never refused. A key that was deleted, or for which a later use is known, is ignored.
+    """
     used = {
-        key: min(at, context.at)
-        for key, at in command.used.items()
-        if key in state.resources and at > state.last_uses.get(key, 0)
+        key: min(used_at, context.at)
+        for key, used_at in command.used.items()
+        if key in state.resources and used_at > state.last_uses.get(key, 0)
     }
     if used:
         yield UsesNoted(used=used)
@@ -39,7 +42,7 @@ def note(state: State, command: NoteUses, context: Context) -> Decision:
 
 @decides(EndSession)
 def end(state: State, command: EndSession, context: Context) -> Decision:
-    """One that is over by itself is not kept."""
+    """Revoke a session. A session that has already expired is not recorded."""
     if command.ends_us > context.at:
         yield SessionEnded(session=command.session, ends_us=command.ends_us)
     return Accepted()
@@ -47,30 +50,34 @@ def end(state: State, command: EndSession, context: Context) -> Decision:
 
 @evolves(UsesNoted)
 def noted(state: State, event: UsesNoted) -> None:
-    """The latest use of each."""
+    """Store the latest use of each API key."""
     state.last_uses |= event.used
 
 
 @evolves(SessionEnded)
 def ended(state: State, event: SessionEnded) -> None:
-    """Those are forgotten that would be over; beyond the most, the oldest."""
-    kept = {key: ends for key, ends in state.ended_sessions.items() if ends > state.now}
-    kept[event.session] = event.ends_us
-    state.ended_sessions = dict(list(kept.items())[-ENDED_MAX:])
+    """Store a revoked session, dropping expired ones and, beyond the limit, the oldest."""
+    sessions = {key: ends for key, ends in state.ended_sessions.items() if ends > state.now}
+    sessions[event.session] = event.ends_us
+    state.ended_sessions = dict(list(sessions.items())[-ENDED_MAX:])
 
 
 @decides(RecordIdentity)
 def record(state: State, command: RecordIdentity, context: Context) -> Decision:
-    """Compare and set, so that only one of two concurrent first logins gets a name."""
+    """Store an identity by compare-and-set, so only one concurrent first login gets a name."""
     if state.identities.get(command.name) != command.previous:
-        return Rejected(code="CONFLICT", message="the identity has changed", field="previous")
+        return Rejected(
+            code="CONFLICT",
+            message=("the single sign-on identity was changed by another request"),
+            field="previous",
+        )
     yield IdentityRecorded(name=command.name, identity=command.identity)
     return Accepted()
 
 
 @evolves(IdentityRecorded)
 def recorded(state: State, event: IdentityRecorded) -> None:
-    """Store the identity."""
+    """Store a single sign-on identity, evicting another if the limit is reached."""
     if event.name not in state.identities and len(state.identities) >= IDENTITIES_MAX:
         _evict_one(state)
     state.identities[event.name] = event.identity
@@ -87,7 +94,7 @@ def _evict_one(state: State) -> None:
 
 
 def forget_identity(state: State, name: str) -> None:
-    """Drop the binding and groups of a name, including a service client's use of it as alias."""
+    """Drop a name's SSO binding and groups, and any service client's use of it as an alias."""
     state.identities.pop(name, None)
     for client, identity in state.identities.items():
         if identity.alias == name:
@@ -95,7 +102,7 @@ def forget_identity(state: State, name: str) -> None:
 
 
 def apply_user_edit(state: State, before: Resource | None, user: Resource) -> None:
-    """Drop a binding that the saved user document resets or contradicts."""
+    """Drop a user's SSO binding if the saved user resource resets or contradicts it."""
     identity, subject = state.identities.get(user.name), user.body.get("sso_subject")
     previous_version = before.body.get("sso_binding_version", 0) if before else 0
     is_reset = user.body.get("sso_binding_version", 0) > previous_version

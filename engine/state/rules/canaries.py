@@ -1,4 +1,4 @@
-"""Two versions of a job in use: which takes a run, and how that ends."""
+"""State machine rules for canaries: splitting runs between two versions of a job."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from engine.state.state import State
 @evolves(CanaryBegan)
 @evolves(CanaryRaised)
 def shared(state: State, event: CanaryBegan | CanaryRaised) -> None:
-    """Both versions are in use, by these shares."""
+    """Store a canary with its current share of the job's runs."""
     state.canaries[event.job.id] = event.canary
 
 
 def note_shared(state: State, job_id: JobId) -> None:
-    """A run was shared out: the next one has the next number."""
+    """Increment a canary's run counter after a run was assigned to one of the versions."""
     if canary := state.canaries.get(job_id):
         state.canaries[job_id] = structs.replace(canary, runs=canary.runs + 1)
 
@@ -41,21 +41,26 @@ def _tried(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, Canary]
         return missing(command.job_id)
     canary = state.canaries.get(job.id)
     if canary is None or canary.version != command.version:
-        message = f"{job.name} tries no version {command.version}"
-        return Rejected(code="CONFLICT", message=message, field="version", hint="look at it again")
+        message = f"{job.name} has no canary for version {command.version}"
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field="version",
+            hint=("check the canary's current state"),
+        )
     return job, canary
 
 
 @decides(RaiseCanary)
 def raise_share(state: State, command: RaiseCanary, context: Context) -> Decision:
-    """The next step begins."""
-    found = _tried(state, command)
-    if isinstance(found, Rejected):
-        return found
-    job, canary = found
+    """Advance a canary to the next step of its rollout."""
+    lookup = _tried(state, command)
+    if isinstance(lookup, Rejected):
+        return lookup
+    job, canary = lookup
     if command.step != len(canary.begun_us) or canary.is_last_step:
         message = f"{job.name} is at step {len(canary.begun_us)} of {len(canary.rule.steps)}"
-        hint = "promote it" if canary.is_last_step else "look at it again"
+        hint = "promote it" if canary.is_last_step else "check the canary's current state"
         return Rejected(code="CONFLICT", message=message, field="step", hint=hint)
     raised = structs.replace(canary, begun_us=(*canary.begun_us, context.at))
     yield CanaryRaised(job=job, canary=raised, reason=command.reason)
@@ -64,11 +69,14 @@ def raise_share(state: State, command: RaiseCanary, context: Context) -> Decisio
 
 @decides(EndCanary)
 def end(state: State, command: EndCanary, context: Context) -> Decision:
-    """Promoted, it is the newest version already; else the version before is made a new one."""
-    found = _tried(state, command)
-    if isinstance(found, Rejected):
-        return found
-    job, canary = found
+    """Promote a canary or roll it back.
+
+    A promoted version is already the newest. A rollback saves the previous spec as a new version.
+    """
+    lookup = _tried(state, command)
+    if isinstance(lookup, Rejected):
+        return lookup
+    job, canary = lookup
     before = state.proven(job)
     yield _ended(job, canary, command)
     if command.is_promoted:
@@ -80,11 +88,11 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         updated_at=context.at,
         updated_by=context.actor,
     )
-    why = f": {command.reason}" if command.reason else ""
+    suffix = f": {command.reason}" if command.reason else ""
     yield JobUpdated(
         job=changed,
         next_us=state.next_us.get(job.id),
-        comment=f"rollback to version {canary.base}{why}",
+        comment=f"rollback to version {canary.base}{suffix}",
         former=job if is_used(state, job) else None,
         before=job,
     )
@@ -99,6 +107,6 @@ def _ended(job: Job, canary: Canary, command: EndCanary) -> CanaryEnded:
 
 @evolves(CanaryEnded)
 def ended(state: State, event: CanaryEnded) -> None:
-    """The version before is kept only while open runs were sent by it."""
+    """Remove a canary. The previous version is only retained while open runs still use it."""
     del state.canaries[event.job.id]
     forget_versions(state, event.job.id)

@@ -26,7 +26,7 @@ from engine.state.state import State
 def cancel_run(
     state: State, run: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """Cancel an execution, after its cleanup if it is a workflow run that has any."""
+    """Cancel a run. A workflow run with cleanup steps executes them first."""
     if _can_clean_up(state, run, context):
         yield from _abort(state, run, Abort(AttemptOutcome.CANCELLED, reason), context)
     else:
@@ -36,7 +36,7 @@ def cancel_run(
 def time_out(
     state: State, run: Execution, error: str, context: Context
 ) -> Generator[Event, None, None]:
-    """End an overdue attempt, after its cleanup if it is a workflow run that has any."""
+    """End an overdue attempt. A workflow run with cleanup steps executes them first."""
     abort = Abort(AttemptOutcome.TIMEOUT, error)
     if _can_clean_up(state, run, context):
         yield from _abort(state, run, abort, context)
@@ -59,7 +59,7 @@ def _can_clean_up(state: State, run: Execution, context: Context) -> bool:
 def _abort(
     state: State, run: Execution, abort: Abort, context: Context
 ) -> Generator[Event, None, None]:
-    """Cancel all open steps except the cleanup steps. A run that awaits a retry runs again."""
+    """Cancel all open steps except cleanup steps. A run that awaits a retry runs again."""
     flow, graph, at = state.flows[run.id], graph_of(state.sent_by(run)), context.at
     cleaning = structs.replace(
         run,
@@ -80,6 +80,6 @@ def _abort(
 
 @evolves(FlowAborted)
 def aborted(state: State, event: FlowAborted) -> None:
-    """From now on only cleanup steps start."""
+    """Mark a workflow run as aborted, so that only its cleanup steps start from now on."""
     state.executions[event.execution.id] = event.execution
     state.flows[event.execution.id].abort = Abort(event.outcome, event.reason)

@@ -1,4 +1,4 @@
-"""Leadership as a committed claim, the address book, and starts of the cluster."""
+"""State machine rules for leadership claims, node addresses and cluster startup."""
 
 from __future__ import annotations
 
@@ -24,28 +24,28 @@ from engine.timing.parse import is_reboot
 
 @decides(ClaimLeadership)
 def claim(state: State, command: ClaimLeadership, context: Context) -> Decision:
-    """The latest claim in the log owns scheduling; its index is the epoch that fences the rest."""
+    """Accept a leadership claim. Its log index becomes the epoch that fences older leaders."""
     yield LeadershipClaimed(node=command.node, epoch=context.index)
     return Accepted(value=context.index)
 
 
 @evolves(LeadershipClaimed)
 def claimed(state: State, event: LeadershipClaimed) -> None:
-    """Remember the owner."""
+    """Store the new leader and its epoch."""
     state.epoch, state.leader = event.epoch, event.node
 
 
 def fenced(state: State, epoch: int) -> Rejected | None:
-    """The refusal of what a leader proposes whose epoch is over."""
+    """Return a rejection if a command comes from a leader whose epoch has ended, else None."""
     if epoch == state.epoch:
         return None
-    message = f"epoch {epoch} is over, the leader's is {state.epoch}"
+    message = f"the leader of epoch {epoch} has been replaced; the current epoch is {state.epoch}"
     return Rejected(code="NO_LEADER", message=message)
 
 
 @decides(RegisterNode)
 def register(state: State, command: RegisterNode, context: Context) -> Decision:
-    """A node's addresses replace what was known of it."""
+    """Register a node's addresses, replacing any previous ones."""
     yield NodeRegistered(
         node=command.node,
         raft_address=command.raft_address,
@@ -59,18 +59,18 @@ def register(state: State, command: RegisterNode, context: Context) -> Decision:
 
 @evolves(NodeRegistered)
 def registered(state: State, event: NodeRegistered) -> None:
-    """Write the address book."""
+    """Store a node's addresses and version."""
     state.nodes[event.node] = event
 
 
 @decides(ReportNodeStart)
 def report_start(state: State, command: ReportNodeStart, context: Context) -> Decision:
-    """The cluster has started if a majority of its nodes were starting at the same time.
+    """Record a node's start, and a cluster start if a majority was starting at the same time.
 
     That never happens in a failover or a rolling restart, and does not depend on the leader.
     """
-    known, started_us = state.node_starts.get(command.node), command.started_us
-    if known is not None and known.started_us == started_us:  # a repeated proposal
+    previous, started_us = state.node_starts.get(command.node), command.started_us
+    if previous is not None and previous.started_us == started_us:  # a repeated proposal
         return Accepted()
     yield NodeStarted(node=command.node, started_us=started_us, joined_us=context.at)
     starts = [start for start in state.node_starts.values() if start.joined_us >= started_us]
@@ -84,7 +84,7 @@ def report_start(state: State, command: ReportNodeStart, context: Context) -> De
 
 
 def _most_at_once(starts: Collection[NodeStarted]) -> int:
-    """The largest number of nodes that were starting at the same time."""
+    """Return the largest number of nodes that were starting at the same time."""
     moments = (start.joined_us for start in starts)
     counts = (sum(start.started_us <= at <= start.joined_us for start in starts) for at in moments)
     return max(counts, default=0)
@@ -104,19 +104,19 @@ def _runs_at_start(job: Job, started_us: Instant, now: Instant) -> bool:
 
 @evolves(NodeStarted)
 def node_started(state: State, event: NodeStarted) -> None:
-    """Only a node's latest start counts."""
+    """Store a node's latest start, replacing the previous one."""
     state.node_starts[event.node] = event
 
 
 @evolves(ClusterStarted)
 def cluster_started(state: State, event: ClusterStarted) -> None:
-    """The jobs are due, and the scheduler decides that fire time like any other."""
+    """Make the `@reboot` jobs due. The scheduler handles that fire time like any other."""
     state.cluster_started_us = event.at
     state.next_us.update(dict.fromkeys(event.jobs, event.at))
 
 
 @decides(Barrier)
 def barrier(state: State, command: Barrier, context: Context) -> Decision:
-    """Nothing to decide: being applied is the answer."""
+    """Accept a barrier without changing anything, and return its log index."""
     yield from ()
     return Accepted(value=context.index)

@@ -15,11 +15,11 @@ from engine.state.rules.steps import abandon_step
 from engine.state.state import State
 
 DEADLOCKS_MAX: Final = 20
-"""The most deadlocks that one log entry resolves."""
+"""Maximum number of deadlocks that one log entry resolves."""
 
 
 def resolve_deadlocks(state: State, context: Context) -> Generator[Event, None, None]:
-    """Fail steps until no deadlock is left."""
+    """Fail waiting workflow steps until no deadlock is left."""
     for _ in range(DEADLOCKS_MAX):
         deadlock = find_deadlock(state)
         if deadlock is None:
@@ -28,7 +28,7 @@ def resolve_deadlocks(state: State, context: Context) -> Generator[Event, None, 
 
 
 def _fail_step(state: State, deadlock: Deadlock, context: Context) -> Generator[Event, None, None]:
-    """Fail the part of a step that has not started. Entries that are running continue."""
+    """Fail the part of a step that has not started. Running fan-out entries continue."""
     run, node, error = deadlock
     yield from abandon_step(state, run, node, StepStatus.FAILED, error, context.at)
     for key in state.flows[run].executions:

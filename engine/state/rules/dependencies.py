@@ -1,4 +1,4 @@
-"""Who may wait for which jobs; whether a run that does can begin, and what becomes of it else."""
+"""State machine rules that validate job dependencies and start or skip dependent runs."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ from engine.state.state import State, full_name
 
 
 def behind(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
-    """New jobs behind those that they wait for, or why they cannot."""
+    """Order new jobs so that each follows its dependencies.
+
+    Return a rejection if a dependency is missing or the dependencies form a cycle.
+    """
     if not any(new.spec.dependencies for new in jobs):
         return jobs
     named = {full_name(new.spec.namespace, new.spec.name): new for new in jobs}
@@ -48,12 +51,15 @@ def refused(state: State, job: Job, spec: JobSpec, context: Context) -> Rejected
         return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:
         return None
-    if job.id in (job_named(state, one) for one in spec.depends_on):  # by its name until now
+    # it depends on its own current name
+    if job.id in (job_named(state, dependency) for dependency in spec.depends_on):
         return _round([name, name])
     waits = {name: spec.depends_on}
     if refusal := _missing(state, waits):
         return refusal
-    circle = circle_through(waits, lambda one: state.jobs[job_named(state, one)].spec.depends_on)
+    circle = circle_through(
+        waits, lambda job_name: state.jobs[job_named(state, job_name)].spec.depends_on
+    )
     return _round(circle) if circle else None
 
 
@@ -72,7 +78,9 @@ def needed(
     first = state.jobs[next(iter(users))]
     more = f" and {len(users) - 1:,} more" if len(users) > 1 else ""
     message = f"the job {full_name(first.namespace, first.name)}{more} waits for {job.name}"
-    return Rejected(code="CONFLICT", message=message, field="name", hint="change that first")
+    return Rejected(
+        code="CONFLICT", message=message, field="name", hint=("remove that dependency first")
+    )
 
 
 def _started_by_others(state: State, job: Job, ignored: Collection[JobId]) -> Rejected | None:
@@ -89,17 +97,17 @@ def _started_by_others(state: State, job: Job, ignored: Collection[JobId]) -> Re
 
 
 def _missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:
-    for others in waits.values():
-        for one in others:
-            if one not in waits and not job_named(state, one):
-                message = f"there is no job {one} to wait for"
-                hint = "create that first, or both at once"
+    for dependencies in waits.values():
+        for dependency in dependencies:
+            if dependency not in waits and not job_named(state, dependency):
+                message = f"there is no job {dependency} to depend on"
+                hint = "create that job first, or create both jobs in one request"
                 return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
     return None
 
 
 def _round(circle: Sequence[str]) -> Rejected:
-    message, hint = circle_words(circle), "leave one out"
+    message, hint = circle_words(circle), "remove one of the dependencies"
     return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
 
 
@@ -107,9 +115,12 @@ def _round(circle: Sequence[str]) -> Rejected:
 
 
 def waiting(
-    claim: AttemptBegun | ExecutionAdded, job: Job, answer: Answer, at: Instant
+    claim: AttemptBegun | ExecutionAdded, job: Job, check: Answer, at: Instant
 ) -> ExecutionAdded:
-    """The claim of a fire time whose run waits for others; it asks for all else when these end."""
+    """Turn the claim of a fire time into a run that waits for its dependencies.
+
+    The run only requests slots and workers after its dependencies have ended.
+    """
     assert job.spec.dependencies is not None
     execution = structs.replace(
         claim.execution,
@@ -119,8 +130,8 @@ def waiting(
         attempt_started_us=0,
         epoch=0,
         node="",
-        after=answer.after,
-        waited=answer.words,
+        after=check.after,
+        waited=check.words,
     )
     return ExecutionAdded(execution=execution, claimed=True, next_us=claim.next_us)
 
@@ -128,20 +139,21 @@ def waiting(
 def next_wait(
     state: State, execution: Execution, context: Context
 ) -> Execution | ExecutionQueued | ExecutionEnded | None:
-    """A run that waited for others, as it is free to begin; or what becomes of it instead.
+    """Recheck a run that waits for dependencies, and return what happens to it next.
 
-    None where nothing changed.
+    Return the run if it can start, an event if it must keep waiting or be skipped, and None if
+    nothing changed.
     """
     job, at = state.jobs[execution.job_id], context.at
-    answer = asked(state, job.spec, execution.scheduled_us)
-    reason = answer.reason
-    if answer.after:
+    check = asked(state, job.spec, execution.scheduled_us)
+    reason = check.reason
+    if check.after:
         if execution.due_us > at:
-            still = structs.replace(execution, after=answer.after, waited=answer.words)
+            still = structs.replace(execution, after=check.after, waited=check.words)
             return None if still == execution else ExecutionQueued(execution=still)
         assert job.spec.dependencies is not None
         length = format_duration(job.spec.dependencies.timeout_us)
-        reason = f"dependencies: not over within {length}: {answer.words}"
+        reason = f"dependencies: not over within {length}: {check.words}"
     elif not reason and execution.planned_us > at:
         drawn = structs.replace(execution, after=(), due_us=execution.planned_us, waited="")
         return ExecutionQueued(execution=drawn)
@@ -149,10 +161,10 @@ def next_wait(
         lacks = room_for(state, job, at).lacks
         reason = f"no room: it would have waited for {lacks}" if lacks else ""
     if reason:
-        told = structs.replace(execution, waited="")
-        if answer.experiment:
-            told = told.exposed(answer.experiment, fails_attempt=False)
-        return end_execution(state.sent_by(told), told, Status.SKIPPED, reason, at)
-    # From now on it is late.
+        skipped = structs.replace(execution, waited="")
+        if check.experiment:
+            skipped = skipped.exposed(check.experiment, fails_attempt=False)
+        return end_execution(state.sent_by(skipped), skipped, Status.SKIPPED, reason, at)
+    # The run's lateness is measured from now.
     free = paced(state, structs.replace(execution, after=(), due_us=at, planned_us=at), at)
     return ExecutionQueued(execution=free) if free.due_us > at else free

@@ -1,4 +1,4 @@
-"""How fire times, executions and backfills become final, for every rule that ends one."""
+"""Helpers shared by the state machine rules that end fire times, runs and backfills."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _FAILURES: Final = (Status.FAILED, Status.UNKNOWN)
 
 
 def claimable(state: State, job_id: JobId, generation: int, fire_us: Instant) -> Job | None:
-    """The job, if the fire time is its next one and nobody has decided it."""
+    """Return the job if the fire time is its next undecided one, else None."""
     job = state.jobs.get(job_id)
     if job is None or job.generation != generation or state.next_us.get(job_id) != fire_us:
         return None
@@ -39,7 +39,7 @@ def claimable(state: State, job_id: JobId, generation: int, fire_us: Instant) ->
 
 
 def skipped_fires(job: Job, skip: Skip, experiment: str = "") -> FiresSkipped:
-    """The event for fire times that are not run, possibly because of an experiment."""
+    """Return the event for skipped fire times, naming any chaos experiment that caused it."""
     return FiresSkipped(
         id=execution_id(job.id, skip.generation, skip.first_us),
         job=job,
@@ -53,27 +53,27 @@ def skipped_fires(job: Job, skip: Skip, experiment: str = "") -> FiresSkipped:
 
 
 def supersede(state: State, skip: Skip | None) -> Generator[Event, None, None]:
-    """Decide what an edit found due, unless the leader was quicker."""
+    """Skip the fire times that an edit found due, unless the leader already decided them."""
     if skip is not None and (job := claimable(state, skip.job_id, skip.generation, skip.first_us)):
         yield skipped_fires(job, skip)
 
 
 def leaves_due(state: State, job: Job, skip: Skip | None, at: Instant) -> Rejected | None:
-    """The refusal of an edit that would leave a fire time without a decision."""
+    """Return a rejection if an edit would leave a due fire time undecided, else None."""
     due = state.next_us.get(job.id)
     if skip is not None and claimable(state, job.id, skip.generation, skip.first_us):
         due = skip.next_us
     if due is None or due > at:
         return None
-    message = "a fire time came due meanwhile"
+    message = "a fire time came due during the edit"
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
 def repeats(next_us: Instant | None, at: Instant) -> Rejected | None:
-    """The refusal of an edit whose next fire time may have been decided meanwhile."""
+    """Return a rejection if an edit's next fire time is past and may already be decided."""
     if next_us is None or next_us > at:
         return None
-    message = "its next fire time came due meanwhile"
+    message = "the job's next fire time came due during the edit"
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
@@ -85,7 +85,7 @@ def end_execution(
     at: Instant,
     result: AttemptResult | None = None,
 ) -> ExecutionEnded:
-    """The fact that `execution`, one of `job`, is over, and what it had to wait for."""
+    """Return the event that ends a run. Its reason includes what the run had to wait for."""
     if execution.waited:
         reason = "; ".join(filter(None, (reason, f"waited for {execution.waited}")))
     return ExecutionEnded(
@@ -101,7 +101,7 @@ def end_execution(
 def cut_short(
     execution: Execution, outcome: AttemptOutcome, error: str, context: Context
 ) -> AttemptResult:
-    """The result of an attempt that its dispatcher does not report."""
+    """Return the result of an attempt that ends without a report from its dispatcher."""
     end = max(context.at, execution.attempt_started_us)
     return AttemptResult(
         execution_id=execution.id,
@@ -117,7 +117,7 @@ def cut_short(
 
 
 def attributed(state: State, run: Execution, result: AttemptResult) -> Execution:
-    """A labelled run whose attempt is ending, with whether the experiment failed that attempt."""
+    """Return a labelled run, recording whether a chaos experiment failed its ending attempt."""
     assert run.exposure is not UNSET
     is_injected, job = result.is_injected_failure, state.sent_by(run)
     if job.spec.is_workflow and result.outcome is not AttemptOutcome.SUCCESS:
@@ -128,8 +128,8 @@ def attributed(state: State, run: Execution, result: AttemptResult) -> Execution
 def stop(
     state: State, execution: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """Cancel an open execution. That of a running command ends once the command has ended."""
-    if execution.id not in state.executions:  # it ended with the run of which it was a step
+    """Cancel an open run. A run with a running command only ends once the command has ended."""
+    if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
     is_running = context.level >= 4 and execution.status is Status.RUNNING
     if not (is_running and is_command(state.sent_by(execution))):
@@ -141,7 +141,7 @@ def stop(
 def end_stopped(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, ExecutionEnded]:
-    """End a cancelled execution whose command has ended, whatever its result."""
+    """End a cancelled run whose command has exited, whatever the command's result."""
     job, reason = state.sent_by(execution), execution.stop_reason
     result = structs.replace(result, outcome=AttemptOutcome.CANCELLED, error=reason, status_code=0)
     yield AttemptEnded(execution=execution, job=job, result=result)
@@ -153,8 +153,8 @@ def end_stopped(
 def stop_now(
     state: State, execution: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """End an open execution as cancelled at once, and with it the attempt that is under way."""
-    if execution.id not in state.executions:  # it ended with the run of which it was a step
+    """Cancel an open run immediately, including its running attempt."""
+    if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
     yield from stop_steps(state, execution, reason, context)
     job = state.sent_by(execution)
@@ -169,7 +169,7 @@ def stop_now(
 def stop_steps(
     state: State, run: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """End the steps of a workflow's run that are under way."""
+    """Cancel the steps of a workflow run that are in progress."""
     if state.flows and (flow := state.flows.get(run.id)):
         for identity in flow.executions:
             if (step := state.executions.get(identity)) is not None:
@@ -177,15 +177,15 @@ def stop_steps(
 
 
 def ends_when_disabled(execution: Execution) -> bool:
-    """Whether an execution begins no attempt more once its job is disabled.
+    """Return whether a run stops making attempts once its job is disabled.
 
-    What a person asked for, by hand, as a replay or in a backfill, is theirs to cancel.
+    Only scheduled runs do. Users cancel their own manual runs, replays and backfills.
     """
     return execution.trigger is Trigger.SCHEDULE
 
 
 def stop_waiting(state: State, job: Job, context: Context) -> Generator[Event, None, None]:
-    """A job is disabled: what its schedule began and waits for an attempt is over."""
+    """Cancel a disabled job's scheduled runs that are waiting for an attempt."""
     if context.level < 3:
         return
     for key in tuple(state.open_by_job.get(job.id, ())):
@@ -197,26 +197,26 @@ def stop_waiting(state: State, job: Job, context: Context) -> Generator[Event, N
 
 
 def forget_versions(state: State, job_id: JobId) -> None:
-    """Keep no version of a job that no open execution was sent by."""
+    """Drop a job's former versions that no open run or canary uses."""
     if former := state.former.pop(job_id, None):
         used = {state.executions[key].job_version for key in state.open_by_job.get(job_id, ())}
         if canary := state.canaries.get(job_id):
             used.add(canary.base)
-        if kept := tuple(job for job in former if job.version in used):
-            state.former[job_id] = kept
+        if still_used := tuple(job for job in former if job.version in used):
+            state.former[job_id] = still_used
 
 
 @evolves(ExecutionEnded)
 def ended(state: State, event: ExecutionEnded) -> None:
-    """Close the execution and remember how the job did."""
+    """Remove a finished run from the state, and update its job's last-run record."""
     execution = event.execution
-    known = state.executions.pop(execution.id)
-    if known.permits:
-        move(state, known, None)
-    if known.wants:
-        withdraw(state, known, state.job_of(known))
-    if known.after:
-        change_wait(state, known, None)
+    stored = state.executions.pop(execution.id)
+    if stored.permits:
+        move(state, stored, None)
+    if stored.wants:
+        withdraw(state, stored, state.job_of(stored))
+    if stored.after:
+        change_wait(state, stored, None)
     if state.awaited.users:
         note_end(state, event)
     siblings = state.open_by_job[execution.job_id]
@@ -225,7 +225,7 @@ def ended(state: State, event: ExecutionEnded) -> None:
         del state.open_by_job[execution.job_id]
     if execution.part is not None:
         step_over(state, event)
-        if execution.job_id not in state.jobs:  # a step of its own, which is no job for people
+        if execution.job_id not in state.jobs:  # an inline step, which users do not see as a job
             return
     flow = state.flows.pop(execution.id, None) if state.flows else None
     if state.former:
@@ -247,12 +247,15 @@ def ended(state: State, event: ExecutionEnded) -> None:
 
 
 def injected_run(last: LastRun | None, scheduled_us: Instant, status: Status) -> LastRun:
-    """The record of a run whose outcome an experiment caused. It preserves the last real one."""
+    """Return the last-run record for a run whose outcome a chaos experiment caused.
+
+    The record preserves the last real outcome.
+    """
     return LastRun(scheduled_us, status, last.failures if last else 0, last.real if last else None)
 
 
 def _count(state: State, identity: str, event: ExecutionEnded) -> None:
-    """A run of a backfill is over, and with the last one so is the backfill."""
+    """Count a backfill's finished run, and mark the backfill as done after its last run."""
     backfill = state.backfills.get(identity)
     if backfill is None:
         return
@@ -268,7 +271,7 @@ def _count(state: State, identity: str, event: ExecutionEnded) -> None:
 
 
 def cancelled(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:
-    """The fact that a backfill begins no more."""
+    """Return the event that cancels a backfill."""
     return BackfillEnded(
         backfill=replace(
             backfill,
@@ -281,9 +284,9 @@ def cancelled(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:
 
 
 def running_of(state: State, job_id: JobId) -> list[Backfill]:
-    """The running backfills of a job."""
+    """Return the running backfills of a job."""
     return [
-        one
-        for one in state.backfills.values()
-        if one.job_id == job_id and one.state is BackfillState.RUNNING
+        backfill
+        for backfill in state.backfills.values()
+        if backfill.job_id == job_id and backfill.state is BackfillState.RUNNING
     ]

@@ -1,6 +1,7 @@
-"""Events start runs: each once, alone or in a batch, whoever took them and however often.
+"""State machine rules that turn incoming events into runs, singly or in batches.
 
-What belongs in a batch is decided by the time of the log alone, and not by when the leader looks.
+Each event starts at most one run, no matter which node receives it or how often. Batches are formed
+by the log's time alone, regardless of when the leader checks them.
 """
 
 from __future__ import annotations
@@ -45,91 +46,102 @@ from engine.state.rules.shares import paced
 from engine.state.state import State
 
 ITS_OWN: Final = "+"
-"""Stands for the run that an event names itself: answers are kept for long, and so are short."""
+"""Placeholder in a result for the run id that the event itself proposed.
+
+Results are stored for a long time, so they need to be short.
+"""
 _GONE: Final = "its job is gone"
 
 
 @decides(TakeEvents)
 def take(state: State, command: TakeEvents, context: Context) -> Decision:
-    """Put each event that is new into its batch.
+    """Add each new incoming event to its batch.
 
-    The answer has the run of each event, "" for one that was taken before, or `ITS_OWN`: pairs of a
-    run and how many events in a row are its.
+    The result gives each event's run id, "" for a duplicate, or `ITS_OWN`. It is run-length encoded
+    as pairs of that value and the number of consecutive events that have it.
     """
     batches = state.batches
     if command.known_upto and batches.forgotten > command.known_upto:
-        message = "the history that was searched for these events is too far behind"
+        message = "the history is too far behind to check these events for duplicates"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     if command.events and (refusal := _beyond(batches, command)):
         return refusal
     runs: list[ExecutionId] = [""] * len(command.events)
-    places: defaultdict[str, list[int]] = defaultdict(list)
-    for number, one in enumerate(command.events):
-        places[f"{command.intakes[one.intake].trigger} {one.key}"].append(number)
-    for place, numbers in places.items():
+    numbers_by_key: defaultdict[str, list[int]] = defaultdict(list)
+    for number, event in enumerate(command.events):
+        numbers_by_key[f"{command.intakes[event.intake].trigger} {event.key}"].append(number)
+    for group_key, numbers in numbers_by_key.items():
         intake = command.intakes[command.events[numbers[0]].intake]
         job = state.jobs.get(intake.job_id)
         if job is None:
-            gone = tuple(LeftEvent(0, command.events[one].event, _GONE) for one in numbers)
-            yield EventsLeft(trigger=intake.trigger, job=None, events=gone)
+            dropped = tuple(
+                LeftEvent(0, command.events[position].event, _GONE) for position in numbers
+            )
+            yield EventsLeft(trigger=intake.trigger, job=None, events=dropped)
         elif intake.steps:
             events = {number: command.events[number] for number in numbers}
-            yield from follow(state, intake, place, job, events, runs, context)
+            yield from follow(state, intake, group_key, job, events, runs, context)
         else:
-            yield from _gather(state, command, place, job, numbers, runs, context)
-    for number, group in groupby(command.left, key=lambda one: one.intake):
+            yield from _gather(state, command, group_key, job, numbers, runs, context)
+    for number, group in groupby(command.left, key=lambda event: event.intake):
         intake = command.intakes[number]
         job = state.jobs.get(intake.job_id)
         yield EventsLeft(trigger=intake.trigger, job=job, events=tuple(group))
-    shown = (
-        ITS_OWN if run == one.run else run for run, one in zip(runs, command.events, strict=True)
+    run_ids = (
+        ITS_OWN if run == event.run else run
+        for run, event in zip(runs, command.events, strict=True)
     )
-    return Accepted(value=[[run, len([*group])] for run, group in groupby(shown)])
+    return Accepted(value=[[run, len([*group])] for run, group in groupby(run_ids)])
 
 
 def _beyond(batches: EventBatches, command: TakeEvents) -> Rejected | None:
-    """The refusal of more than may wait."""
-    size = batches.size + sum(len(one.event) for one in command.events)
-    alone = sum(command.intakes[one.intake].size == 1 for one in command.events)
+    """Return a rejection if the events would exceed the limits on waiting batches."""
+    size = batches.size + sum(len(event.event) for event in command.events)
+    alone = sum(command.intakes[event.intake].size == 1 for event in command.events)
     message = ""
     if size > WAITING_BYTES_MAX:
-        message = f"events of {WAITING_BYTES_MAX >> 20} MiB wait for their runs, which is the most"
+        message = (
+            f"the limit of {WAITING_BYTES_MAX >> 20} MiB of events waiting for their runs has "
+            "been reached"
+        )
     elif len(batches.waiting) + alone > WAITING_MAX:
-        message = f"{WAITING_MAX:,} runs wait to be started by events, which is the most"
+        message = (
+            f"the limit of {WAITING_MAX:,} runs waiting to be started by events has been reached"
+        )
     if not message:
         return None
-    hint = "send them again later, or have the trigger gather them: debounce, batch"
+    hint = "send the events again later, or group them with the trigger's debounce or batch setting"
     return Rejected(code="RATE_LIMITED", message=message, field="events", hint=hint)
 
 
 def _gather(
     state: State,
     command: TakeEvents,
-    place: str,
+    group_key: str,
     job: Job,
     numbers: Sequence[int],
     runs: list[ExecutionId],
     context: Context,
 ) -> Generator[Event, None, None]:
-    """Add events of one place to the batch that grows there, and to new ones once that is full."""
+    """Add events with one grouping key to its open batch, and to new ones once that is full."""
     intake = command.intakes[command.events[numbers[0]].intake]
-    taken, marks = state.batches.taken, set[int]()
-    batch = growing(state.batches, place, context.at)
+    seen_marks, marks = state.batches.taken, set[int]()
+    batch = growing(state.batches, group_key, context.at)
     count, size = (len(batch.events), batch.size) if batch else (0, 0)
     fresh: list[TakenEvent] = []
     for number in numbers:
-        one = command.events[number]
-        if one.mark in taken or one.mark in marks:
+        event = command.events[number]
+        if event.mark in seen_marks or event.mark in marks:
             continue
-        marks.add(one.mark)
-        fresh.append(one)
+        marks.add(event.mark)
+        fresh.append(event)
         runs[number] = batch.id if batch else fresh[0].run
-        count, size = count + 1, size + len(one.event)
+        count, size = count + 1, size + len(event.event)
         if count >= intake.size or size >= BATCH_BYTES_MAX:
-            yield _taken(state, batch, fresh, intake, place, job, context, is_full=True)
+            yield _taken(state, batch, fresh, intake, group_key, job, context, is_full=True)
             batch, fresh, count, size = None, [], 0, 0
     if fresh:
-        yield _taken(state, batch, fresh, intake, place, job, context, is_full=False)
+        yield _taken(state, batch, fresh, intake, group_key, job, context, is_full=False)
 
 
 def _taken(
@@ -137,22 +149,22 @@ def _taken(
     batch: EventBatch | None,
     fresh: Sequence[TakenEvent],
     intake: Intake,
-    place: str,
+    group_key: str,
     job: Job,
     context: Context,
     *,
     is_full: bool,
 ) -> EventsTaken:
-    """The fact that a batch has more events, or begins with them."""
-    at, events = context.at, tuple(one.event for one in fresh)
+    """Return the event that adds incoming events to a batch, or starts a batch with them."""
+    at, events = context.at, tuple(event.event for event in fresh)
     first_us = batch.first_us if batch else at
-    from_us = batch.from_us if batch else state.batches.from_us.get(place, 0)
+    from_us = batch.from_us if batch else state.batches.from_us.get(group_key, 0)
     from_us = max(from_us, intake.from_us)
     due = max(from_us, at if is_full else due_us(intake, first_us, at))
     grown = EventBatch(
         id=batch.id if batch else fresh[0].run,
         trigger=intake.trigger,
-        place=place,
+        place=group_key,
         job_id=job.id,
         events=batch.events + events if batch else events,
         size=(batch.size if batch else 0) + sum(map(len, events)),
@@ -172,33 +184,33 @@ def _taken(
 
 @evolves(EventsTaken)
 def taken(state: State, event: EventsTaken) -> None:
-    """The batch waits for its run, and its events are known."""
+    """Store a batch that waits for its run, and remember its events for deduplication."""
     batches, batch = state.batches, event.batch
-    known = batches.waiting.get(batch.id)
-    batches.size += batch.size - (known.size if known else 0)
+    previous = batches.waiting.get(batch.id)
+    batches.size += batch.size - (previous.size if previous else 0)
     batches.waiting[batch.id] = batch
     if event.grows:
         batches.growing[batch.place] = batch.id
     else:
         batches.growing.pop(batch.place, None)
     if event.next_us:
-        batches.from_us.pop(batch.place, None)  # the latest stands last
+        batches.from_us.pop(batch.place, None)  # reinsert it, so that the latest is last
         batches.from_us[batch.place] = event.next_us
         _forget_places(batches, state.now)
-    _remember(batches, (one.mark for one in event.events), event.index)
+    _remember(batches, (incoming.mark for incoming in event.events), event.index)
 
 
 def _remember(batches: EventBatches, marks: Iterable[int], index: int) -> None:
-    """Know events again, and leave the oldest to the history."""
+    """Remember event fingerprints for deduplication, leaving the oldest to the history."""
     for mark in marks:
         batches.taken[mark] = index
-    # All at once: each look for the oldest passes over the places of those that went before.
+    # Remove them in one pass: each search for a dict's first key scans the slots of deleted keys.
     for mark in tuple(islice(batches.taken, max(0, len(batches.taken) - TAKEN_MAX))):
         batches.forgotten = batches.taken.pop(mark)
 
 
 def _forget_places(batches: EventBatches, at: Instant) -> None:
-    """Forget when places may start again that may by now, the oldest first."""
+    """Drop throttle times that have passed or exceed the limit, oldest first."""
     while batches.from_us:
         oldest = next(iter(batches.from_us))
         if batches.from_us[oldest] > at and len(batches.from_us) <= PLACES_MAX:
@@ -208,13 +220,18 @@ def _forget_places(batches: EventBatches, at: Instant) -> None:
 
 @evolves(EventsLeft)
 def left(state: State, event: EventsLeft) -> None:
-    """Only the history keeps them; those that count once are known again."""
-    _remember(state.batches, (one.mark for one in event.events if one.mark), event.index)
+    """Remember the fingerprints of events that started no run. Only the history stores them."""
+    _remember(
+        state.batches, (incoming.mark for incoming in event.events if incoming.mark), event.index
+    )
 
 
 @decides(HearJobs)
 def hear(state: State, command: HearJobs, context: Context) -> Decision:
-    """Never refused: whoever looks again finds what was taken already."""
+    """Advance the log index up to which job completions have been passed to triggers.
+
+    Never refused, because completions that are read again are recognized as duplicates.
+    """
     if command.upto > state.batches.heard:
         yield JobsHeard(upto=command.upto)
     return Accepted()
@@ -222,13 +239,13 @@ def hear(state: State, command: HearJobs, context: Context) -> Decision:
 
 @evolves(JobsHeard)
 def heard(state: State, event: JobsHeard) -> None:
-    """Remember it for the next leader."""
+    """Store how far job completions have been passed to triggers, for the next leader."""
     state.batches.heard = event.upto
 
 
 @decides(StartBatches)
 def start(state: State, command: StartBatches, context: Context) -> Decision:
-    """Add the runs of batches that are due, each once."""
+    """Create the run of each event batch that is due, exactly once."""
     if refusal := fenced(state, command.epoch):
         return refusal
     begun = 0
@@ -279,7 +296,7 @@ def _begin(
 
 @evolves(BatchLeft)
 def batch_left(state: State, event: BatchLeft) -> None:
-    """It makes room for others."""
+    """Remove a batch from the waiting batches, which frees capacity for others."""
     batches = state.batches
     batch = batches.waiting.pop(event.id)
     batches.size -= batch.size

@@ -1,4 +1,4 @@
-"""Executions begin, wait and are cancelled; what comes of their attempts, `attempts.py` says."""
+"""State machine rules for starting, queueing and cancelling runs."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ from engine.state.run_queue import runs_ahead
 from engine.state.shares import is_bounded, room_for
 from engine.state.state import REQUESTS_MAX, LastRun, State
 
-# What each run asks for: to find a member in its Enum costs as much as a line of a rule.
+# Aliases for enum members that every run uses: a lookup costs as much as a line of a rule.
 _SCHEDULE, _PENDING, _RUNNING = Trigger.SCHEDULE, Status.PENDING, Status.RUNNING
 _FORBID, _REPLACE, _QUEUE = Concurrency.FORBID, Concurrency.REPLACE, Concurrency.QUEUE
 _IN_TURN = (_QUEUE, _REPLACE)
@@ -49,10 +49,10 @@ _SKIP = WhenFull.SKIP
 
 @decides(StartExecutions)
 def start(state: State, command: StartExecutions, context: Context) -> Decision:
-    """A tick of the leader: each claim is a compare-and-set on the job's next fire time.
+    """Apply a scheduler tick. Each claim is a compare-and-set on the job's next fire time.
 
-    A stale epoch is refused whole; a claim that lost its race is passed over in silence, for it
-    was decided already. The answer lists the executions whose attempt began here.
+    A command with a stale epoch is refused as a whole. A claim that lost a race is ignored, because
+    its fire time was already decided. The result lists the runs whose attempt started.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
@@ -62,20 +62,20 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         job = claimable(state, skip.job_id, skip.generation, skip.first_us)
         if job is not None:
             yield skipped_fires(job, skip)
-    for place, fire in enumerate(command.fires + command.in_line):
+    for position, fire in enumerate(command.fires + command.in_line):
         job = claimable(state, fire.job_id, fire.generation, fire.fire_us)
-        if job is None or (place >= len(command.fires) and state.open_by_job.get(job.id)):
+        if job is None or (position >= len(command.fires) and state.open_by_job.get(job.id)):
             continue
         if handoffs and job.id in handoffs and not handoffs[job.id].handles(fire.fire_us):
             continue  # it was planned before the job was handed to another region
         if state.canaries:
             job = state.shared_out(job)
         bounded = is_bounded(state, job)
-        (reason, experiment), answer = _hindrance(state, job, fire.fire_us), BEGINS
+        (reason, experiment), check = _hindrance(state, job, fire.fire_us), BEGINS
         if job.spec.dependencies is not None and not reason:
-            answer = asked(state, job.spec, fire.fire_us)
-            reason, experiment = answer.reason, answer.experiment
-        if bounded and not (reason or answer.after) and job.spec.on_full is _SKIP:
+            check = asked(state, job.spec, fire.fire_us)
+            reason, experiment = check.reason, check.experiment
+        if bounded and not (reason or check.after) and job.spec.on_full is _SKIP:
             reason = _no_room(state, job, context.at)
         if reason:
             yield _not_run(job, fire, reason, experiment)
@@ -85,8 +85,8 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
             for old in tuple(state.open_by_job.get(job.id, ())):
                 yield from stop(state, state.executions[old], f"replaced by {fresh}", context)
         claim = _claim(state, job, fire, fresh, context.at)
-        if answer.after:
-            yield waiting(claim, job, answer, context.at)
+        if check.after:
+            yield waiting(claim, job, check, context.at)
             continue
         # A replaced run is still open while its command is being terminated.
         if job.spec.concurrency in _IN_TURN and job.id in state.open_by_job:
@@ -119,7 +119,10 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
 def begin_attempt(
     state: State, execution: Execution, context: Context
 ) -> AttemptBegun | ExecutionQueued | ExecutionEnded | None:
-    """The attempt of a run that waited, or what that waits for next; None where it goes on to."""
+    """Return the event that starts a pending run's attempt, or that requeues or skips it.
+
+    Return None if the run keeps waiting for the same thing.
+    """
     if execution.after:
         follows = next_wait(state, execution, context)
         if not isinstance(follows, Execution):
@@ -134,7 +137,7 @@ def begin_attempt(
         is_known = behind == state.executions[execution.id]
         return None if is_known else ExecutionQueued(execution=behind)
     labels = job.spec.labels
-    # A worker that is away keeps nobody else from a place: it asks for one when it begins.
+    # A run whose worker is absent must not block others, so it only takes a slot when it starts.
     asks = execution.permits or (is_bounded(state, job) and not labels)
     if asks and not execution.is_admitted:
         running = admitted(state, job, execution, running)
@@ -150,8 +153,11 @@ def begin_attempt(
 
 
 def _hindrance(state: State, job: Job, fire_us: Instant) -> tuple[str, str]:
-    """Why a fire time is skipped, and the experiment that causes that; each empty if none."""
-    # The leader may have proposed before it heard of a pause.
+    """Return why a fire time must be skipped, and the chaos experiment that causes it.
+
+    Each is "" if there is none.
+    """
+    # The leader may have proposed the claim before it saw the pause.
     if state.pauses and (pause := pause_of(state.pauses.values(), job, fire_us)):
         return pause_words(pause), ""
     open_ids = state.open_by_job.get(job.id)
@@ -166,7 +172,7 @@ def _hindrance(state: State, job: Job, fire_us: Instant) -> tuple[str, str]:
 
 
 def _held_by(state: State, run: Execution) -> str:
-    """The experiment that keeps a run open, or one of its steps; empty if there is none."""
+    """Return the chaos experiment that keeps a run or one of its steps open, or ""."""
     if not run.exposure:
         return ""
     keys = state.flows[run.id].executions if run.id in state.flows else ()
@@ -175,7 +181,7 @@ def _held_by(state: State, run: Execution) -> str:
 
 
 def _no_room(state: State, job: Job, at: Instant) -> str:
-    """What a run would have to wait for whose job does not wait."""
+    """Return the skip reason if a run would have to wait for capacity, or ""."""
     leaving = state.open_by_job.get(job.id, ()) if job.spec.concurrency is _REPLACE else ()
     lacks = room_for(state, job, at, leaving).lacks
     return f"no room: it would have waited for {lacks}" if lacks else ""
@@ -190,10 +196,10 @@ def _not_run(job: Job, fire: Fire, reason: str, experiment: str) -> FiresSkipped
 def _claim(
     state: State, job: Job, fire: Fire, fresh: ExecutionId, at: Instant
 ) -> AttemptBegun | ExecutionAdded:
-    """The execution `fresh` of a fire time, begun, or waiting for its moment in the window."""
+    """Create the run `fresh` for a fire time, started or waiting for its time in the window."""
     start = job.planned_start(fire.fire_us)
     is_drawn, waits = start != fire.fire_us, start > at and start != fire.fire_us
-    # Built whole: copying it twice would be a third of what a claim costs on every node.
+    # Built in one step: two copies would be a third of what a claim costs on every node.
     execution = Execution(
         id=fresh,
         job_id=job.id,
@@ -216,7 +222,7 @@ def _claim(
 def _queued_claim(
     state: State, claim: AttemptBegun | ExecutionAdded, at: Instant
 ) -> ExecutionAdded:
-    """The claim of a fire time whose run waits for earlier runs of its job."""
+    """Turn the claim of a fire time into a run that waits for earlier runs of its job."""
     execution = structs.replace(
         claim.execution,
         status=_PENDING,
@@ -232,7 +238,7 @@ def _queued_claim(
 
 
 def _offered_claim(claim: AttemptBegun, job: Job, at: Instant) -> AttemptBegun | ExecutionAdded:
-    """The claim of a fire time whose run waits for a worker, or that no leader has in its hands."""
+    """Adapt a claim for a job that the leader does not dispatch: a worker job or a workflow."""
     if job.spec.is_workflow:
         return structs.replace(claim, execution=_by_steps(claim.execution, job, at))
     labels = job.spec.labels
@@ -243,14 +249,14 @@ def _offered_claim(claim: AttemptBegun, job: Job, at: Instant) -> AttemptBegun |
 
 
 def _by_steps(running: Execution, workflow: Job, at: Instant) -> Execution:
-    """The run of a workflow: its steps are what is sent, and it outlives leaders."""
+    """Put a workflow run under a lease: only its steps are dispatched, and it outlives leaders."""
     lease = Lease(until_us=at + workflow.spec.timeout_us, heard_us=at)
     return structs.replace(running, epoch=ELSEWHERE, node="", lease=lease)
 
 
 def _running(execution: Execution, state: State, context: Context) -> Execution:
     job, sender = state.job_of(execution), execution.job_version
-    # What has steps ends by the version that it began with.
+    # A workflow finishes with the version that it started with.
     if context.level >= 3 and not (job.spec.is_workflow and execution.started_us):
         sender = job.version
     running = structs.replace(
@@ -269,7 +275,7 @@ def _running(execution: Execution, state: State, context: Context) -> Execution:
 
 @evolves(FiresSkipped)
 def skipped(state: State, event: FiresSkipped) -> None:
-    """The job moves on past what was skipped."""
+    """Advance a job past its skipped fire times, and update its last-run record."""
     _advance(state, event.job.id, event.next_us)
     if state.awaited.users:
         note_skip(state, event)
@@ -283,7 +289,8 @@ def skipped(state: State, event: FiresSkipped) -> None:
 
 def _advance(state: State, job_id: str, next_us: Instant | None) -> None:
     if state.ran and (ran := state.ran.get(job_id)):
-        # Both are past it: an edit counts from now, and what is due from its own fire time.
+        # Both must be past the range: an edit counts from now, and a due run from its own fire
+        # time.
         end, due = ran[-1][1], state.now if next_us is None else next_us
         if end <= min(state.now, due):
             del state.ran[job_id]
@@ -295,17 +302,17 @@ def _advance(state: State, job_id: str, next_us: Instant | None) -> None:
 
 @evolves(AttemptBegun)
 def begun(state: State, event: AttemptBegun) -> None:
-    """The attempt runs; a claim also moves the job to its next fire time."""
+    """Store a running attempt. A claim also advances the job to its next fire time."""
     execution = event.execution
-    known = state.executions.get(execution.id)
-    if known is None:
+    previous = state.executions.get(execution.id)
+    if previous is None:
         state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
-    if execution.permits or (known is not None and known.permits):
-        move(state, known, execution)
-    if known is not None and known.wants:
-        withdraw(state, known, state.job_of(known), is_served=True)
-    if known is not None and known.after:
-        change_wait(state, known, execution)
+    if execution.permits or (previous is not None and previous.permits):
+        move(state, previous, execution)
+    if previous is not None and previous.wants:
+        withdraw(state, previous, state.job_of(previous), is_served=True)
+    if previous is not None and previous.after:
+        change_wait(state, previous, execution)
     state.executions[execution.id] = execution
     if execution.epoch == ELSEWHERE and (job := state.job_of(execution)).spec.is_workflow:
         begin_flow(state, execution, state.sent_by(execution) if execution.attempt > 1 else job)
@@ -323,22 +330,22 @@ def begun(state: State, event: AttemptBegun) -> None:
 
 @evolves(ExecutionQueued)
 def queued(state: State, event: ExecutionQueued) -> None:
-    """It gets in line, or waits for a worker."""
+    """Store a run that now waits for a concurrency slot or a worker."""
     execution = event.execution
-    known = state.executions[execution.id]
-    move(state, known, execution)
-    if known.wants:
-        withdraw(state, known, state.job_of(known))
+    previous = state.executions[execution.id]
+    move(state, previous, execution)
+    if previous.wants:
+        withdraw(state, previous, state.job_of(previous))
     if execution.wants:
         offer(state, execution)
-    if known.after:
-        change_wait(state, known, execution)
+    if previous.after:
+        change_wait(state, previous, execution)
     state.executions[execution.id] = execution
 
 
 @decides(TriggerJob)
 def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
-    """Add an execution that is due at once, within the job's concurrency policy."""
+    """Create a run that is due immediately, subject to the job's concurrency policy."""
     job = state.jobs.get(command.job_id)
     if job is None:
         return missing(command.job_id)
@@ -348,12 +355,12 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         return refusal
     searched_upto = command.known_upto if context.level >= 3 else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
-        message = "the history that was searched for this run is too far behind"
+        message = "the history is too far behind to check whether this run already exists"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     open_ids = state.open_by_job.get(job.id, ())
     if open_ids and job.spec.concurrency is Concurrency.FORBID:
-        message = f"execution {open_ids[0]} is still open and the job forbids overlap"
-        hint = "wait for its end, cancel it, or set concurrency to allow"
+        message = f"the run {open_ids[0]} is still open and the job forbids overlap"
+        hint = "wait for that run to end, cancel it, or set concurrency to allow"
         return Rejected(code="CONFLICT", message=message, field="concurrency", hint=hint)
     if job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
         message = f"the job's queue is full: {QUEUED_RUNS_MAX} runs are waiting"
@@ -385,7 +392,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
 
 @evolves(ExecutionAdded)
 def added(state: State, event: ExecutionAdded) -> None:
-    """The execution is open and waits; a claim also moves the job to its next fire time."""
+    """Store a new pending run. A claim also advances the job to its next fire time."""
     execution = event.execution
     state.executions[execution.id] = execution
     state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
@@ -409,10 +416,12 @@ def added(state: State, event: ExecutionAdded) -> None:
 
 @decides(CancelExecution)
 def cancel(state: State, command: CancelExecution, context: Context) -> Decision:
-    """End an open execution; whether its target saw it is written in its attempts."""
+    """Cancel an open run. Its attempts record whether the target received it."""
     execution = state.executions.get(command.id)
     if execution is None:
-        message = f"execution {command.id} is not open"
-        return Rejected(code="CONFLICT", message=message, field="id", hint="it ended already")
+        message = f"the run {command.id} is not open"
+        return Rejected(
+            code="CONFLICT", message=message, field="id", hint=("the run has already ended")
+        )
     yield from cancel_run(state, execution, command.reason, context)
     return Accepted(value=command.id)

@@ -1,4 +1,4 @@
-"""Experiments: how each goes."""
+"""State machine rules for the progress of chaos experiments."""
 
 from __future__ import annotations
 
@@ -15,31 +15,33 @@ from engine.state.state import State
 
 @decides(NoteTrial)
 def note(state: State, command: NoteTrial, context: Context) -> Decision:
-    """Keep how an experiment goes; not of one that is gone."""
+    """Record a chaos experiment's progress, unless the experiment has been deleted."""
     if refusal := fenced(state, command.epoch):
         return refusal
     if f"{EXPERIMENT}/{command.experiment}" in state.resources:
-        known = state.trials.get(command.experiment, Trial())
-        now = structs.replace(command.trial, asked_us=known.asked_us, halted_us=known.halted_us)
+        previous = state.trials.get(command.experiment, Trial())
+        now = structs.replace(
+            command.trial, asked_us=previous.asked_us, halted_us=previous.halted_us
+        )
         yield TrialNoted(experiment=command.experiment, trial=now)
     return Accepted()
 
 
 @decides(AskTrial)
 def ask(state: State, command: AskTrial, context: Context) -> Decision:
-    """Have the leader begin, or end what runs."""
+    """Record a request for the leader to start or halt chaos experiments."""
     names = [command.experiment] if command.experiment else list(state.trials)
     for name in names:
         if f"{EXPERIMENT}/{name}" not in state.resources:
-            message = f"there is no experiment {name}"
+            message = f"there is no chaos experiment {name}"
             return Rejected(code="NOT_FOUND", message=message, field="name")
-        known = state.trials.get(name, Trial())
+        previous = state.trials.get(name, Trial())
         change = {"halted_us" if command.halts else "asked_us": context.at}
-        yield TrialNoted(experiment=name, trial=structs.replace(known, **change))
+        yield TrialNoted(experiment=name, trial=structs.replace(previous, **change))
     return Accepted()
 
 
 @evolves(TrialNoted)
 def noted(state: State, event: TrialNoted) -> None:
-    """As the fact says."""
+    """Store a chaos experiment's new status."""
     state.trials[event.experiment] = event.trial

@@ -1,4 +1,4 @@
-"""Findings: reported by the leader's analyst, judged by people, forgotten when they are old."""
+"""State machine rules for anomalies: detection by the leader, triage by users, expiry."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 KEPT_US = 30 * 86_400_000_000
-"""A resolved finding is remembered so long after its last run, so that it is not reported anew."""
+"""How long a resolved anomaly is stored after its last run, so it is not reported again."""
 
 FINDINGS_MAX = 10_000
 WORSE = 1.25
@@ -27,22 +27,24 @@ TOLD_EVERY_US = 3_600_000_000
 
 @decides(RecordFindings)
 def record(state: State, command: RecordFindings, context: Context) -> Decision:
-    """Take in what is new; what people decided about a known finding stays as they decided."""
+    """Record new and changed anomalies, preserving users' decisions about existing ones."""
     changed = 0
-    told: dict[tuple[JobId, str], list[Finding]] = defaultdict(list)
+    by_detector: dict[tuple[JobId, str], list[Finding]] = defaultdict(list)
     for finding in state.findings.values():
-        told[finding.job_id, finding.detector].append(finding)
+        by_detector[finding.job_id, finding.detector].append(finding)
     for reported in command.findings:
         job = state.jobs.get(reported.job_id)
-        known = _known(
-            state.findings.get(reported.id), told[reported.job_id, reported.detector], reported
+        stored = _known(
+            state.findings.get(reported.id),
+            by_detector[reported.job_id, reported.detector],
+            reported,
         )
         if job is None and not reported.job_name:
             continue
-        if known is None and len(state.findings) >= FINDINGS_MAX:
+        if stored is None and len(state.findings) >= FINDINGS_MAX:
             continue
-        if known is None or _is_news(known, reported):
-            finding = _merged(known, reported) if known else reported
+        if stored is None or _is_news(stored, reported):
+            finding = _merged(stored, reported) if stored else reported
             if job is None:
                 finding = replace(finding, recorded_us=context.at)
             changed += 1
@@ -53,50 +55,53 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
     return Accepted(value=changed)
 
 
-def _known(same: Finding | None, told: list[Finding], reported: Finding) -> Finding | None:
-    """The finding that tells of this episode already.
+def _known(same: Finding | None, candidates: list[Finding], reported: Finding) -> Finding | None:
+    """Return the stored anomaly that already covers the reported episode, if any.
 
-    Its first run is not always the same: whoever looks at the latest runs sees fewer of the early
-    ones each time. So what overlaps in time is the same episode, whatever its id.
+    An episode's first run is not stable, because the detector only examines recent runs and sees
+    fewer of the early ones each time. Anomalies that overlap in time are therefore the same
+    episode, whatever their ids.
     """
     overlapping = (
-        one for one in told if one.first_us <= reported.last_us and reported.first_us <= one.last_us
+        candidate
+        for candidate in candidates
+        if candidate.first_us <= reported.last_us and reported.first_us <= candidate.last_us
     )
     return same or next(overlapping, None)
 
 
-def _is_news(known: Finding, reported: Finding) -> bool:
-    """Whether a known finding has changed enough to be told: an episode grows with each run."""
-    if known.state is FindingState.RESOLVED:
+def _is_news(stored: Finding, reported: Finding) -> bool:
+    """Return whether an anomaly, which grows with each run, changed enough to report again."""
+    if stored.state is FindingState.RESOLVED:
         return False
     return (
         reported.state is FindingState.RESOLVED
-        or reported.runs >= 2 * known.runs
-        or reported.score >= WORSE * known.score
-        or reported.last_us >= known.last_us + TOLD_EVERY_US
+        or reported.runs >= 2 * stored.runs
+        or reported.score >= WORSE * stored.score
+        or reported.last_us >= stored.last_us + TOLD_EVERY_US
     )
 
 
-def _merged(known: Finding, reported: Finding) -> Finding:
-    """The newer evidence with the state that people gave it, unless it ended by itself."""
+def _merged(stored: Finding, reported: Finding) -> Finding:
+    """Combine an anomaly's new evidence with the state that users set, unless it has ended."""
     merged = replace(
         reported,
-        id=known.id,
-        first_us=min(known.first_us, reported.first_us),
-        runs=max(known.runs, reported.runs),
+        id=stored.id,
+        first_us=min(stored.first_us, reported.first_us),
+        runs=max(stored.runs, reported.runs),
     )
     if reported.state is FindingState.RESOLVED:
         return merged
-    return replace(merged, state=known.state, by=known.by, note=known.note)
+    return replace(merged, state=stored.state, by=stored.by, note=stored.note)
 
 
 @decides(ChangeFinding)
 def change(state: State, command: ChangeFinding, context: Context) -> Decision:
-    """A person acknowledges, mutes, resolves or reopens a finding."""
+    """Acknowledge, mute, resolve or reopen an anomaly on a user's request."""
     finding = state.findings.get(command.id)
     if finding is None:
-        message = f"there is no finding {command.id}"
-        hint = "it may be forgotten: resolved findings are, thirty days after their last run"
+        message = f"there is no anomaly {command.id}"
+        hint = "it may have expired: resolved anomalies are removed 30 days after their last run"
         return Rejected(code="NOT_FOUND", message=message, field="finding", hint=hint)
     changed = replace(finding, state=command.state, by=context.actor, note=command.note)
     yield FindingChanged(finding=changed, job=state.jobs.get(finding.job_id))
@@ -105,13 +110,13 @@ def change(state: State, command: ChangeFinding, context: Context) -> Decision:
 
 @evolves(FindingChanged)
 def changed(state: State, event: FindingChanged) -> None:
-    """The finding as it is now."""
+    """Store a new or updated anomaly."""
     state.findings[event.finding.id] = event.finding
 
 
 @evolves(FindingsForgotten)
 def forgotten(state: State, event: FindingsForgotten) -> None:
-    """What is long over leaves the state; the history keeps it."""
+    """Remove long-resolved anomalies from the state. They remain in the history."""
     for finding in list(state.findings.values()):
         if _is_old(finding, event.before_us):
             del state.findings[finding.id]

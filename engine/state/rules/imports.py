@@ -1,8 +1,9 @@
-"""Executions that ended elsewhere, taken into the history once.
+"""State machine rules that import finished runs into the history exactly once.
 
-The proposer looks into its history, leaves out what is there, and says how far it looked. The claim
-holds only while no later entry imported under the same label: compare and set, as with fire times.
-So what must be remembered is one index a label, however much was imported.
+The proposer checks its history, leaves out the runs that are already there, and reports the log
+index up to which it checked. The command is only accepted if no later entry imported under the same
+label. Thanks to this compare-and-set, the state only needs one index per label, however many runs
+were imported.
 """
 
 from __future__ import annotations
@@ -23,19 +24,22 @@ FINAL: Final = frozenset(Status) - {Status.PENDING, Status.RUNNING}
 
 @decides(ImportExecutions)
 def take_in(state: State, command: ImportExecutions, context: Context) -> Decision:
-    """All of the rows, or none when the proposer's look at the history is out of date."""
+    """Import all of the runs, or none if the proposer's view of the history is out of date."""
     if not command.label or not 1 <= len(command.runs) <= IMPORT_ROWS_MAX:
-        message = f"{len(command.runs)} executions under the label {command.label!r}"
-        hint = f"a label, and 1 to {IMPORT_ROWS_MAX} executions"
+        message = f"cannot import {len(command.runs)} runs under the label {command.label!r}"
+        hint = f"provide a label and 1 to {IMPORT_ROWS_MAX} runs"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions", hint=hint)
     unfit = sum(not _fit(run, len(command.jobs)) for run in command.runs)
     if unfit:
-        message = f"{unfit} executions are not over, or name a job or a time that cannot be"
+        message = f"{unfit} runs are not finished, or have an invalid job or time"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions")
     latest = state.imports.get(command.label, state.imports_floor)
     if command.known_upto < latest:
-        message = f"entry {latest} imported under the label {command.label} meanwhile"
-        hint = "look again which executions are there already"
+        message = (
+            f"another import under the label {command.label} happened meanwhile, at log entry "
+            f"{latest}"
+        )
+        hint = "check again which runs have already been imported"
         return Rejected(code="CONFLICT", message=message, field="label", hint=hint)
     yield ExecutionsImported(
         label=command.label, index=context.index, jobs=command.jobs, runs=command.runs
@@ -44,7 +48,7 @@ def take_in(state: State, command: ImportExecutions, context: Context) -> Decisi
 
 
 def _fit(run: ImportedRun, jobs: int) -> bool:
-    """Whether a row of the history can hold it: one that cannot would stop the history's writer."""
+    """Return whether a run fits in a history row. One that does not would stop the writer."""
     times = (run.scheduled_us, run.started_us or 0, run.completed_us)
     return (
         0 <= run.job < jobs
@@ -56,7 +60,10 @@ def _fit(run: ImportedRun, jobs: int) -> bool:
 
 @evolves(ExecutionsImported)
 def taken_in(state: State, event: ExecutionsImported) -> None:
-    """Remember where; the label used longest ago is forgotten, and the floor answers for it."""
+    """Store the log index of a label's latest import.
+
+    Beyond the limit, the least recently used label is dropped, and `imports_floor` takes its place.
+    """
     state.imports.pop(event.label, None)
     state.imports[event.label] = event.index
     while len(state.imports) > IMPORT_LABELS_MAX:

@@ -1,4 +1,4 @@
-"""Incidents: recorded by the leader's notifier, answered by people, forgotten when they are old."""
+"""State machine rules for incidents: leader updates, user acknowledgements and expiry."""
 
 from __future__ import annotations
 
@@ -26,58 +26,65 @@ INCIDENTS_MAX: Final = 2_000
 
 @decides(RecordIncidents)
 def record(state: State, command: RecordIncidents, context: Context) -> Decision:
-    """Take in what the leader sees; what a person said of it stays as it was said."""
+    """Record the leader's incident updates, preserving users' acknowledgements and notes."""
     if refusal := fenced(state, command.epoch):
         return refusal
     changed = 0
     for reported in command.incidents:
-        known = state.incidents.get(reported.id)
-        if known and context.level >= 4 and _is_outdated(reported, known):
+        stored = state.incidents.get(reported.id)
+        if stored and context.level >= 4 and _is_outdated(reported, stored):
             continue
-        incident = _merged(known, reported) if known else reported
-        if incident != known:
+        incident = _merged(stored, reported) if stored else reported
+        if incident != stored:
             changed += 1
-            yield _change(state, context, incident, known)
+            yield _change(state, context, incident, stored)
     if old := _old(state, state.long_ago(KEPT_US)):
         yield IncidentsForgotten(ids=old)
     return Accepted(value=changed)
 
 
-def _is_outdated(reported: Incident, known: Incident) -> bool:
-    """Whether a proposal was overtaken by a later one. Jobs never leave an opening."""
-    return (reported.openings, len(reported.jobs)) < (known.openings, len(known.jobs))
+def _is_outdated(reported: Incident, stored: Incident) -> bool:
+    """Return whether a later update superseded this one.
+
+    This relies on jobs never being removed from an incident while it stays open.
+    """
+    return (reported.openings, len(reported.jobs)) < (stored.openings, len(stored.jobs))
 
 
-def _merged(known: Incident, reported: Incident) -> Incident:
-    if reported.openings > known.openings:
+def _merged(stored: Incident, reported: Incident) -> Incident:
+    if reported.openings > stored.openings:
         return reported
     return structs.replace(
         reported,
-        acknowledged_us=known.acknowledged_us,
-        resolved_us=known.resolved_us or reported.resolved_us,
-        by=known.by,
-        note=known.note,
+        acknowledged_us=stored.acknowledged_us,
+        resolved_us=stored.resolved_us or reported.resolved_us,
+        by=stored.by,
+        note=stored.note,
     )
 
 
 def _old(state: State, before: Instant) -> tuple[str, ...]:
-    """What ended before that moment, and the first to end where there are too many."""
-    over = sorted((one.resolved_us, one.id) for one in state.incidents.values() if not one.is_open)
+    """Return the incidents resolved before `before`, plus the oldest beyond the limit."""
+    over = sorted(
+        (incident.resolved_us, incident.id)
+        for incident in state.incidents.values()
+        if not incident.is_open
+    )
     surplus = len(state.incidents) - INCIDENTS_MAX
     return tuple(
         identity
-        for place, (ended, identity) in enumerate(over)
-        if place < surplus or ended < before
+        for position, (ended, identity) in enumerate(over)
+        if position < surplus or ended < before
     )
 
 
 @decides(AnswerIncident)
 def answer(state: State, command: AnswerIncident, context: Context) -> Decision:
-    """A person answers; who answered first stays the one who did."""
+    """Acknowledge or resolve an incident. A repeated acknowledgement changes nothing."""
     incident = state.incidents.get(command.id)
     if incident is None:
         message = f"there is no incident {command.id}"
-        hint = "it may be forgotten: thirty days after its end"
+        hint = "it may have expired: incidents are removed 30 days after they are resolved"
         return Rejected(code="NOT_FOUND", message=message, field="incident", hint=hint)
     if incident.is_open and (command.is_over or not incident.acknowledged_us):
         changed = structs.replace(
@@ -106,12 +113,12 @@ def _change(
 
 @evolves(IncidentChanged)
 def changed(state: State, event: IncidentChanged) -> None:
-    """The incident as it is now."""
+    """Store a new or updated incident."""
     state.incidents[event.incident.id] = event.incident
 
 
 @evolves(IncidentsForgotten)
 def forgotten(state: State, event: IncidentsForgotten) -> None:
-    """What is long over leaves the state."""
+    """Remove long-resolved incidents from the state."""
     for identity in event.ids:
         del state.incidents[identity]

@@ -1,4 +1,4 @@
-"""Everything about jobs that the cluster must agree on."""
+"""State machine rules for creating, editing, enabling, disabling and deleting jobs."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ from engine.state.state import State, full_name
 
 
 def missing(job_id: JobId) -> Rejected:
-    """The refusal of a command for a job that is not there."""
+    """Return the rejection of a command for a job that does not exist."""
     return Rejected(code="NOT_FOUND", message=f"there is no job {job_id}", field="id")
 
 
@@ -55,7 +55,7 @@ def _taken(name: str, field: str) -> Rejected:
 
 
 def _holder(state: State, spec: JobSpec) -> JobId | None:
-    """The job that has the name of a spec."""
+    """Return the id of the job that has the spec's namespace and name, if any."""
     return state.by_name.get(spec.namespace, {}).get(spec.name)
 
 
@@ -68,22 +68,26 @@ def _unname(state: State, job: Job) -> None:
 
 
 def retimed(job: Job, generation: int) -> Rejected | None:
-    """The refusal of what was planned by another generation of the job than the present one."""
+    """Return a rejection if a command was planned for another generation of the schedule."""
     if generation in (0, job.generation):
         return None
     message = f"the schedule of {job.name} was edited meanwhile"
-    return Rejected(code="CONFLICT", message=message, field="moved", hint="look at it again")
+    return Rejected(
+        code="CONFLICT", message=message, field="moved", hint=("reload the job and try again")
+    )
 
 
-def _unobservable(state: State, calendar: str, by: int) -> Rejected | None:
-    """The refusal of a job whose calendar is not there, or not at the version it was planned by."""
+def _unobservable(state: State, calendar: str, planned_version: int) -> Rejected | None:
+    """Return a rejection if a job's calendar is missing or changed since it was planned."""
     if not calendar:
         return None
-    known = state.calendars.get(calendar)
-    if known is None:
+    stored = state.calendars.get(calendar)
+    if stored is None:
         message = f"there is no calendar {calendar}"
-        return Rejected(code="CONFLICT", message=message, field="calendar", hint="save it first")
-    if known.version != by:
+        return Rejected(
+            code="CONFLICT", message=message, field="calendar", hint=("create the calendar first")
+        )
+    if stored.version != planned_version:
         message = f"calendar {calendar} was edited meanwhile"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     return None
@@ -91,7 +95,7 @@ def _unobservable(state: State, calendar: str, by: int) -> Rejected | None:
 
 @decides(CreateJobs)
 def create(state: State, command: CreateJobs, context: Context) -> Decision:
-    """All jobs or none: names and quotas are checked before the first is created."""
+    """Create all of the jobs or none. Names and quotas are checked before the first one."""
     fresh: set[str] = set()
     for position, new in enumerate(command.jobs):
         refusal = _unobservable(state, new.spec.calendar, new.by_calendar)
@@ -127,7 +131,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
 
 @evolves(JobCreated)
 def created(state: State, event: JobCreated) -> None:
-    """The job is known, by id and by name."""
+    """Store a new job, and index it by name and by its dependencies."""
     job = event.job
     _store(state, job, event.next_us)
     if job.spec.dependencies is not None:
@@ -156,13 +160,21 @@ def _store(state: State, job: Job, next_us: Instant | None) -> None:
 
 @decides(UpdateJob)
 def update(state: State, command: UpdateJob, context: Context) -> Decision:
-    """A new version, unless nothing changes; a new generation too where the schedule changed."""
+    """Save a new version of a job, unless nothing changed.
+
+    A change to the schedule also starts a new generation.
+    """
     job = state.jobs.get(command.id)
     if job is None:
         return missing(command.id)
     if command.if_version is not None and command.if_version != job.version:
         message = f"the job is at version {job.version}, not {command.if_version}"
-        return Rejected(code="CONFLICT", message=message, field="version", hint="read it again")
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field="version",
+            hint=("reload the job and repeat the edit"),
+        )
     if _holder(state, command.spec) not in (None, job.id):
         return _taken(full_name(command.spec.namespace, command.spec.name), "name")
     refusal = _unobservable(state, command.spec.calendar, command.by_calendar)
@@ -181,7 +193,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         return Accepted(value=job.version)
     if refusal := _untriable(state, job, command):
         return refusal
-    # An unchanged schedule keeps its place: fire times that are due and not yet claimed stay due.
+    # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
     keeps = same and job.enabled and command.enabled
     if command.is_exact and not keeps:
         refusal = leaves_due(state, job, command.superseded, context.at)
@@ -222,31 +234,41 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
 
 
 def _untriable(state: State, job: Job, command: UpdateJob) -> Rejected | None:
-    """The refusal of an edit beside a canary, or of one that cannot be tried."""
+    """Return a rejection if an edit conflicts with a canary or cannot be run as one."""
     if (canary := state.canaries.get(job.id)) and (command.canary or job.spec != command.spec):
-        message = f"{job.name} tries version {canary.version} on some of its runs"
-        hint = "promote that or roll it back, then edit the job"
+        message = f"{job.name} has a canary that uses version {canary.version} for some of its runs"
+        hint = "promote the canary or roll it back, then edit the job"
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
     if command.canary is None:
         return None
     if field := untried(job.spec, command.spec):
-        message = f"both versions share the job's {field}; only what a run does can be tried"
-        return Rejected(code="CONFLICT", message=message, field=field, hint="edit that on its own")
+        message = f"a canary can only change what a run does; both versions share the job's {field}"
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field=field,
+            hint=("change that field in a separate edit, without a canary"),
+        )
     if job.spec == command.spec:
-        hint = "change what it does"
-        return Rejected(code="CONFLICT", message="nothing is new", field="job", hint=hint)
+        hint = "change what the job does"
+        return Rejected(
+            code="CONFLICT",
+            message="the canary is identical to the current version",
+            field="job",
+            hint=hint,
+        )
     return None
 
 
 def is_used(state: State, job: Job) -> bool:
-    """Whether open executions were sent by this version."""
+    """Return whether any open run uses this version of the job."""
     keys = state.open_by_job.get(job.id, ())
     return any(state.executions[key].job_version == job.version for key in keys)
 
 
 @evolves(JobUpdated)
 def updated(state: State, event: JobUpdated) -> None:
-    """The new version replaces the old, under its new name if it has one."""
+    """Replace a job with its new version, under its new name if it was renamed."""
     job, old = event.job, state.jobs[event.job.id]
     if event.former is not None:
         state.former[job.id] = (*state.former.get(job.id, ()), event.former)
@@ -261,7 +283,7 @@ def updated(state: State, event: JobUpdated) -> None:
 
 @decides(EnableJob)
 def enable(state: State, command: EnableJob, context: Context) -> Decision:
-    """Idempotent: an enabled job keeps its next fire time."""
+    """Enable a job. This is idempotent: a job that is enabled keeps its next fire time."""
     job = state.jobs.get(command.id)
     if job is None:
         return missing(command.id)
@@ -277,7 +299,7 @@ def enable(state: State, command: EnableJob, context: Context) -> Decision:
 
 @decides(DisableJob)
 def disable(state: State, command: DisableJob, context: Context) -> Decision:
-    """Idempotent; while it is disabled it has no fire times."""
+    """Disable a job, so that it has no fire times. This is idempotent."""
     job = state.jobs.get(command.id)
     if job is None:
         return missing(command.id)
@@ -292,18 +314,18 @@ def disable(state: State, command: DisableJob, context: Context) -> Decision:
 
 @evolves(JobSwitched)
 def switched(state: State, event: JobSwitched) -> None:
-    """On or off, and when next."""
+    """Store an enabled or disabled job and its next fire time."""
     _store(state, event.job, event.next_us)
 
 
 @decides(DeleteJob)
 def delete(state: State, command: DeleteJob, context: Context) -> Decision:
-    """Cancel what is open, then forget the job."""
+    """Cancel a job's open runs and backfills, and then delete the job."""
     job = state.jobs.get(command.id)
     if job is None:
         return missing(command.id)
     if command.if_spent and not is_spent(state, job):
-        return Rejected(code="CONFLICT", message=f"{job.name} can run again", field="id")
+        return Rejected(code="CONFLICT", message=f"{job.name} can still run again", field="id")
     if refusal := needed(state, job, context, command.deleted_with):
         return refusal
     if command.is_exact and (refusal := leaves_due(state, job, command.superseded, context.at)):
@@ -320,7 +342,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
 
 @evolves(JobDeleted)
 def deleted(state: State, event: JobDeleted) -> None:
-    """Nothing of the job stays in the state; its history stays where history is."""
+    """Remove everything about a job from the state. Its history is unaffected."""
     job = event.job
     forget(state, job)
     del state.jobs[job.id]
@@ -331,10 +353,12 @@ def deleted(state: State, event: JobDeleted) -> None:
     state.ran.pop(job.id, None)
     if state.canaries.pop(job.id, None):
         del state.former[job.id]
-    own = Scope(ScopeKind.JOB, job.id)
-    for pause in [one for one in state.pauses.values() if one.scope == own]:
+    job_scope = Scope(ScopeKind.JOB, job.id)
+    for pause in [candidate for candidate in state.pauses.values() if candidate.scope == job_scope]:
         del state.pauses[pause.id]
-    for finding in [one for one in state.findings.values() if one.job_id == job.id]:
+    for finding in [
+        candidate for candidate in state.findings.values() if candidate.job_id == job.id
+    ]:
         del state.findings[finding.id]
     for key in [key for key in state.models if key.startswith(f"{job.id}/")]:
         del state.models[key]

@@ -1,4 +1,4 @@
-"""Model cards, a bounded number of them, and the trainings that people wait for."""
+"""State machine rules for a bounded number of model cards, and for training requests."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 VERSIONS_MAX: Final = 3
-"""Of a kind and job; the numbers of the latest, the metrics of all."""
+"""Number of model versions stored per kind and job.
+
+Only the latest has its parameters; all of them have their metrics.
+"""
 MODELS_MAX: Final = 1_000
 REQUESTS_MAX: Final = 100
 _encoder = msgspec.json.Encoder()
@@ -22,28 +25,28 @@ _encoder = msgspec.json.Encoder()
 
 @decides(RecordModels)
 def record(state: State, command: RecordModels, context: Context) -> Decision:
-    """Take in new cards; of no job, too large, or too many, they are passed over."""
-    taken: list[ModelCard] = []
+    """Record new model cards, ignoring those that are too large, too many or for a deleted job."""
+    accepted: list[ModelCard] = []
     news: set[str] = set()
     for card in command.models:
-        known = state.models.get(card.key, [])
-        is_room = bool(known) or len(state.models) + len(news) < MODELS_MAX
+        versions = state.models.get(card.key, [])
+        is_room = bool(versions) or len(state.models) + len(news) < MODELS_MAX
         fits = len(_encoder.encode(card)) <= CARD_BYTES_MAX
         is_alive = not card.job_id or card.job_id in state.jobs
         if not (is_room and fits and is_alive) or card.key in news:
             continue
         news.add(card.key)
-        taken.append(replace(card, version=known[0].version + 1 if known else 1))
-    if taken or command.answers:
-        yield ModelsTrained(models=tuple(taken), answers=command.answers, at=context.at)
-    return Accepted(value=len(taken))
+        accepted.append(replace(card, version=versions[0].version + 1 if versions else 1))
+    if accepted or command.answers:
+        yield ModelsTrained(models=tuple(accepted), answers=command.answers, at=context.at)
+    return Accepted(value=len(accepted))
 
 
 @evolves(ModelsTrained)
 def trained(state: State, event: ModelsTrained) -> None:
-    """The latest version stands first; those before keep their metrics and lose their numbers."""
+    """Store new model versions first. Older versions keep only their metrics, not parameters."""
     for card in event.models:
-        older = [replace(one, numbers={}) for one in state.models.get(card.key, ())]
+        older = [replace(version, numbers={}) for version in state.models.get(card.key, ())]
         state.models[card.key] = [card, *older][:VERSIONS_MAX]
     for scope in event.answers:
         state.trainings.pop(scope, None)
@@ -51,18 +54,23 @@ def trained(state: State, event: ModelsTrained) -> None:
 
 @decides(TrainModels)
 def request(state: State, command: TrainModels, context: Context) -> Decision:
-    """Ask the leader to train; asked again before it has, it is one training."""
+    """Request model training from the leader. Repeated requests are merged until it trains."""
     if command.job_id and command.job_id not in state.jobs:
         message = f"there is no job {command.job_id!r}"
         return Rejected(code="NOT_FOUND", message=message, field="job")
     if command.job_id not in state.trainings and len(state.trainings) >= REQUESTS_MAX:
-        message = f"{REQUESTS_MAX} trainings are waiting, which is the most"
-        return Rejected(code="CONFLICT", message=message, field="job", hint="wait for some to end")
+        message = f"the limit of {REQUESTS_MAX} waiting training requests has been reached"
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field="job",
+            hint=("wait for some of the trainings to finish"),
+        )
     yield TrainingRequested(job_id=command.job_id, at=context.at)
     return Accepted(value=context.at)
 
 
 @evolves(TrainingRequested)
 def requested(state: State, event: TrainingRequested) -> None:
-    """It waits until cards answer it."""
+    """Store a training request until the leader records the resulting model cards."""
     state.trainings.setdefault(event.job_id, event.at)

@@ -1,4 +1,4 @@
-"""Runs that wait for a worker: when they begin to, and when one took them or they ask anew."""
+"""Maintains the queues of runs that are waiting for a worker."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from engine.state.workers import worker_words
 
 
 def offered(execution: Execution, labels: Sequence[str], at: Instant) -> Execution:
-    """The run as it waits for a worker with these labels."""
+    """Return the run marked as waiting for a worker with these labels."""
     return structs.replace(
         execution,
         status=Status.PENDING,
@@ -31,23 +31,25 @@ def offered(execution: Execution, labels: Sequence[str], at: Instant) -> Executi
 
 
 def offer(state: State, execution: Execution) -> None:
-    """It waits behind the others of its job."""
+    """Add a run to the worker queue, behind the other waiting runs of its job."""
     namespace = state.job_of(execution).namespace
     jobs = state.workers.waiting.setdefault(_line(execution), {}).setdefault(namespace, {})
     jobs.setdefault(execution.job_id, {})[execution.id] = None
 
 
 def withdraw(state: State, execution: Execution, job: Job, *, is_served: bool = False) -> None:
-    """It waits no more; if a worker took it, its namespace and its job have had their turn.
+    """Remove a run from the worker queue.
+
+    If a worker took the run, this counts as the turn of its namespace and its job.
 
     Args:
-        state: changed in place.
-        execution: as it waited.
-        job: as it was then.
-        is_served: whether a worker took it.
+        state: modified in place.
+        execution: the run as it was while it waited.
+        job: the job as it was at that time.
+        is_served: whether a worker took the run.
     """
     workers, line = state.workers, _line(execution)
-    # What is put back stands behind the others.
+    # Reinserting an entry moves it behind the others.
     namespaces = workers.waiting.pop(line)
     jobs = namespaces.pop(job.namespace)
     runs = jobs.pop(execution.job_id)
@@ -67,9 +69,9 @@ def withdraw(state: State, execution: Execution, job: Job, *, is_served: bool = 
 
 
 def ask_again(state: State, job: Job, old: Job) -> None:
-    """A job was edited: its runs that wait for places or a worker ask for what it needs now.
+    """Requeue an edited job's runs that wait for slots or a worker, if its needs changed.
 
-    The leader begins them again, as what waits for its start.
+    The leader then starts them again like any other pending run.
     """
     if _needs(job) == _needs(old):
         return
@@ -77,7 +79,7 @@ def ask_again(state: State, job: Job, old: Job) -> None:
         execution = state.executions[key]
         if not (execution.in_line or execution.wants):
             continue
-        # One that waited for its target before was due only when it would have been given up.
+        # If the run waited for its target earlier, its due time is still the deadline of that wait.
         due_us = min(execution.due_us, state.now)
         free = structs.replace(execution, wants=(), waited="", due_us=due_us)
         if execution.wants:

@@ -39,30 +39,37 @@ def own_resource(
 
 
 def _taken_over(state: State, key: str, actor: str) -> Event:
-    """A suspension stays until the leader's review: open runs of older versions may need more."""
-    known = state.ownerships.get(key)
+    """Return the event that makes the actor the owner of a job or resource.
+
+    A suspension lasts until the leader's review, because open runs of older versions may need more
+    permissions.
+    """
+    previous = state.ownerships.get(key)
     owner = person_behind(state.resources.get, actor) or actor
-    ownership = Ownership(owner=owner, missing=known.missing if known else "")
+    ownership = Ownership(owner=owner, missing=previous.missing if previous else "")
     return OwnershipChanged(key=key, ownership=ownership)
 
 
 def disown(state: State, key: str) -> Iterator[Event]:
-    """Forget the owner of what is being deleted. A repository's owner inherits its documents."""
-    known = state.ownerships.get(key)
-    if known is None:
+    """Remove the owner of a deleted job or resource.
+
+    The owner of a deleted repository inherits the documents that it managed.
+    """
+    previous = state.ownerships.get(key)
+    if previous is None:
         return
     kind, _, name = key.partition("//")
     if kind == REPOSITORY:
-        for other, ownership in list(state.ownerships.items()):
+        for owned_key, ownership in list(state.ownerships.items()):
             if ownership.owner == REPOSITORY_PREFIX + name:
-                inherited = structs.replace(ownership, owner=known.owner)
-                yield OwnershipChanged(key=other, ownership=inherited)
+                inherited = structs.replace(ownership, owner=previous.owner)
+                yield OwnershipChanged(key=owned_key, ownership=inherited)
     yield OwnershipChanged(key=key, ownership=None)
 
 
 @decides(ReviewOwners)
 def review(state: State, command: ReviewOwners, context: Context) -> Decision:
-    """Reviews that were overtaken by an edit, a transfer or a deletion are left out."""
+    """Apply ownership reviews, except those superseded by an edit, transfer or deletion."""
     if refusal := fenced(state, command.epoch):
         return refusal
     for key, expected, ownership in command.reviews:
@@ -74,7 +81,7 @@ def review(state: State, command: ReviewOwners, context: Context) -> Decision:
 
 @decides(TransferOwnership)
 def transfer(state: State, command: TransferOwnership, context: Context) -> Decision:
-    """All or nothing."""
+    """Transfer all of the jobs and resources to a new owner, or none of them."""
     for key in command.keys:
         if key not in state.ownerships:
             message = f"{key} was deleted, or needs no owner"
@@ -92,7 +99,7 @@ def transfer(state: State, command: TransferOwnership, context: Context) -> Deci
 
 @evolves(OwnershipChanged)
 def changed(state: State, event: OwnershipChanged) -> None:
-    """Store or remove an ownership."""
+    """Store or remove the ownership of a job or resource."""
     if event.ownership is None:
         del state.ownerships[event.key]
     else:
@@ -101,5 +108,5 @@ def changed(state: State, event: OwnershipChanged) -> None:
 
 @evolves(OwnershipTransferred)
 def transferred(state: State, event: OwnershipTransferred) -> None:
-    """The proposer has checked the new owner's permissions, so a suspension ends at once."""
+    """Store the new owner and end any suspension. The proposer has checked their permissions."""
     state.ownerships[event.key] = Ownership(owner=event.owner)

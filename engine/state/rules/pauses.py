@@ -1,4 +1,4 @@
-"""Pauses of jobs, tags and namespaces: what the cluster must agree on about them."""
+"""State machine rules for pausing jobs by id, tag or namespace."""
 
 from __future__ import annotations
 
@@ -14,26 +14,29 @@ from engine.state.state import State
 
 PAUSES_MAX: Final = 1_000
 KEPT_US: Final = 40 * 24 * 3600 * 1_000_000
-"""So long after its end a pause still explains fire times that nobody could decide meanwhile."""
+"""How long a pause is stored after it ends.
+
+It still applies to fire times within it that no leader was available to decide.
+"""
 
 
 @decides(PauseJobs)
 def pause(state: State, command: PauseJobs, context: Context) -> Decision:
-    """A pause begins now or later; several may hold one job."""
+    """Create a pause that starts now or later. Several pauses may apply to one job."""
     scope = command.pause.scope
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
         return missing(scope.value)
     if len(state.pauses) >= PAUSES_MAX and not _old(state):
-        message = f"there are {PAUSES_MAX} pauses, which is the most"
+        message = f"the limit of {PAUSES_MAX} pauses has been reached"
         return Rejected(code="CONFLICT", message=message, field="scope", hint="end one")
-    held = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
-    yield JobsPaused(pause=held, forgotten=_old(state))
+    new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
+    yield JobsPaused(pause=new_pause, forgotten=_old(state))
     return Accepted(value=command.pause.id)
 
 
 @evolves(JobsPaused)
 def paused(state: State, event: JobsPaused) -> None:
-    """The pause holds; old ones are forgotten."""
+    """Store a new pause and remove expired ones."""
     for identity in event.forgotten:
         del state.pauses[identity]
     state.pauses[event.pause.id] = event.pause
@@ -41,20 +44,20 @@ def paused(state: State, event: JobsPaused) -> None:
 
 @decides(ResumeJobs)
 def resume(state: State, command: ResumeJobs, context: Context) -> Decision:
-    """The pause ends now; one that has not begun is taken back."""
-    held = state.pauses.get(command.id)
-    if held is None:
+    """End a pause now, or cancel it if it has not started."""
+    stored = state.pauses.get(command.id)
+    if stored is None:
         message = f"there is no pause {command.id}"
         return Rejected(code="NOT_FOUND", message=message, field="id")
-    if held.until_us is None or held.until_us > context.at:
+    if stored.until_us is None or stored.until_us > context.at:
         changed_us = context.at if context.level >= 3 else 0
-        yield JobsResumed(pause=replace(held, until_us=context.at, changed_us=changed_us))
+        yield JobsResumed(pause=replace(stored, until_us=context.at, changed_us=changed_us))
     return Accepted(value=command.id)
 
 
 @evolves(JobsResumed)
 def resumed(state: State, event: JobsResumed) -> None:
-    """It is kept with its end: fire times that fell into it are still decided by it."""
+    """Store a pause's end time. Fire times that fell within the pause are still skipped."""
     if event.pause.until_us is not None and event.pause.until_us <= event.pause.from_us:
         del state.pauses[event.pause.id]
     else:

@@ -1,8 +1,9 @@
-"""Runs elsewhere, by the pings that they send.
+"""State machine rules that track external runs by the heartbeat pings that they send.
 
-    start ──► log … ──► success | fail          a ping that ends what never began is a run, too
+    start ──► log … ──► success | fail
 
-A run answers the fire time that is next, if the proposer found it near; else it is one of its own.
+A success or fail ping without a start also counts as a run. A run belongs to the job's next fire
+time if the proposer found that close enough. Otherwise it is an unscheduled run.
 """
 
 from __future__ import annotations
@@ -33,7 +34,10 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 SAID_MAX: Final = 10_000
-"""So much is kept of what a run says, the end of it: there stands why it failed."""
+"""Maximum number of characters of a run's output to store.
+
+The end is retained, because that is where the cause of a failure appears.
+"""
 _STATUS: Final = {
     AttemptOutcome.SUCCESS: Status.SUCCESS,
     AttemptOutcome.FAILED: Status.FAILED,
@@ -43,24 +47,27 @@ _STATUS: Final = {
 
 @decides(RecordPings)
 def record(state: State, command: RecordPings, context: Context) -> Decision:
-    """Never refused: a job may be gone, or run here by now, and its pings mean nothing then."""
-    taken = 0
+    """Record heartbeat pings.
+
+    Never refused. Pings are ignored if their job was deleted or now runs in the cluster.
+    """
+    accepted = 0
     for ping in command.pings:
         job = state.jobs.get(ping.job_id)
         if job is not None and (job.spec.runs_elsewhere or ping.signal is Signal.OVERDUE):
-            taken += 1
+            accepted += 1
             at = min(ping.at_us, context.at)
             if not (context.level >= 4 and _is_repeated_start(state, job, ping, at)):
                 yield from _take(state, job, ping, at)
-    return Accepted(value=taken)
+    return Accepted(value=accepted)
 
 
 def _take(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, None, None]:
     run = _run_of(state, job, ping)
     if ping.signal is Signal.LOG:
         if run is not None:
-            said = joined(run.said, ping.text)
-            yield RunReported(execution=structs.replace(run, said=said), text=ping.text)
+            output = joined(run.said, ping.text)
+            yield RunReported(execution=structs.replace(run, said=output), text=ping.text)
     elif ping.signal is Signal.OVERDUE:
         if run is not None:
             yield from _end(job, run, ping, at)
@@ -68,7 +75,7 @@ def _take(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, N
         if run is not None and not ping.run:
             lost = structs.replace(ping, signal=Signal.OVERDUE, text="")
             yield from _end(job, run, lost, at, f"another run began, and {UNREPORTED}")
-        if run is None or not ping.run:  # else the same ping came twice
+        if run is None or not ping.run:  # otherwise it is a duplicate ping
             yield from _begin(state, job, ping, at, started=True)
     else:
         run = run or (yield from _begin(state, job, ping, at, started=False))
@@ -76,7 +83,7 @@ def _take(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, N
 
 
 def _is_repeated_start(state: State, job: Job, ping: Ping, at: Instant) -> bool:
-    """Whether a start ping repeats that of the open run, as a client's retry does.
+    """Return whether a start ping repeats that of the open run, as a client's retry does.
 
     It starts a new run only if it is closer to the next fire time than to the open run's start.
     """
@@ -90,18 +97,18 @@ def _is_repeated_start(state: State, job: Job, ping: Ping, at: Instant) -> bool:
 
 
 def _run_of(state: State, job: Job, ping: Ping) -> Execution | None:
-    """The open run that a ping is about: by its name, or else the latest."""
+    """Return the open run that a ping refers to: the one with its run name, or the latest."""
     if ping.signal is Signal.OVERDUE:
         return state.executions.get(ping.execution_id)
     runs = [state.executions[key] for key in state.open_by_job.get(job.id, ())]
-    runs = [one for one in runs if one.is_reported and one.run == ping.run]
+    runs = [run for run in runs if run.is_reported and run.run == ping.run]
     return runs[-1] if runs else None
 
 
 def _begin(
     state: State, job: Job, ping: Ping, at: Instant, *, started: bool
 ) -> Generator[Event, None, Execution]:
-    """A run begins; where only its end was reported, nobody knows since when it ran."""
+    """Start an external run. If only its end was reported, its start time is unknown."""
     yield from supersede(state, ping.skip)
     fire = ping.fire
     claims = fire is not None and claimable(state, job.id, fire.generation, fire.fire_us)
@@ -129,10 +136,10 @@ def _begin(
 def _end(
     job: Job, run: Execution, ping: Ping, at: Instant, error: str = ""
 ) -> Generator[Event, None, None]:
-    if run.attempt_started_us > at:  # by a time that has been set back since
+    if run.attempt_started_us > at:  # the time has been set back since the run started
         run = structs.replace(run, started_us=min(run.started_us, at), attempt_started_us=at)
-    outcome, why = _judged(job, run, ping, at)
-    error = error or why
+    outcome, outcome_error = _judged(job, run, ping, at)
+    error = error or outcome_error
     result = AttemptResult(
         execution_id=run.id,
         attempt=run.attempt,
@@ -148,7 +155,7 @@ def _end(
 
 
 def _judged(job: Job, run: Execution, ping: Ping, at: Instant) -> tuple[AttemptOutcome, str]:
-    """How a run went, and what was wrong with it."""
+    """Return the outcome of an external run and its error message."""
     heartbeat, took_us = heartbeat_of(job.spec), at - run.started_us
     if ping.signal is Signal.OVERDUE:
         until = f"within {heartbeat.longest}" if heartbeat else "before the job was moved here"
@@ -166,11 +173,11 @@ def _judged(job: Job, run: Execution, ping: Ping, at: Instant) -> tuple[AttemptO
 
 
 def joined(before: str, text: str) -> str:
-    """What a run said, the end of it."""
+    """Append text to a run's output, retaining only the last `SAID_MAX` characters."""
     return "\n".join(filter(None, [before, text]))[-SAID_MAX:]
 
 
 @evolves(RunReported)
 def reported(state: State, event: RunReported) -> None:
-    """What it said is kept until it ends."""
+    """Store a run with the output that it has reported so far."""
     state.executions[event.execution.id] = event.execution

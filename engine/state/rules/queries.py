@@ -1,4 +1,4 @@
-"""Saved queries: kept by name, edited by whoever saw the latest version."""
+"""State machine rules for saved queries, which are stored by name and edited by version."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ QUERIES_MAX: Final = 500
 
 @decides(SaveQuery)
 def save(state: State, command: SaveQuery, context: Context) -> Decision:
-    """A new query, or the next version of one; the first owner stays its owner."""
+    """Create a saved query or a new version of one. Its creator remains the owner."""
     query = command.query
-    known = state.queries.get(query.name)
+    stored = state.queries.get(query.name)
     if not NAME.fullmatch(query.name):
-        message = f"{query.name[:80]!r} is not a name of a query"
-        hint = "lower-case letters, digits, _ and -"
+        message = f"{query.name[:80]!r} is not a valid query name"
+        hint = "use lower-case letters, digits, _ and -"
         return Rejected(code="VALIDATION_ERROR", message=message, field="name", hint=hint)
-    if known is None and len(state.queries) >= QUERIES_MAX:
-        message = f"there are {QUERIES_MAX} saved queries, which is the most"
+    if stored is None and len(state.queries) >= QUERIES_MAX:
+        message = f"the limit of {QUERIES_MAX} saved queries has been reached"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
-    stale = _stale(query.name, known.version if known else 0, command.if_version)
+    stale = _stale(query.name, stored.version if stored else 0, command.if_version)
     if stale:
         return stale
-    if known and context.level >= 3:
-        made = ("owner", "version", "updated_at", "updated_by")
-        if replace(query, **{name: getattr(known, name) for name in made}) == known:
-            return Accepted(value=known.version)
+    if stored and context.level >= 3:
+        metadata_fields = ("owner", "version", "updated_at", "updated_by")
+        if replace(query, **{name: getattr(stored, name) for name in metadata_fields}) == stored:
+            return Accepted(value=stored.version)
     saved = replace(
         query,
-        owner=known.owner if known else context.actor,
-        version=known.version + 1 if known else 1,
+        owner=stored.owner if stored else context.actor,
+        version=stored.version + 1 if stored else 1,
         updated_at=context.at,
         updated_by=context.actor,
     )
@@ -46,18 +46,18 @@ def save(state: State, command: SaveQuery, context: Context) -> Decision:
 
 @evolves(QuerySaved)
 def saved(state: State, event: QuerySaved) -> None:
-    """The query as it is now."""
+    """Store a new or updated saved query."""
     state.queries[event.query.name] = event.query
 
 
 @decides(DeleteQuery)
 def delete(state: State, command: DeleteQuery, context: Context) -> Decision:
-    """Forget a query."""
-    known = state.queries.get(command.name)
-    if known is None:
+    """Delete a saved query."""
+    stored = state.queries.get(command.name)
+    if stored is None:
         message = f"there is no saved query {command.name[:80]!r}"
         return Rejected(code="NOT_FOUND", message=message, field="query")
-    stale = _stale(command.name, known.version, command.if_version)
+    stale = _stale(command.name, stored.version, command.if_version)
     if stale:
         return stale
     yield QueryDeleted(name=command.name)
@@ -66,18 +66,18 @@ def delete(state: State, command: DeleteQuery, context: Context) -> Decision:
 
 @evolves(QueryDeleted)
 def deleted(state: State, event: QueryDeleted) -> None:
-    """Nothing of it stays."""
+    """Remove a saved query from the state."""
     del state.queries[event.name]
 
 
-def _stale(name: str, version: int, wanted: int | None) -> Rejected | None:
-    """Why an edit of another version than the present one is refused; version 0 is not there."""
-    if wanted is None or wanted == version:
+def _stale(name: str, version: int, expected: int | None) -> Rejected | None:
+    """Return a rejection if an edit expects a different version. Version 0 means absent."""
+    if expected is None or expected == version:
         return None
-    message = f"query {name} is at version {version}, not {wanted}"
-    if wanted == 0:
-        message = f"there is a saved query {name} already"
+    message = f"query {name} is at version {version}, not {expected}"
+    if expected == 0:
+        message = f"the saved query {name} already exists"
     elif version == 0:
         message = f"there is no saved query {name} any more"
-    hint = "read it again and repeat the edit"
+    hint = "reload the query and repeat the edit"
     return Rejected(code="CONFLICT", message=message, field="version", hint=hint)

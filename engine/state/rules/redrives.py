@@ -1,4 +1,4 @@
-"""Redrives: runs that failed for good, begun by the leader at a pace, as their jobs have room."""
+"""State machine rules for redrives, which replay permanently failed runs at a set rate."""
 
 from __future__ import annotations
 
@@ -27,18 +27,26 @@ from engine.state.state import State
 
 RUNNING_MAX: Final = 20
 KEPT_MAX: Final = 100
-"""Those that are over are forgotten beyond so many; their runs stay in the history."""
+"""Maximum number of stored redrives.
+
+Beyond it the oldest finished ones are removed; their runs stay in the history.
+"""
 BEHIND_US: Final = 2 * SECOND_US
-"""So far a redrive may fall behind its pace and catch up; what is missed beyond is not."""
+"""How far a redrive may fall behind its rate and still catch up."""
 
 
 @decides(StartRedrive)
 def start(state: State, command: StartRedrive, context: Context) -> Decision:
-    """A redrive is running; its first run may begin at once."""
-    running = sum(one.state is RedriveState.RUNNING for one in state.redrives.values())
+    """Start a redrive. Its first run may start immediately."""
+    running = sum(existing.state is RedriveState.RUNNING for existing in state.redrives.values())
     if running >= RUNNING_MAX:
-        message = f"{RUNNING_MAX} redrives are running, which is the most"
-        return Rejected(code="CONFLICT", message=message, field="runs", hint="wait, or cancel one")
+        message = f"{RUNNING_MAX} redrives are running, which is the most allowed"
+        return Rejected(
+            code="CONFLICT",
+            message=message,
+            field="runs",
+            hint=("wait for a redrive to finish, or cancel one"),
+        )
     at = context.at
     yield RedriveStarted(redrive=replace(command.redrive, started_us=at, next_us=at))
     return Accepted(value=command.redrive.id)
@@ -46,8 +54,12 @@ def start(state: State, command: StartRedrive, context: Context) -> Decision:
 
 @evolves(RedriveStarted)
 def started(state: State, event: RedriveStarted) -> None:
-    """The newest stands last; of those that are over the oldest makes room."""
-    over = [one.id for one in state.redrives.values() if one.state is not RedriveState.RUNNING]
+    """Append a new redrive, removing the oldest finished ones if the limit is reached."""
+    over = [
+        existing.id
+        for existing in state.redrives.values()
+        if existing.state is not RedriveState.RUNNING
+    ]
     for identity in over[: max(0, len(state.redrives) - KEPT_MAX + 1)]:
         del state.redrives[identity]
     state.redrives[event.redrive.id] = event.redrive
@@ -55,7 +67,7 @@ def started(state: State, event: RedriveStarted) -> None:
 
 @decides(BeginRedrive)
 def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
-    """Add the replays that its pace and their jobs' concurrency allow, each once."""
+    """Create the replays that a redrive's rate and their jobs' concurrency allow, each once."""
     if refusal := fenced(state, command.epoch):
         return refusal
     redrive = state.redrives.get(command.id)
@@ -103,13 +115,13 @@ def _over(redrive: Redrive, state: RedriveState, at: Instant) -> RedriveEnded:
 
 @evolves(RedriveAdvanced)
 def advanced(state: State, event: RedriveAdvanced) -> None:
-    """One run less is left."""
+    """Remove one run from a redrive's remaining runs."""
     redrive = state.redrives[event.id]
     runs = redrive.runs
-    at = next(place for place, (run, _) in enumerate(runs) if run == event.run)
+    index = next(position for position, (run, _) in enumerate(runs) if run == event.run)
     state.redrives[event.id] = replace(
         redrive,
-        runs=runs[:at] + runs[at + 1 :],
+        runs=runs[:index] + runs[index + 1 :],
         begun=redrive.begun + event.begun,
         next_us=event.next_us,
     )
@@ -117,7 +129,7 @@ def advanced(state: State, event: RedriveAdvanced) -> None:
 
 @decides(CancelRedrive)
 def cancel(state: State, command: CancelRedrive, context: Context) -> Decision:
-    """Begin no more of it; what it has begun goes on. Idempotent."""
+    """Cancel a redrive. Runs that it has already started continue. This is idempotent."""
     redrive = state.redrives.get(command.id)
     if redrive is None:
         message = f"there is no redrive {command.id}"
@@ -129,5 +141,5 @@ def cancel(state: State, command: CancelRedrive, context: Context) -> Decision:
 
 @evolves(RedriveEnded)
 def ended(state: State, event: RedriveEnded) -> None:
-    """It is kept as it ended, without what was left: that is among the dead letters again."""
+    """Store an ended redrive without its remaining runs, which are dead letters again."""
     state.redrives[event.redrive.id] = replace(event.redrive, runs=())

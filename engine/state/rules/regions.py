@@ -1,4 +1,4 @@
-"""Regions: what this one promised and accepted, and which shared jobs it runs."""
+"""State machine rules for consensus between regions and for handoffs of shared jobs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from engine.state.state import State
 
 @decides(NoteRegister)
 def note(state: State, command: NoteRegister, context: Context) -> Decision:
-    """Keep it; who leads no more has nothing to promise."""
+    """Record this region's consensus state. A former leader can no longer make promises."""
     if refusal := fenced(state, command.epoch):
         return refusal
     if command.register != state.register:
@@ -32,13 +32,16 @@ def note(state: State, command: NoteRegister, context: Context) -> Decision:
 
 @evolves(RegisterNoted)
 def noted(state: State, event: RegisterNoted) -> None:
-    """As the fact says."""
+    """Store this region's record of the consensus between regions."""
     state.register = event.register
 
 
 @decides(ChangeHandoffs)
 def change_handoffs(state: State, command: ChangeHandoffs, context: Context) -> Decision:
-    """A region starts and stops at the job's next undecided time, so none falls in between."""
+    """Start or stop running shared jobs in this region.
+
+    The change takes effect at each job's next undecided fire time, so that none falls in between.
+    """
     if refusal := fenced(state, command.epoch):
         return refusal
     yield HandoffsChanged(
@@ -72,7 +75,7 @@ def _changed(
 
 @decides(ClearHandoffs)
 def clear_handoffs(state: State, command: ClearHandoffs, context: Context) -> Decision:
-    """Delete every record."""
+    """Delete all of this region's handoff records."""
     if refusal := fenced(state, command.epoch):
         return refusal
     yield HandoffsChanged(handoffs=dict.fromkeys(state.replicas.handoffs))
@@ -81,7 +84,7 @@ def clear_handoffs(state: State, command: ClearHandoffs, context: Context) -> De
 
 @evolves(HandoffsChanged)
 def handoffs_changed(state: State, event: HandoffsChanged) -> None:
-    """Store the records."""
+    """Store or delete the handoff records of shared jobs."""
     replicas = state.replicas
     replicas.handoffs_entry = state.applied_index
     for job, handoff in event.handoffs.items():
@@ -92,9 +95,9 @@ def handoffs_changed(state: State, event: HandoffsChanged) -> None:
 
 
 def restart_handoff(state: State, job: JobId, next_us: Instant | None, *, is_retimed: bool) -> None:
-    """Keep a record true when a job's next scheduled time is set other than by a run.
+    """Update a job's handoff record when something other than a run sets its next fire time.
 
-    The region has not handled the times in between. If the job `is_retimed`, what it handled
+    The region has not handled the fire times in between. If the job `is_retimed`, what it handled
     earlier says nothing about the new schedule. Call this before `State.next_us` changes.
     """
     before = state.replicas.handoffs.get(job)

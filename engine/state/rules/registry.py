@@ -1,8 +1,8 @@
-"""Who decides a command, who evolves an event.
+"""Registry of the functions that decide commands and apply events to the state.
 
-A decision is a generator: it yields facts, and each fact is evolved into the state before the next
-is decided, so that the second fire of a batch sees the first. It returns the answer, and refuses
-only before its first fact: what is refused has changed nothing.
+A decision is a generator that yields events. Each event is applied to the state before the next is
+decided, so that the second fire time of a batch sees the first. The generator returns the command's
+result. It may only reject before its first event, so a rejected command changes nothing.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from engine.state.state import State
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """What the entry says beside its command; `at` already is the machine's own time.
+    """The metadata of the log entry being applied. `at` is the state machine's own time.
 
-    A rule that came with a level later than 2 asks whether `level` has it. `is_replicated`
-    means that another region has already accepted the change.
+    A rule that was introduced after log format level 2 must check `level`. `is_replicated` means
+    that another region has already accepted the change.
     """
 
     index: int
@@ -44,10 +44,10 @@ V = TypeVar("V", bound=Callable[..., None])
 
 
 def decides(command: type[Any]) -> Callable[[D], D]:
-    """Register the one function that decides `command`."""
+    """Register the decorated function as the only one that decides `command`."""
 
     def register(function: D) -> D:
-        assert command not in DECIDES, f"{command.__name__} is decided twice"
+        assert command not in DECIDES, f"{command.__name__} already has a decision function"
         DECIDES[command] = function
         return function
 
@@ -55,10 +55,10 @@ def decides(command: type[Any]) -> Callable[[D], D]:
 
 
 def evolves(event: type[Any]) -> Callable[[V], V]:
-    """Register the one function that writes `event` into the state."""
+    """Register the decorated function as the only one that applies `event` to the state."""
 
     def register(function: V) -> V:
-        assert event not in EVOLVES, f"{event.__name__} is evolved twice"
+        assert event not in EVOLVES, f"{event.__name__} already has a function that applies it"
         EVOLVES[event] = function
         return function
 

@@ -1,7 +1,7 @@
-"""Documents that other regions have, too.
+"""State machine rules for documents that are replicated between regions.
 
-What comes from another region is written by the same commands as what people write here; these
-carry in their origin what it is there, so that both are noted in one entry.
+Edits from another region use the same commands as local edits. Their origin carries the replication
+metadata, so that the edit and its metadata are recorded in one log entry.
 """
 
 from __future__ import annotations
@@ -30,47 +30,47 @@ FAULTS_MAX: Final = 1_000
 
 
 def with_notes(state: State, notes: Notes, decision: Decision) -> Decision:
-    """A decision that holds only where nothing was edited since, and is noted with it."""
+    """Apply a decision and its replication update, unless a document was edited meanwhile."""
     for key, mark in notes.before.items():
         if mark_of(thing_in(state, key)) != mark:
             message = f"{key} was edited meanwhile"
             return Rejected(code="CONFLICT", message=message, field="version")
-    answer = yield from decision
-    if isinstance(answer, Accepted):
+    result = yield from decision
+    if isinstance(result, Accepted):
         yield ReplicasNoted(notes=notes)
-    return answer
+    return result
 
 
 @decides(NoteReplicas)
 def note(state: State, command: NoteReplicas, context: Context) -> Decision:
-    """Keep what was found, but for what was edited since."""
+    """Record replication updates, except for documents that were edited meanwhile."""
     if refusal := fenced(state, command.epoch):
         return refusal
     notes, before = command.notes, command.notes.before
-    things = {
+    unchanged = {
         key: replica
         for key, replica in notes.things.items()
         if key not in before or mark_of(thing_in(state, key)) == before[key]
     }
-    yield ReplicasNoted(notes=structs.replace(notes, things=things))
-    return Accepted(value=len(things))
+    yield ReplicasNoted(notes=structs.replace(notes, things=unchanged))
+    return Accepted(value=len(unchanged))
 
 
 @decides(DecideConflict)
 def decide(state: State, command: DecideConflict, context: Context) -> Decision:
-    """It waits for nobody any more; in other regions neither, once they hear of it."""
-    known = state.replicas.conflicts.get(command.conflict)
-    if known is None:
+    """Mark an edit conflict as resolved. Other regions do the same once they learn of it."""
+    conflict = state.replicas.conflicts.get(command.conflict)
+    if conflict is None:
         message = f"there is no conflict {command.conflict}"
         return Rejected(code="NOT_FOUND", message=message, field="conflict")
-    decided = structs.replace(known, state=DECIDED)
+    decided = structs.replace(conflict, state=DECIDED)
     yield ReplicasNoted(notes=Notes(conflicts=(decided,)))
     return Accepted()
 
 
 @evolves(ReplicasNoted)
 def noted(state: State, event: ReplicasNoted) -> None:
-    """As the fact says; the latest change stands last."""
+    """Store replication records, conflicts and errors, with the latest change last."""
     replicas, notes, entry = state.replicas, event.notes, state.applied_index
     for key, replica in notes.things.items():
         replicas.known.pop(key, None)
@@ -80,19 +80,25 @@ def noted(state: State, event: ReplicasNoted) -> None:
             replicas.latest = max(replicas.latest, *replica.known.values())
     for conflict in notes.conflicts:
         _keep(replicas, structs.replace(conflict, entry=entry))
-    for key, fault in notes.faults.items():
+    for key, error in notes.faults.items():
         replicas.faults.pop(key, None)
-        if fault and len(replicas.faults) < FAULTS_MAX:
-            replicas.faults[key] = fault
+        if error and len(replicas.faults) < FAULTS_MAX:
+            replicas.faults[key] = error
 
 
 def _keep(replicas: Replicas, conflict: Conflict) -> None:
-    """Keep one if it is news; of too many, those go first that wait for nobody, then the oldest."""
+    """Store a conflict if it is new or more advanced than the stored one.
+
+    Beyond the limit, conflicts that need no user action are dropped first, and then the oldest.
+    """
     conflicts = replicas.conflicts
     if not conflict.is_news(conflicts.get(conflict.id)):
         return
     conflicts.pop(conflict.id, None)
     conflicts[conflict.id] = conflict
     if len(conflicts) > CONFLICTS_MAX:
-        least = min(conflicts.values(), key=lambda one: (one.state == OPEN, one.at, one.id))
+        least = min(
+            conflicts.values(),
+            key=lambda candidate: (candidate.state == OPEN, candidate.at, candidate.id),
+        )
         del conflicts[least.id]

@@ -1,4 +1,4 @@
-"""Git repositories: how far the cluster keeps to each."""
+"""State machine rules for the sync status of GitOps repositories."""
 
 from __future__ import annotations
 
@@ -15,26 +15,26 @@ from engine.state.state import State
 
 @decides(NoteSync)
 def note(state: State, command: NoteSync, context: Context) -> Decision:
-    """Keep what came of a commit; not of a repository that is gone."""
+    """Record the result of syncing a commit, unless the repository has been deleted."""
     if refusal := fenced(state, command.epoch):
         return refusal
     if key_of("repository", "", command.repository) not in state.resources:
         return Accepted()
-    known = state.repositories.get(command.repository, Synced())
-    things = known.things
+    previous = state.repositories.get(command.repository, Synced())
+    managed = previous.things
     if command.kept or command.gone:
-        things = {name: held for name, held in things.items() if name not in command.gone}
-        things |= command.kept
+        managed = {name: held for name, held in managed.items() if name not in command.gone}
+        managed |= command.kept
     is_whole = not (command.fault or command.removing)
     now = structs.replace(
-        known,
-        commit=command.commit if is_whole else known.commit,
-        synced_us=context.at if is_whole else known.synced_us,
-        things=things,
+        previous,
+        commit=command.commit if is_whole else previous.commit,
+        synced_us=context.at if is_whole else previous.synced_us,
+        things=managed,
         tried=command.commit,
         fault=command.fault,
         removing=command.removing,
-        ignored=known.ignored if command.ignored is None else command.ignored,
+        ignored=previous.ignored if command.ignored is None else command.ignored,
     )
     yield RepositorySynced(repository=command.repository, synced=now)
     return Accepted()
@@ -42,22 +42,22 @@ def note(state: State, command: NoteSync, context: Context) -> Decision:
 
 @decides(AskSync)
 def ask(state: State, command: AskSync, context: Context) -> Decision:
-    """Have the leader look."""
+    """Record a request for the leader to sync a Git repository now."""
     if key_of("repository", "", command.repository) not in state.resources:
         message = f"there is no repository {command.repository}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
-    known = state.repositories.get(command.repository, Synced())
-    if command.agreed and command.agreed != known.tried:
-        message = f"the commit is {known.tried[:12] or 'not known'} by now"
-        hint = "look at what it removes, and agree to that"
+    previous = state.repositories.get(command.repository, Synced())
+    if command.agreed and command.agreed != previous.tried:
+        message = f"the repository's latest commit is now {previous.tried[:12] or 'not known'}"
+        hint = "review what the latest commit deletes, and approve that commit"
         return Rejected(code="CONFLICT", message=message, field="commit", hint=hint)
-    agreed = command.agreed or known.agreed
-    now = structs.replace(known, asked_us=context.at, agreed=agreed)
+    agreed = command.agreed or previous.agreed
+    now = structs.replace(previous, asked_us=context.at, agreed=agreed)
     yield RepositorySynced(repository=command.repository, synced=now)
     return Accepted()
 
 
 @evolves(RepositorySynced)
 def synced(state: State, event: RepositorySynced) -> None:
-    """As the fact says."""
+    """Store a Git repository's new sync status."""
     state.repositories[event.repository] = event.synced

@@ -1,4 +1,7 @@
-"""Resources: kept by kind, namespace and name, and never taken from who names them."""
+"""State machine rules for resources, which are stored by kind, namespace and name.
+
+A resource cannot be deleted while a job or another resource refers to it.
+"""
 
 from __future__ import annotations
 
@@ -41,37 +44,39 @@ NAMED_BY_JOBS: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
     SECRET: attrgetter("secrets"),
     SEMAPHORE: semaphores_of,
     CONNECTION: lambda spec: filter(None, (spec.connection,)),
-    VAULT: lambda spec: {f"/{one.vault}" for one in map(in_vault, spec.secrets) if one},
+    VAULT: lambda spec: {
+        f"/{reference.vault}" for reference in map(in_vault, spec.secrets) if reference
+    },
 }
-"""What jobs name of a kind, as `namespace/name`."""
+"""For each resource kind, a function that lists a job's references as `namespace/name`."""
 
 
 @decides(ApplyResources)
 def apply(state: State, command: ApplyResources, context: Context) -> Decision:
-    """All or nothing: each is checked against what will be there before the first is saved."""
+    """Save and delete resources atomically, after validating all against the resulting state."""
     saved = {draft.key: draft for draft in command.save}
-    there = (state.resources.keys() | saved.keys()) - set(command.delete)
-    if refusal := _refusal(state, command, saved, there):
+    remaining_keys = (state.resources.keys() | saved.keys()) - set(command.delete)
+    if refusal := _refusal(state, command, saved, remaining_keys):
         return refusal
     versions = []
     for key, draft in saved.items():
-        known = state.resources.get(key)
+        stored = state.resources.get(key)
         is_equal = (
-            known is not None
-            and (known.body, known.sealed) == (draft.body, draft.sealed)
-            and draft.own in (None, known.own)
+            stored is not None
+            and (stored.body, stored.sealed) == (draft.body, draft.sealed)
+            and draft.own in (None, stored.own)
         )
-        if known is None or not is_equal or command.comment:
-            resource = _resource(known, draft, context)
+        if stored is None or not is_equal or command.comment:
+            resource = _resource(stored, draft, context)
             yield ResourceSaved(
                 resource=resource,
-                fields=_differing(known, resource),
+                fields=_differing(stored, resource),
                 comment=command.comment,
-                before=known,
+                before=stored,
             )
-            yield from own_resource(state, resource, known, context)
-            known = resource
-        versions.append(known.version)
+            yield from own_resource(state, resource, stored, context)
+            stored = resource
+        versions.append(stored.version)
     for key in command.delete:
         yield ResourceDeleted(resource=state.resources[key], comment=command.comment)
         yield from disown(state, key)
@@ -79,30 +84,35 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
 
 
 def _refusal(
-    state: State, command: ApplyResources, saved: dict[str, Draft], there: Collection[str]
+    state: State, command: ApplyResources, saved: dict[str, Draft], remaining_keys: Collection[str]
 ) -> Rejected | None:
     for key, draft in saved.items():
-        known = state.resources.get(key)
-        version = known.version if known else 0
+        stored = state.resources.get(key)
+        version = stored.version if stored else 0
         if draft.if_version is not None and draft.if_version != version:
             return _stale(draft, version)
-        if gone := next((ref for ref in draft.refs if ref not in there), None):
-            return _conflict(f"{draft.key} names {gone}, which is not there", "save that first")
+        if missing_ref := next((ref for ref in draft.refs if ref not in remaining_keys), None):
+            return _conflict(
+                f"{draft.key} names {missing_ref}, which does not exist",
+                "create the missing resource first",
+            )
     for key in command.delete:
         if key not in state.resources:
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
         if user := next(_users(state, key, set(command.delete)), None):
-            return _conflict(f"{user} names {key}", "change that first")
-    if len(there) > RESOURCES_MAX and saved:
-        return _conflict(f"there are {RESOURCES_MAX:,} resources, which is the most", "delete some")
+            return _conflict(f"{user} names {key}", "remove that reference first")
+    if len(remaining_keys) > RESOURCES_MAX and saved:
+        return _conflict(
+            f"the limit of {RESOURCES_MAX:,} resources has been reached", "delete some"
+        )
     return None
 
 
 def _users(state: State, key: str, going: Collection[str]) -> Iterator[str]:
-    """Who names a resource and stays: other resources, and jobs."""
-    for one in state.resources.values():
-        if key in one.refs and one.key not in going:
-            yield one.key
+    """Yield the jobs and resources that refer to a resource and are not being deleted."""
+    for resource in state.resources.values():
+        if key in resource.refs and resource.key not in going:
+            yield resource.key
     kind, _, name = key.partition("/")
     if kind == NAMESPACE:
         for job_name in state.by_name.get(name.removeprefix("/"), ()):
@@ -114,11 +124,11 @@ def _users(state: State, key: str, going: Collection[str]) -> Iterator[str]:
                 yield f"the job {full_name(job.namespace, job.name)}"
 
 
-def _resource(known: Resource | None, draft: Draft, context: Context) -> Resource:
-    """The next version; who changed a field is noted with it."""
-    before = known.body | known.sealed if known else {}
+def _resource(stored: Resource | None, draft: Draft, context: Context) -> Resource:
+    """Build a resource's next version, recording who last changed each field."""
+    before = stored.body | stored.sealed if stored else {}
     after = draft.body | draft.sealed
-    set_by = known.set_by if known else {}
+    set_by = stored.set_by if stored else {}
     return Resource(
         kind=draft.kind,
         namespace=draft.namespace,
@@ -132,17 +142,17 @@ def _resource(known: Resource | None, draft: Draft, context: Context) -> Resourc
             else context.actor
             for field, value in after.items()
         },
-        version=known.version + 1 if known else 1,
-        created_us=known.created_us if known else context.at,
+        version=stored.version + 1 if stored else 1,
+        created_us=stored.created_us if stored else context.at,
         updated_us=context.at,
         updated_by=context.actor,
-        own=draft.own if draft.own is not None else known.own if known else {},
+        own=draft.own if draft.own is not None else stored.own if stored else {},
     )
 
 
-def _differing(known: Resource | None, resource: Resource) -> tuple[str, ...]:
-    """The fields that an edit set to something else, or back to their defaults."""
-    before = known.body | known.sealed if known else {}
+def _differing(stored: Resource | None, resource: Resource) -> tuple[str, ...]:
+    """Return the names of the fields that an edit changed or reset to their defaults."""
+    before = stored.body | stored.sealed if stored else {}
     after = resource.body | resource.sealed
     absent = object()
     return tuple(
@@ -152,7 +162,7 @@ def _differing(known: Resource | None, resource: Resource) -> tuple[str, ...]:
 
 @evolves(ResourceSaved)
 def saved(state: State, event: ResourceSaved) -> None:
-    """The resource as it is now."""
+    """Store a new or updated resource, and update the state that derives from it."""
     state.resources[event.resource.key] = event.resource
     if event.resource.kind == NAMESPACE:
         set_quotas(state, event.resource)
@@ -164,7 +174,7 @@ def saved(state: State, event: ResourceSaved) -> None:
 
 @evolves(ResourceDeleted)
 def deleted(state: State, event: ResourceDeleted) -> None:
-    """Nothing of it stays."""
+    """Remove a resource and the state that derives from it."""
     del state.resources[event.resource.key]
     state.last_uses.pop(event.resource.key, None)
     if event.resource.kind == NAMESPACE:
@@ -182,16 +192,16 @@ def deleted(state: State, event: ResourceDeleted) -> None:
 
 
 def missing_named(state: State, spec: JobSpec) -> Rejected | None:
-    """The refusal of a job that names a secret or a semaphore which is not there."""
+    """Return a rejection if a job uses a missing secret, vault, connection or semaphore."""
     for name in spec.secrets:
-        if found := in_vault(name):
-            if refusal := _closed(state, found.vault, spec.namespace):
+        if reference := in_vault(name):
+            if refusal := _closed(state, reference.vault, spec.namespace):
                 return refusal
         elif not is_local(name) and f"{SECRET}/{name}" not in state.resources:
             return _conflict(f"there is no secret {name}", f"chronosctl secret set {name}")
     if spec.connection and f"{CONNECTION}/{spec.connection}" not in state.resources:
-        what = f"there is no connection {spec.connection}"
-        return _conflict(what, f"chronosctl connection set {spec.connection} --url URL")
+        message = f"there is no connection {spec.connection}"
+        return _conflict(message, f"chronosctl connection set {spec.connection} --url URL")
     for name in semaphores_of(spec):
         if f"{SEMAPHORE}/{name}" not in state.resources:
             return _conflict(f"there is no semaphore {name}", f"chronosctl semaphore set {name}")
@@ -199,27 +209,31 @@ def missing_named(state: State, spec: JobSpec) -> Rejected | None:
 
 
 def _closed(state: State, name: str, namespace: str) -> Rejected | None:
-    """The refusal of a vault that is not there, or not for jobs of a namespace."""
+    """Return a rejection if a vault does not exist or is not available to a namespace."""
     vault = state.resources.get(key_of(VAULT, "", name))
     if vault is None:
         return _conflict(f"there is no vault {name}", f"chronosctl vault set {name}")
     if namespace in (vault.body.get("namespaces") or (namespace,)):
         return None
-    hint = f"ask whoever keeps it: chronosctl vault set {name} --namespace {namespace}"
-    return _conflict(f"the vault {name} is not for jobs of the namespace {namespace}", hint)
+    hint = (
+        f"ask the vault's administrator to run: chronosctl vault set {name} --namespace {namespace}"
+    )
+    return _conflict(
+        f"the vault {name} is not available to jobs in the namespace {namespace}", hint
+    )
 
 
 def _stale(draft: Draft, version: int) -> Rejected:
     message = f"{draft.key} is at version {version}, not {draft.if_version}"
     if draft.if_version == 0:
-        message = f"there is a {draft.kind} {draft.name} already"
+        message = f"the {draft.kind} {draft.name} already exists"
     elif version == 0:
-        message = f"there is no {draft.kind} {draft.name} any more"
+        message = f"the {draft.kind} {draft.name} no longer exists"
     return Rejected(
         code="CONFLICT",
         message=message,
         field="version",
-        hint="read it again and repeat the edit",
+        hint="reload the resource and repeat the edit",
     )
 
 

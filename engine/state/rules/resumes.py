@@ -1,4 +1,4 @@
-"""How a workflow run takes over the finished work of an earlier run."""
+"""State machine rules that let a workflow run reuse the finished work of an earlier run."""
 
 from __future__ import annotations
 
@@ -24,16 +24,18 @@ from engine.state.rules.registry import evolves
 from engine.state.state import State
 
 RESUMED_MAX: Final = 1_000
-"""How many resumed runs the state remembers. The API finds older ones in the history."""
+"""Maximum number of resumed runs stored in the state. The API finds older ones in the history."""
 
 
 def resumed_before(state: State, command: TriggerJob) -> Rejected | None:
-    """The rejection of a second resume that is not forced."""
+    """Return a rejection if the run was already resumed and `force` is not set."""
     first = state.resumed.get(command.replay_of)
     if first is None or command.checkpoint is None or command.force:
         return None
     message = f"run {command.replay_of} was already resumed as {first}"
-    return Rejected(code="CONFLICT", message=message, field="force", hint="set force to repeat it")
+    return Rejected(
+        code="CONFLICT", message=message, field="force", hint=("set force to resume it again")
+    )
 
 
 def preparation(
@@ -41,23 +43,23 @@ def preparation(
     job: Job,
     run: ExecutionId,
     inputs: dict[str, Any],
-    kept: dict[str, str] | None = None,
+    step_outputs: dict[str, str] | None = None,
     checkpoint: Checkpoint | None = None,
 ) -> FlowPrepared:
-    """The event that gives a new run its inputs and the work that it reuses."""
+    """Return the event that gives a new workflow run its inputs and the work that it reuses."""
     namespace = job.namespace if state.level >= 4 else ""
     return FlowPrepared(
-        run=run, inputs=inputs, kept=kept or {}, checkpoint=checkpoint, namespace=namespace
+        run=run, inputs=inputs, kept=step_outputs or {}, checkpoint=checkpoint, namespace=namespace
     )
 
 
 @evolves(FlowPrepared)
 def prepared(state: State, event: FlowPrepared) -> None:
-    """Store the inputs and the reused work until the run starts."""
+    """Store a workflow run's inputs and reused work until the run starts."""
     checkpoint = event.checkpoint
     outputs = checkpoint.steps if checkpoint else event.kept
-    known = {name: Step(status=StepStatus.SUCCESS, output=text) for name, text in outputs.items()}
-    flow = state.flows[event.run] = Flow(inputs=event.inputs, known=known)
+    reused = {name: Step(status=StepStatus.SUCCESS, output=text) for name, text in outputs.items()}
+    flow = state.flows[event.run] = Flow(inputs=event.inputs, known=reused)
     if checkpoint is None:
         return
     flow.scheduled_us = checkpoint.scheduled_us
@@ -69,7 +71,7 @@ def prepared(state: State, event: FlowPrepared) -> None:
 
 
 def reuse_entries(flow: Flow, node: str, *, is_read: bool) -> None:
-    """Mark the entries of a new fan-out as done that succeeded in the earlier run."""
+    """Mark a new fan-out's entries as done if they succeeded in the earlier run."""
     items, outputs = flow.items[node], flow.known_entries.pop(node, {})
     sub_runs = flow.sub_runs.get(node, {})
     if not (outputs or sub_runs):
@@ -85,12 +87,12 @@ def reuse_entries(flow: Flow, node: str, *, is_read: bool) -> None:
 
 
 def sub_run_checkpoint(flow: Flow, part: Part, job: Job) -> Checkpoint | None:
-    """The checkpoint from which a step continues its sub-workflow `job`, if there is any."""
+    """Return the checkpoint from which a step continues its sub-workflow `job`, if any."""
     runs = flow.sub_runs.get(part.node)
     if not runs or not job.spec.is_workflow:
         return None
-    found = runs.get(NO_ENTRY if part.item < 0 else flow.items[part.node].keys[part.item])
-    return found if found and found.job_id == job.id else None
+    checkpoint = runs.get(NO_ENTRY if part.item < 0 else flow.items[part.node].keys[part.item])
+    return checkpoint if checkpoint and checkpoint.job_id == job.id else None
 
 
 def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
@@ -120,7 +122,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
 
 
 def _is_at_most_once(state: State, workflow: Job, node: str) -> bool:
-    """Whether a step, or the job that it runs, sends an `at_most_once` request."""
+    """Return whether a step, or the job that it runs, sends an `at_most_once` request."""
     namespace, _, name = job_run_by(workflow.spec, node).partition("/")
     job = state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
     spec = job.spec if job else workflow.spec.steps.get(node)
@@ -134,7 +136,7 @@ def _keys(items: Items) -> list[str]:
 
 
 def _finished_work(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
-    """Everything that succeeded in a run that is ending."""
+    """Return a checkpoint of everything that succeeded in a workflow run that is ending."""
     entries = dict(flow.known_entries)
     for name, items in flow.items.items():
         unfinished = items.left | items.failed | items.open

@@ -1,6 +1,8 @@
-"""Sequences of events: one after the other within some time, and none that calls it off.
+"""State machine rules that match sequences of events for triggers.
 
-Of each beginning the latest is kept, so that whatever completes a sequence in time is found.
+A sequence matches if its events arrive in order within a time limit, and no event cancels it. The
+latest partial match of each length is stored, so that every sequence that completes in time is
+found.
 """
 
 from __future__ import annotations
@@ -25,100 +27,115 @@ from engine.state.rules.registry import Context, evolves
 from engine.state.state import State
 
 PART: Final = "-"
-"""Stands for the run of an event that is only a part of what starts one."""
+"""Placeholder for the run id of an event that only partly matches a sequence."""
 
 
-def growing(batches: EventBatches, place: str, at: Instant) -> EventBatch | None:
-    """The batch of a place that is not due yet."""
-    known = batches.waiting.get(batches.growing.get(place, ""))
-    return known if known is not None and known.due_us > at else None
+def growing(batches: EventBatches, group_key: str, at: Instant) -> EventBatch | None:
+    """Return the batch for a grouping key if it is not due yet, else None."""
+    batch = batches.waiting.get(batches.growing.get(group_key, ""))
+    return batch if batch is not None and batch.due_us > at else None
 
 
 def follow(
     state: State,
     intake: Intake,
-    place: str,
+    group_key: str,
     job: Job,
     events: Mapping[int, TakenEvent],
     runs: list[ExecutionId],
     context: Context,
 ) -> Generator[Event, None, None]:
-    """Take events, by their numbers, as steps of the sequence at a place; note the run of each."""
-    for number, one in events.items():
-        if one.mark in state.batches.taken:
+    """Match events against the sequence for a grouping key, and put each one's run in `runs`.
+
+    `events` is keyed by each event's index in `runs`.
+    """
+    for number, event in events.items():
+        if event.mark in state.batches.taken:
             continue
         runs[number] = PART
-        waiting = growing(state.batches, place, context.at)
-        if one.fits >> intake.steps:
-            yield _left(intake, job, one, "it calls off what came before", context)
+        waiting = growing(state.batches, group_key, context.at)
+        if event.fits >> intake.steps:
+            yield _left(intake, job, event, "it calls off what came before", context)
             if waiting is not None:
                 yield BatchLeft(id=waiting.id)
-            if place in state.batches.begun:
-                yield SequenceMoved(place=place, until_us=0, begun=())
+            if group_key in state.batches.begun:
+                yield SequenceMoved(place=group_key, until_us=0, begun=())
             continue
         if waiting is not None:
-            yield _left(intake, job, one, "the sequence is complete already", context)
+            yield _left(intake, job, event, "the sequence is complete already", context)
             continue
-        begun = _begun(state, intake, place, one, context.at)
-        whole = begun[-1]
-        if whole is None:
-            came = max((step for step, had in enumerate(begun, 1) if had), default=0)
-            yield _left(intake, job, one, f"{came} of {intake.steps} steps have come", context)
-            until_us = max((had.first_us for had in begun if had), default=0) + intake.within_us
+        begun = _begun(state, intake, group_key, event, context.at)
+        full_match = begun[-1]
+        if full_match is None:
+            matched_steps = max(
+                (step for step, partial in enumerate(begun, 1) if partial), default=0
+            )
+            yield _left(
+                intake, job, event, f"{matched_steps} of {intake.steps} steps have come", context
+            )
+            until_us = (
+                max((partial.first_us for partial in begun if partial), default=0)
+                + intake.within_us
+            )
             yield SequenceMoved(
-                place=place, until_us=until_us if came else 0, begun=tuple(begun[:-1])
+                place=group_key, until_us=until_us if matched_steps else 0, begun=tuple(begun[:-1])
             )
             continue
-        runs[number] = whole.run
-        yield _taken(intake, place, job, one, whole, context)
-        if place in state.batches.begun:
-            yield SequenceMoved(place=place, until_us=0, begun=())
+        runs[number] = full_match.run
+        yield _taken(intake, group_key, job, event, full_match, context)
+        if group_key in state.batches.begun:
+            yield SequenceMoved(place=group_key, until_us=0, begun=())
 
 
 def _begun(
-    state: State, intake: Intake, place: str, one: TakenEvent, at: Instant
+    state: State, intake: Intake, group_key: str, event: TakenEvent, at: Instant
 ) -> list[Begun | None]:
-    """What there is of each number of steps once an event has come."""
-    _, known = state.batches.begun.get(place, (0, ()))
+    """Return the partial matches of each length after one more event has arrived."""
+    _, stored = state.batches.begun.get(group_key, (0, ()))
     begun = [
-        had if had is not None and had.first_us + intake.within_us > at else None for had in known
+        partial if partial is not None and partial.first_us + intake.within_us > at else None
+        for partial in stored
     ]
     begun += [None] * (intake.steps - len(begun))
-    for step in reversed(range(intake.steps)):  # so that it is one step, and not two
-        if one.fits >> step & 1:
-            before = begun[step - 1] if step else Begun(one.run, at, ())
+    for step in reversed(range(intake.steps)):  # so that one event cannot match two steps
+        if event.fits >> step & 1:
+            before = begun[step - 1] if step else Begun(event.run, at, ())
             if before is not None:
-                begun[step] = before._replace(events=(*before.events, one.event))
+                begun[step] = before._replace(events=(*before.events, event.event))
     return begun
 
 
-def _left(intake: Intake, job: Job, one: TakenEvent, reason: str, context: Context) -> EventsLeft:
-    event = LeftEvent(0, one.event, reason, one.mark)
+def _left(
+    intake: Intake, job: Job, incoming: TakenEvent, reason: str, context: Context
+) -> EventsLeft:
+    event = LeftEvent(0, incoming.event, reason, incoming.mark)
     return EventsLeft(trigger=intake.trigger, job=job, events=(event,), index=context.index)
 
 
 def _taken(
-    intake: Intake, place: str, job: Job, one: TakenEvent, whole: Begun, context: Context
+    intake: Intake, group_key: str, job: Job, event: TakenEvent, full_match: Begun, context: Context
 ) -> EventsTaken:
     due_us = max(intake.from_us, context.at)
     if intake.waits:
-        due_us = max(due_us, whole.first_us + intake.within_us)
+        due_us = max(due_us, full_match.first_us + intake.within_us)
     batch = EventBatch(
-        id=whole.run,
+        id=full_match.run,
         trigger=intake.trigger,
-        place=place,
+        place=group_key,
         job_id=job.id,
-        events=whole.events,
-        size=sum(map(len, whole.events)),
-        first_us=whole.first_us,
+        events=full_match.events,
+        size=sum(map(len, full_match.events)),
+        first_us=full_match.first_us,
         due_us=due_us,
     )
-    return EventsTaken(batch=batch, job=job, events=(one,), index=context.index, grows=intake.waits)
+    return EventsTaken(
+        batch=batch, job=job, events=(event,), index=context.index, grows=intake.waits
+    )
 
 
 @evolves(SequenceMoved)
 def moved(state: State, event: SequenceMoved) -> None:
-    """Keep what there is, the latest last, and forget what took too long."""
+    """Store a sequence's partial matches, latest last, and drop expired ones."""
     batches = state.batches
     _forget(batches, event.place)
     if event.until_us:
@@ -131,10 +148,10 @@ def moved(state: State, event: SequenceMoved) -> None:
         _forget(batches, oldest)
 
 
-def _forget(batches: EventBatches, place: str) -> None:
-    _, begun = batches.begun.pop(place, (0, ()))
+def _forget(batches: EventBatches, group_key: str) -> None:
+    _, begun = batches.begun.pop(group_key, (0, ()))
     batches.size -= _size(begun)
 
 
 def _size(begun: tuple[Begun | None, ...]) -> int:
-    return sum(len(text) for had in begun if had for text in had.events)
+    return sum(len(text) for partial in begun if partial for text in partial.events)

@@ -1,4 +1,4 @@
-"""Who takes a place, waits for one and gives it back; and how many runs a minute has had."""
+"""State machine rules for concurrency slots and per-minute run quotas."""
 
 from __future__ import annotations
 
@@ -35,29 +35,32 @@ from engine.state.shares import (
 )
 from engine.state.state import State
 
-# ---- what is decided ----------------------------------------------------------------------------
+# ---- decisions -----------------------------------------------------------------------------------
 
 
 def beyond_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | None:
-    """The refusal of jobs that their namespaces have no room for."""
+    """Return a rejection if new jobs would exceed the job quota of their namespace."""
     if not state.shares.quotas:
         return None
     for namespace in dict.fromkeys(spec.namespace for spec in specs):
         most = state.shares.quotas.get(namespace, {}).get(JOBS)
-        has = len(state.by_name.get(namespace, ()))
-        asked = sum(spec.namespace == namespace for spec in specs)
-        if most is not None and has + asked > most:
-            left = max(0, most - has)
-            message = f"namespace {namespace} may have {most:,} jobs and has {has:,}: {left:,} left"
-            hint = "delete some, or have its max_jobs raised"
+        existing = len(state.by_name.get(namespace, ()))
+        requested = sum(spec.namespace == namespace for spec in specs)
+        if most is not None and existing + requested > most:
+            remaining = max(0, most - existing)
+            message = (
+                f"the namespace {namespace} has a quota of {most:,} jobs and already has "
+                f"{existing:,}: {remaining:,} left"
+            )
+            hint = "delete some jobs, or ask for the namespace's max_jobs to be raised"
             return Rejected(code="QUOTA_EXCEEDED", message=message, field="namespace", hint=hint)
     return None
 
 
 def within(room: Room, claim: AttemptBegun | ExecutionAdded) -> AttemptBegun | ExecutionAdded:
-    """The claim of a fire time as there is room for it: begun with its places, or waiting."""
+    """Adapt a fire time's claim to the available capacity: started with slots, or waiting."""
     execution = claim.execution
-    if isinstance(claim, ExecutionAdded):  # its start was drawn: then it asks for its places
+    if isinstance(claim, ExecutionAdded):  # it requests its slots at its random start time
         return structs.replace(claim, execution=_paced(execution, room))
     if not room.lacks:
         return structs.replace(claim, execution=structs.replace(execution, permits=room.places))
@@ -79,7 +82,7 @@ def within(room: Room, claim: AttemptBegun | ExecutionAdded) -> AttemptBegun | E
 
 
 def paced(state: State, execution: Execution, at: Instant) -> Execution:
-    """A run that somebody asked for; put off where its namespace has had enough this minute."""
+    """Return a requested run, delayed if its namespace has used up this minute's quota."""
     if not state.shares.quotas:
         return execution
     return _paced(execution, room_for(state, state.job_of(execution), at))
@@ -93,36 +96,38 @@ def _paced(execution: Execution, room: Room) -> Execution:
 
 
 def admitted(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:
-    """The run as it begins, with its places; or in line for them.
+    """Return the run started with its slots, or queued for them if they are not free.
 
-    That is `waiting` itself where it is in line already.
+    If the run is already queued for them, return `waiting` itself.
     """
-    own = places_for(state, job)
-    places = with_loans(state, waiting, own)
-    in_line = waiting.in_line and lines_at(places) == lines_at(waiting.permits)
-    key = lacking(state, places, in_line=in_line)
+    own_slots = places_for(state, job)
+    slots = with_loans(state, waiting, own_slots)
+    in_line = waiting.in_line and lines_at(slots) == lines_at(waiting.permits)
+    key = lacking(state, slots, in_line=in_line)
     if not key:
-        return structs.replace(running, permits=places)
+        return structs.replace(running, permits=slots)
     if in_line:
         return waiting
-    if places != own and not lacking(state, own):  # the loan is in use, but another permit is free
-        return structs.replace(running, permits=own)
+    if slots != own_slots and not lacking(
+        state, own_slots
+    ):  # the loan is in use, but another permit is free
+        return structs.replace(running, permits=own_slots)
     waited = place_words(state, key)
     if waiting.has_yielded:  # `due_us` was the end of its wait for the target
         waiting = structs.replace(waiting, due_us=min(waiting.due_us, state.now))
-    return structs.replace(waiting, permits=places, waited=waited, wants=(), awaits="")
+    return structs.replace(waiting, permits=slots, waited=waited, wants=(), awaits="")
 
 
-# ---- what follows from facts --------------------------------------------------------------------
+# ---- state updates -------------------------------------------------------------------------------
 
 
 def move(state: State, before: Execution | None, after: Execution | None) -> None:
-    """An execution is another now: it takes places, gets in line, or gives back what it had."""
+    """Update slot holders and queues when a run takes, waits for or releases its slots."""
     shares = state.shares
     if before is not None and before.permits:
-        places = lines_at(before.permits) if before.in_line else before.permits
+        slots = lines_at(before.permits) if before.in_line else before.permits
         having = shares.lines if before.in_line else shares.holders
-        for key in places:
+        for key in slots:
             del having[key][before.id]
             if not having[key]:
                 del having[key]
@@ -137,7 +142,7 @@ def move(state: State, before: Execution | None, after: Execution | None) -> Non
 
 
 def count_run(state: State, job_id: JobId) -> None:
-    """One run more of the minute in which its namespace may begin it."""
+    """Count a job's run against the per-minute quota of its namespace."""
     count_start(state, state.jobs[workflow_id(job_id)].namespace)
 
 
@@ -146,62 +151,65 @@ def count_start(state: State, namespace: str) -> None:
     if PER_MINUTE in state.shares.quotas.get(namespace, ()):
         at = minute_for(state, namespace, state.now)
         minute = at - at % MINUTE_US
-        known, count = state.shares.minutes.get(namespace, (minute, 0))
-        state.shares.minutes[namespace] = minute, count + 1 if known == minute else 1
+        counted_minute, count = state.shares.minutes.get(namespace, (minute, 0))
+        state.shares.minutes[namespace] = minute, count + 1 if counted_minute == minute else 1
 
 
 def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
-    """The quotas of a namespace are others, and hold for what is open there, too."""
+    """Store a namespace's changed quotas, and apply them to its open runs as well."""
     shares, name = state.shares, resource.name
     quotas = {} if gone else resource.body.get("quotas", {})
     if quotas:
         shares.quotas[name] = dict(quotas)
     else:
         shares.quotas.pop(name, None)
-    mine = [
-        one
-        for one in state.executions.values()
-        if state.jobs[workflow_id(one.job_id)].namespace == name
+    runs = [
+        run
+        for run in state.executions.values()
+        if state.jobs[workflow_id(run.job_id)].namespace == name
     ]
     if RUNNING in quotas:
-        for one in mine:
+        for run in runs:
             is_here = (
-                one.is_admitted and not one.is_reported and takes_slot(state, state.job_of(one))
+                run.is_admitted and not run.is_reported and takes_slot(state, state.job_of(run))
             )
-            if is_here and resource.key not in one.permits:
-                after = structs.replace(one, permits=(*one.permits, resource.key))
-                move(state, one, after)
-                state.executions[one.id] = after
-    _spread_again(state, name, [one for one in mine if _is_paced(one)])
+            if is_here and resource.key not in run.permits:
+                after = structs.replace(run, permits=(*run.permits, resource.key))
+                move(state, run, after)
+                state.executions[run.id] = after
+    _spread_again(state, name, [run for run in runs if _is_paced(run)])
 
 
 def release_workflow_slots(state: State) -> None:
-    """Release the namespace slots that workflow runs took before the log reached level 4."""
+    """Release namespace slots that workflow runs took before log format level 4."""
     for run in state.flows:
-        held = state.executions[run]
-        if held.started_us and not takes_slot(state, state.job_of(held)):
-            permits = tuple(key for key in held.permits if not is_slot(key))
-            state.executions[run] = structs.replace(held, permits=permits)
-            move(state, held, state.executions[run])
+        execution = state.executions[run]
+        if execution.started_us and not takes_slot(state, state.job_of(execution)):
+            permits = tuple(key for key in execution.permits if not is_slot(key))
+            state.executions[run] = structs.replace(execution, permits=permits)
+            move(state, execution, state.executions[run])
 
 
 def _is_paced(execution: Execution) -> bool:
-    """Whether an execution waits for a minute with room."""
+    """Return whether a run is delayed by its namespace's per-minute quota."""
     return execution.is_timed and bool(execution.waits_for)
 
 
 def _spread_again(state: State, namespace: str, waiting: Sequence[Execution]) -> None:
-    """Give those that wait for their minute others; this one counts as full, as it may be."""
+    """Assign new start minutes to runs delayed by the per-minute quota.
+
+    The current minute is treated as full, because it may be.
+    """
     shares = state.shares
     most = shares.quotas.get(namespace, {}).get(PER_MINUTE)
     if most is None:
         shares.minutes.pop(namespace, None)
     elif waiting:
         shares.minutes[namespace] = state.now - state.now % MINUTE_US, most
-    for one in waiting:
-        due_us = max(one.planned_us, minute_for(state, namespace, state.now))
-        state.executions[one.id] = structs.replace(one, due_us=due_us)
-        count_run(state, one.job_id)
+    for run in waiting:
+        due_us = max(run.planned_us, minute_for(state, namespace, state.now))
+        state.executions[run.id] = structs.replace(run, due_us=due_us)
+        count_run(state, run.job_id)
 
 
 # ---- test requests -------------------------------------------------------------------------------

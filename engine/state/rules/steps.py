@@ -1,7 +1,8 @@
-"""What follows when a step of a workflow begins or is over; all of it in the entry that says so.
+"""Advances a workflow run when a step starts or ends, within the same log entry.
 
-A step begins by how those before it ended. An edge is taken, or it is not, or it is blocked: by a
-step that failed where success was asked for, or that was skipped since another failed.
+Whether a step starts depends on how its predecessors ended. Each edge is taken, not taken, or
+blocked. It is blocked if its step failed where success was required, or was skipped because another
+step failed.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ _AS_ENDED: Final = {Status.SUCCESS: StepStatus.SUCCESS, Status.CANCELLED: StepSt
 
 
 def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
-    """An attempt of a workflow's run begins: with its first steps, or with what broke before."""
+    """Start an attempt of a workflow run, from its first steps or those that failed before."""
     flow = state.flows.setdefault(execution.id, Flow())
     graph, at = graph_of(workflow), execution.attempt_started_us
     failed = flow.failed
@@ -46,16 +47,18 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
         flow.keeps_all_outputs = bool(graph.dynamic_readers)
         ended = flow.steps.items()
         succeeded = {name for name, step in ended if step.status is StepStatus.SUCCESS}
-        again = follow_ups(graph, failed, succeeded)
+        to_repeat = follow_ups(graph, failed, succeeded)
     else:
-        again = graph.behind(after.node for name in failed for after in graph.after.get(name, ()))
-    flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in again}
+        to_repeat = graph.behind(
+            after.node for name in failed for after in graph.after.get(name, ())
+        )
+    flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in to_repeat}
     flow.abort, flow.injected = None, {}
     for name, step in flow.steps.items():
-        if step.status is StepStatus.SUCCESS and name not in again:
+        if step.status is StepStatus.SUCCESS and name not in to_repeat:
             flow.known[name] = step
     for name in [*flow.items]:
-        if name in again:
+        if name in to_repeat:
             del flow.items[name]
         elif name not in flow.known:
             items = flow.items[name]
@@ -67,9 +70,9 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
 
 
 def _turn(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
-    """A step whose turn it is: one that is to begin, or is over already."""
-    if (known := flow.known.pop(name, None)) is not None:
-        return known
+    """Return the state of a step whose turn has come: ready to start, or already finished."""
+    if (reused := flow.known.pop(name, None)) is not None:
+        return reused
     if flow.abort and name not in graph.cleanup:
         return structs.replace(_SKIPPED, error=flow.abort.reason)
     if passes(graph.nodes[name]):
@@ -78,12 +81,14 @@ def _turn(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
 
 
 def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
-    """A step is over, or is to begin; and what follows from that."""
+    """Mark a step as finished or ready, and propagate that to the steps that follow it."""
     changed = [(name, step)]
-    while changed:  # a chain may be longer than calls can be deep
+    while changed:  # not recursive: a chain may exceed the recursion limit
         name, step = changed.pop()
-        known = flow.steps.get(name)
-        flow.open += (step.status not in FINAL) - (known is not None and known.status not in FINAL)
+        previous = flow.steps.get(name)
+        flow.open += (step.status not in FINAL) - (
+            previous is not None and previous.status not in FINAL
+        )
         flow.steps[name] = step = _kept(flow, graph, name, step)
         if step.status is StepStatus.READY:
             flow.ready[name] = None
@@ -92,7 +97,7 @@ def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
         flow.waits.pop(name, None)
         for after in graph.after.get(name, ()):
             flow.left[after.node] -= 1
-            # One that waited for one of several has begun already.
+            # A step that waited for any one of several predecessors may already have started.
             if after.node not in flow.steps:
                 fate = _fate(flow, graph, after.node, Beside(name, after.when))
                 if fate is _READY:
@@ -102,7 +107,7 @@ def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
 
 
 def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
-    """A step with its output, if any other reads that."""
+    """Return a step without its output unless another step reads it, enforcing the size limit."""
     if not step.output or graph.nodes[name].type == "condition":
         return step
     if not flow.keeps_output(graph, name):
@@ -118,17 +123,17 @@ def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
 
 
 def _fate(flow: Flow, graph: Graph, name: str, over: Beside) -> Step | None:
-    """What becomes of a step now that one before it is over; None where it waits for others."""
+    """Return a step's state after a predecessor has ended, or None if it waits for others."""
     join, is_last = graph.nodes[name].condition, not flow.left[name]
     if join.startswith("all") and not is_last:
         return None
-    found = fate_by(join, graph.before[name] if is_last else [over], flow.steps)
-    return found if is_last or found is _READY else None
+    step = fate_by(join, graph.before[name] if is_last else [over], flow.steps)
+    return step if is_last or step is _READY else None
 
 
-def fate_by(join: str, edges: Sequence[Beside], known: Mapping[str, Step]) -> Step:
-    """Whether a step begins or is skipped, by these steps before it, which are over."""
-    steps = [known[one.node] for one in edges]
+def fate_by(join: str, edges: Sequence[Beside], steps_by_name: Mapping[str, Step]) -> Step:
+    """Return whether a step is ready or skipped, given its finished predecessors."""
+    steps = [steps_by_name[edge.node] for edge in edges]
     if join.endswith("complete"):
         begins = any(step.status is not StepStatus.SKIPPED or step.error for step in steps)
         return _READY if begins else _SKIPPED
@@ -138,12 +143,12 @@ def fate_by(join: str, edges: Sequence[Beside], known: Mapping[str, Step]) -> St
         return _READY
     if not is_blocked:
         return _SKIPPED
-    place = ways.index(False)
-    return structs.replace(_SKIPPED, error=_why(edges[place].node, steps[place]))
+    index = ways.index(False)
+    return structs.replace(_SKIPPED, error=_why(edges[index].node, steps[index]))
 
 
 def _way(step: Step, edge: Beside) -> bool | None:
-    """Whether an edge is taken; False where it is blocked, None where another way was taken."""
+    """Return True if an edge is taken, False if blocked, or None if another branch was taken."""
     is_success = step.status is StepStatus.SUCCESS
     if step.status is StepStatus.SKIPPED:
         return False if step.error else None
@@ -163,7 +168,7 @@ def _why(name: str, step: Step) -> str:
 
 
 def step_over(state: State, event: ExecutionEnded) -> None:
-    """An execution that was a step, or an entry of its list, is over."""
+    """Update a workflow run when the run of one of its steps or fan-out entries has ended."""
     part = event.execution.part
     assert part is not None
     flow, run = state.flows.get(part.run), state.executions.get(part.run)
@@ -207,7 +212,10 @@ def step_over(state: State, event: ExecutionEnded) -> None:
 
 
 def _of_items(step: Step, items: Items, at: Instant) -> Step:
-    """A step all of whose entries are over; its output is theirs, put together when it is read."""
+    """Return the final state of a fan-out step whose entries have all ended.
+
+    Its output is assembled from the entries' outputs when it is read.
+    """
     count, failed = len(items.values), len(items.failed)
     error = (
         f"{failed:,} of {count:,} failed, the first at entry {min(items.failed)}" if failed else ""
@@ -222,7 +230,7 @@ def _of_items(step: Step, items: Items, at: Instant) -> Step:
 def abandon_step(
     state: State, run: ExecutionId, node: str, status: StepStatus, error: str, at: Instant
 ) -> Generator[Event, None, None]:
-    """Start nothing more of an open step. It ends now, or when its open executions have ended."""
+    """Start nothing more of an open step. It ends now, or when its open runs have ended."""
     flow = state.flows[run]
     items, step = flow.items.get(node), flow.steps[node]
     if items is not None and items.left:
@@ -233,7 +241,7 @@ def abandon_step(
 
 
 def broken(flow: Flow, graph: Graph) -> list[str]:
-    """The steps whose failure is that of the run: no edge says what follows from it."""
+    """Return the failed steps that fail the workflow run, because no edge handles them."""
     return [
         name
         for name, step in flow.steps.items()
@@ -242,7 +250,7 @@ def broken(flow: Flow, graph: Graph) -> list[str]:
 
 
 def failed_by_injection(flow: Flow, graph: Graph) -> bool:
-    """Whether the run has failures that it does not handle, and experiments caused all of them."""
+    """Return whether a run has unhandled failures, all caused by chaos experiments."""
     failures = {
         name: len(flow.items[name].failed) if name in flow.items else 1
         for name in broken(flow, graph)
@@ -251,16 +259,16 @@ def failed_by_injection(flow: Flow, graph: Graph) -> bool:
 
 
 def to_undo(flow: Flow, graph: Graph) -> str:
-    """The latest step that can be undone, and is not yet; empty where there is none."""
+    """Return the latest step that can be undone and has not been yet, or "" if there is none."""
     done = [
-        (step.ended_us, place, name)
-        for place, (name, step) in enumerate(flow.steps.items())
+        (step.ended_us, position, name)
+        for position, (name, step) in enumerate(flow.steps.items())
         if name in graph.undoing and name not in flow.undone and step.status is StepStatus.SUCCESS
     ]
     return max(done)[2] if done else ""
 
 
 def undo(flow: Flow, graph: Graph, name: str) -> None:
-    """Have a step undone."""
+    """Start the compensating step that undoes the step `name`."""
     flow.undone[name] = None
     settle(flow, graph, graph.undoing[name], _READY)

@@ -1,4 +1,4 @@
-"""Subscriptions: where each begins, how far it is, and what is written down for it."""
+"""State machine rules for event subscriptions: published events and delivery progress."""
 
 from __future__ import annotations
 
@@ -23,13 +23,15 @@ from engine.state.state import State
 from engine.state.subscriptions import SEEN_MAX, Delivered
 
 LISTENERS: Final = ("subscription", "trigger")
-"""Kinds that say which events they want."""
+"""The resource kinds that declare which event types they want."""
 
 
 @decides(PublishEvents)
 def publish(state: State, command: PublishEvents, context: Context) -> Decision:
-    """Never refused: what was seen before is left out."""
-    fresh = {one.mark: one for one in command.events if one.mark not in state.subscriptions.seen}
+    """Record published events. Never refused, but duplicates are left out."""
+    fresh = {
+        event.mark: event for event in command.events if event.mark not in state.subscriptions.seen
+    }
     if fresh:
         yield EventsPublished(events=tuple(fresh.values()))
     return Accepted(value=len(fresh))
@@ -37,50 +39,54 @@ def publish(state: State, command: PublishEvents, context: Context) -> Decision:
 
 @evolves(EventsPublished)
 def published(state: State, event: EventsPublished) -> None:
-    """Know them again."""
+    """Remember the fingerprints of published events for deduplication."""
     seen = state.subscriptions.seen
-    for one in event.events:
-        seen[one.mark] = state.applied_index
+    for published_event in event.events:
+        seen[published_event.mark] = state.applied_index
     while len(seen) > SEEN_MAX:
         del seen[next(iter(seen))]
 
 
 @decides(MoveSubscriptions)
 def move(state: State, command: MoveSubscriptions, context: Context) -> Decision:
-    """Keep how far they are; not where somebody had one begin elsewhere meanwhile."""
+    """Record subscriptions' delivery progress, unless a user repositioned them meanwhile."""
     if refusal := fenced(state, command.epoch):
         return refusal
-    known = state.subscriptions.delivered
-    held = [one for one in command.moved if one.turn == _turn(known.get(one.subscription))]
-    names = {one.subscription for one in held}
-    if lost := tuple(one for one in command.undelivered if one.subscription in names):
+    positions = state.subscriptions.delivered
+    current = [
+        progress
+        for progress in command.moved
+        if progress.turn == _turn(positions.get(progress.subscription))
+    ]
+    names = {progress.subscription for progress in current}
+    if lost := tuple(event for event in command.undelivered if event.subscription in names):
         yield EventsUndelivered(events=lost)
-    for one in held:
+    for progress in current:
         now = structs.replace(
-            known[one.subscription],
-            entry=one.entry,
-            position=one.position,
-            again=one.again,
-            waits_since_us=one.waits_since_us,
-            fault=one.fault,
+            positions[progress.subscription],
+            entry=progress.entry,
+            position=progress.position,
+            again=progress.again,
+            waits_since_us=progress.waits_since_us,
+            fault=progress.fault,
         )
-        yield SubscriptionMoved(subscription=one.subscription, delivered=now)
-    return Accepted(value=len(held))
+        yield SubscriptionMoved(subscription=progress.subscription, delivered=now)
+    return Accepted(value=len(current))
 
 
-def _turn(known: Delivered | None) -> int:
-    """That of a subscription; none is at -1, so what is gone is not moved."""
-    return known.turn if known else -1
+def _turn(delivered: Delivered | None) -> int:
+    """Return a subscription's turn number, or -1 if it was deleted, which no update matches."""
+    return delivered.turn if delivered else -1
 
 
 @decides(ResendEvents)
 def resend(state: State, command: ResendEvents, context: Context) -> Decision:
-    """Begin again behind an entry, or with what was given up."""
-    known = state.subscriptions.delivered.get(command.subscription)
-    if known is None:
+    """Redeliver a subscription's events after a log index, or those that were abandoned."""
+    delivered = state.subscriptions.delivered.get(command.subscription)
+    if delivered is None:
         message = f"there is no {command.subscription}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
-    now = structs.replace(known, turn=known.turn + 1)
+    now = structs.replace(delivered, turn=delivered.turn + 1)
     if command.after is None:
         now = structs.replace(now, again_upto=context.index)
     else:
@@ -90,35 +96,38 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
 
 
 _END: Final = 2**31 - 1
-"""A position behind all events of an entry."""
+"""A position after all events of a log entry."""
 
 
 @evolves(SubscriptionMoved)
 def moved(state: State, event: SubscriptionMoved) -> None:
-    """As the fact says."""
+    """Store a subscription's new delivery position."""
     state.subscriptions.delivered[event.subscription] = event.delivered
 
 
 @evolves(EventsUndelivered)
 def undelivered(state: State, event: EventsUndelivered) -> None:
-    """Only the history keeps them."""
+    """Change nothing. Undelivered events are only stored in the history."""
 
 
 def follow(state: State, resource: Resource, *, gone: bool = False) -> None:
-    """Who listens to events is new, other or gone; a subscription begins with the next event."""
-    own = state.subscriptions
+    """Update the watched event types when a subscription or trigger is saved or deleted.
+
+    A new subscription starts with the next event.
+    """
+    subscriptions = state.subscriptions
     if resource.kind == LISTENERS[0]:
         if gone:
-            del own.delivered[resource.key]
-        elif resource.key not in own.delivered:
-            own.delivered[resource.key] = Delivered(
+            del subscriptions.delivered[resource.key]
+        elif resource.key not in subscriptions.delivered:
+            subscriptions.delivered[resource.key] = Delivered(
                 entry=state.applied_index, position=_END, again=state.applied_index
             )
-    wanted = {
+    wanted_types = {
         type_
-        for one in state.resources.values()
-        if one.kind in LISTENERS
+        for listener in state.resources.values()
+        if listener.kind in LISTENERS
         for type_ in WATCHED
-        if is_wanted(type_, one.body.get("event_types", ()))
+        if is_wanted(type_, listener.body.get("event_types", ()))
     }
-    own.watched = tuple(sorted(wanted))
+    subscriptions.watched = tuple(sorted(wanted_types))

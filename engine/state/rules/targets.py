@@ -1,4 +1,4 @@
-"""Targets that take no runs, and the runs that wait for them."""
+"""State machine rules for circuit breakers and the runs that wait for their targets."""
 
 from __future__ import annotations
 
@@ -27,14 +27,17 @@ from engine.state.rules.shares import move
 from engine.state.state import State
 
 CIRCUITS_MAX: Final = 1_000
-"""Of more targets, the others are known to the leader alone."""
+"""Maximum number of circuit breakers in the state. Only the leader knows any further ones."""
 
 
 @decides(SwitchTarget)
 def switch(state: State, command: SwitchTarget, context: Context) -> Decision:
-    """What a person says of a target holds, whatever was found out of it."""
+    """Open or close a circuit breaker manually, overriding its detected state."""
     if command.target not in state.circuits and len(state.circuits) >= CIRCUITS_MAX:
-        message = f"{CIRCUITS_MAX:,} targets are open or closed by hand, which is the most"
+        message = (
+            f"the limit of {CIRCUITS_MAX:,} open or manually closed circuit breakers has been "
+            "reached"
+        )
         return Rejected(code="CONFLICT", message=message, field="target", hint="end one")
     yield TargetsChanged(circuits=(command.circuit(context.at, context.actor),))
     return Accepted(value=command.target)
@@ -42,20 +45,20 @@ def switch(state: State, command: SwitchTarget, context: Context) -> Decision:
 
 @decides(RecordTargets)
 def record(state: State, command: RecordTargets, context: Context) -> Decision:
-    """Take in what the leader finds; what a person said stays until its end."""
+    """Record the breaker states that the leader detected. Manual ones stay until they expire."""
     if refusal := fenced(state, command.epoch):
         return refusal
-    opened = [one for one in command.opened if one.target not in state.circuits]
-    room = CIRCUITS_MAX - len(state.circuits)
-    circuits = [structs.replace(one, since_us=context.at) for one in opened[:room]]
-    for one in command.opened:
-        known = state.circuits.get(one.target)
-        if known is not None and not known.by and known.is_tried != one.is_tried:
-            circuits.append(structs.replace(known, is_tried=one.is_tried))
+    opened = [circuit for circuit in command.opened if circuit.target not in state.circuits]
+    capacity = CIRCUITS_MAX - len(state.circuits)
+    circuits = [structs.replace(circuit, since_us=context.at) for circuit in opened[:capacity]]
+    for circuit in command.opened:
+        stored = state.circuits.get(circuit.target)
+        if stored is not None and not stored.by and stored.is_tried != circuit.is_tried:
+            circuits.append(structs.replace(stored, is_tried=circuit.is_tried))
     closed = tuple(
         name
         for name in command.closed
-        if (known := state.circuits.get(name)) and not _holds(known, context.at)
+        if (stored := state.circuits.get(name)) and not _holds(stored, context.at)
     )
     if circuits or closed:
         yield TargetsChanged(circuits=tuple(circuits), closed=closed)
@@ -63,13 +66,13 @@ def record(state: State, command: RecordTargets, context: Context) -> Decision:
 
 
 def _holds(circuit: Circuit, at: Instant) -> bool:
-    """Whether a person said it, and it has not ended."""
+    """Return whether a user set the circuit breaker and that setting has not expired."""
     return bool(circuit.by) and circuit.until_us > at
 
 
 @evolves(TargetsChanged)
 def changed(state: State, event: TargetsChanged) -> None:
-    """The circuits as they are now."""
+    """Store the new states of circuit breakers."""
     for name in event.closed:
         del state.circuits[name]
     for circuit in event.circuits:
@@ -78,33 +81,34 @@ def changed(state: State, event: TargetsChanged) -> None:
 
 @decides(PutOffAttempts)
 def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision:
-    """Attempts that were not sent wait; one that was begun again since is another."""
+    """Make unsent attempts wait for their targets, unless they were restarted meanwhile."""
     if refusal := fenced(state, command.epoch):
         return refusal
     count = 0
-    for one in command.attempts:
-        execution = state.executions.get(one.execution_id)
+    for deferred in command.attempts:
+        execution = state.executions.get(deferred.execution_id)
         if (
             execution is not None
             and execution.status is Status.RUNNING
-            and (execution.attempt, execution.attempt_started_us) == (one.attempt, one.begun_us)
+            and (execution.attempt, execution.attempt_started_us)
+            == (deferred.attempt, deferred.begun_us)
         ):
             count += 1
-            yield AttemptPutOff(execution=_waiting(execution, one, context.level))
+            yield AttemptPutOff(execution=_waiting(execution, deferred, context.level))
     return Accepted(value=count)
 
 
-def _waiting(execution: Execution, one: PutOff, level: int) -> Execution:
-    """The execution as it waits. It releases its permits unless it may still be working."""
+def _waiting(execution: Execution, deferred: PutOff, level: int) -> Execution:
+    """Return the run waiting for its target, releasing its slots unless it may still be active."""
     waiting = structs.replace(
         execution,
         status=Status.PENDING,
-        due_us=one.until_us,
+        due_us=deferred.until_us,
         attempt_started_us=0,
         epoch=0,
         node="",
-        waited=one.waited,
-        awaits=one.target,
+        waited=deferred.waited,
+        awaits=deferred.target,
     )
     was_lost = execution.attempt - 1 > execution.failures
     if level >= 4 and (was_lost or execution.lease is not None):
@@ -118,11 +122,11 @@ def _waiting(execution: Execution, one: PutOff, level: int) -> Execution:
 
 @evolves(AttemptPutOff)
 def waits(state: State, event: AttemptPutOff) -> None:
-    """It runs no more."""
+    """Store a run that is now waiting for its target instead of running."""
     execution = event.execution
-    known = state.executions[execution.id]
-    if known.permits:
-        move(state, known, execution)
+    previous = state.executions[execution.id]
+    if previous.permits:
+        move(state, previous, execution)
     state.executions[execution.id] = execution
 
 
@@ -131,23 +135,23 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
     """End the runs that have waited for their target for too long.
 
     A run that was never sent is skipped if the next fire time replaces it, or if a user opened the
-    target. Every other run fails, so that it is reported and can be replayed.
+    target's circuit breaker. Every other run fails, so that it is reported and can be replayed.
     """
     if refusal := fenced(state, command.epoch):
         return refusal
     count = 0
     for identity in command.executions:
-        one = state.executions.get(identity)
-        if one is None or not one.awaits or one.due_us > context.at:
+        run = state.executions.get(identity)
+        if run is None or not run.awaits or run.due_us > context.at:
             continue
         count += 1
-        until = rfc3339(one.due_us // 1_000_000 * 1_000_000)
-        attempt = "sent" if one.attempt == 1 else "tried again"
+        until = rfc3339(run.due_us // 1_000_000 * 1_000_000)
+        attempt = "sent" if run.attempt == 1 else "tried again"
         reason = f"not {attempt}: it could wait until {until}"
-        circuit = state.circuits.get(one.awaits)
+        circuit = state.circuits.get(run.awaits)
         is_ordered = circuit is not None and circuit.is_open and bool(circuit.by)
-        is_replaced = context.level >= 4 and one.trigger is Trigger.SCHEDULE and one.lease is None
-        is_skipped = one.attempt == 1 and (is_ordered or is_replaced)
+        is_replaced = context.level >= 4 and run.trigger is Trigger.SCHEDULE and run.lease is None
+        is_skipped = run.attempt == 1 and (is_ordered or is_replaced)
         status = Status.SKIPPED if is_skipped else Status.FAILED
-        yield end_execution(state.sent_by(one), one, status, reason, context.at)
+        yield end_execution(state.sent_by(run), run, status, reason, context.at)
     return Accepted(value=count)

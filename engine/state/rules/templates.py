@@ -1,4 +1,4 @@
-"""Own templates: published version by version, each namespace's for itself."""
+"""State machine rules for user-defined templates, published by version in a namespace."""
 
 from __future__ import annotations
 
@@ -17,26 +17,34 @@ from engine.state.state import State
 
 TEMPLATES_MAX: Final = 200
 VERSIONS_MAX: Final = 10
-"""Of one template; the oldest gives way, for the state stays small."""
+"""Maximum number of versions per template. The oldest is dropped to keep the state small."""
 
 
 @decides(PublishTemplate)
 def publish(state: State, command: PublishTemplate, context: Context) -> Decision:
-    """A new template, or a later version of one; what is published is never changed."""
+    """Publish a new template or a later version of one. Published versions never change."""
     parts = command.id.split("/")
     order = version_order(command.version)
     if len(parts) != 3 or order is None:
-        message = f"{command.id} {command.version} does not name a version of a template"
+        message = f"{command.id} {command.version} is not a valid template id and version"
         return Rejected(code="VALIDATION_ERROR", message=message, field="version", hint="1.0.0")
-    known = state.templates.get(command.id)
-    if known is None and len(state.templates) >= TEMPLATES_MAX:
-        message = f"there are {TEMPLATES_MAX} own templates, which is the most"
+    versions = state.templates.get(command.id)
+    if versions is None and len(state.templates) >= TEMPLATES_MAX:
+        message = f"the limit of {TEMPLATES_MAX} user-defined templates has been reached"
         return Rejected(
-            code="CONFLICT", message=message, field="name", hint="withdraw one that nobody uses"
+            code="CONFLICT",
+            message=message,
+            field="name",
+            hint=("withdraw a template that is no longer used"),
         )
-    if known is not None and order <= (version_order(known[0].version) or ()):
-        message = f"{command.version} is not later than the published {known[0].version}"
-        return Rejected(code="CONFLICT", message=message, field="version", hint="raise the version")
+    if versions is not None and order <= (version_order(versions[0].version) or ()):
+        message = (
+            f"version {command.version} is not later than the published version "
+            f"{versions[0].version}"
+        )
+        return Rejected(
+            code="CONFLICT", message=message, field="version", hint=("use a higher version number")
+        )
     namespace, category, name = parts
     yield TemplatePublished(
         template=PublishedTemplate(
@@ -54,7 +62,7 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
 
 @evolves(TemplatePublished)
 def published(state: State, event: TemplatePublished) -> None:
-    """The newest version stands first."""
+    """Store a template version, with the newest version first."""
     template = event.template
     key = template_id(template.namespace, template.category, template.name)
     state.templates[key] = [template, *state.templates.get(key, ())][:VERSIONS_MAX]
@@ -62,12 +70,14 @@ def published(state: State, event: TemplatePublished) -> None:
 
 @decides(WithdrawTemplate)
 def withdraw(state: State, command: WithdrawTemplate, context: Context) -> Decision:
-    """Forget a version, or all of them; jobs that were made from it stay."""
-    known = [one.version for one in state.templates.get(command.id, ())]
-    if not known or (command.version and command.version not in known):
-        what = f"{command.id} {command.version}".strip()
+    """Withdraw one or all versions of a template. Jobs created from it are unaffected."""
+    versions = [template.version for template in state.templates.get(command.id, ())]
+    if not versions or (command.version and command.version not in versions):
+        description = f"{command.id} {command.version}".strip()
         return Rejected(
-            code="NOT_FOUND", message=f"there is no own template {what}", field="template"
+            code="NOT_FOUND",
+            message=f"there is no user-defined template {description}",
+            field="template",
         )
     yield TemplateWithdrawn(id=command.id, version=command.version)
     return Accepted(value=command.id)
@@ -75,9 +85,13 @@ def withdraw(state: State, command: WithdrawTemplate, context: Context) -> Decis
 
 @evolves(TemplateWithdrawn)
 def withdrawn(state: State, event: TemplateWithdrawn) -> None:
-    """Nothing of a template stays once its last version is gone."""
-    kept = [one for one in state.templates[event.id] if event.version not in ("", one.version)]
-    if kept:
-        state.templates[event.id] = kept
+    """Remove a template version, and the template itself with its last version."""
+    remaining = [
+        template
+        for template in state.templates[event.id]
+        if event.version not in ("", template.version)
+    ]
+    if remaining:
+        state.templates[event.id] = remaining
     else:
         del state.templates[event.id]

@@ -1,8 +1,9 @@
-"""The log's time when it was wrong: set back, and the jobs with it.
+"""State machine rules that set the log's time back and then reschedule the jobs.
 
-A clock that is an hour ahead for seconds takes the log's time along, since that follows the latest
-entry, and every job would wait for an hour. So the leader has it set back, and then aims each job
-at its next fire time by the right clock. What ran stays run.
+The log's time follows its latest entry. A clock that is an hour ahead for only a few seconds
+therefore moves the log's time forward, and every job would then wait for an hour. To recover, the
+leader sets the time back and reschedules each job to its next fire time by the correct clock. Fire
+times that already ran are not run again.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ _OF_LEASES: Final = ("until_us", "heard_us", "ask_us")
 
 
 def is_outdated(state: State, entry: Entry) -> bool:
-    """Whether an entry was made by a time that is not the log's any more."""
+    """Return whether a log entry was planned with a time that has since been corrected."""
     if entry.clock != state.clock:
         return entry.command.IS_TIMED
     return bool(state.unaimed) and entry.command.MOVES_JOBS
@@ -44,20 +45,24 @@ def is_outdated(state: State, entry: Entry) -> bool:
 
 @decides(SetTimeBack)
 def set_back(state: State, command: SetTimeBack, context: Context) -> Decision:
-    """The log goes on at an earlier time; what was due by the wrong one waits as long as it did."""
+    """Set the log's time back. Deadlines set by the wrong time keep their remaining duration."""
     if refusal := fenced(state, command.epoch):
         return refusal
     if state.unaimed:
         return OUTDATED
     if command.to_us >= context.at:
-        return Rejected(code="CONFLICT", message="the log's time is not ahead", field="to_us")
+        return Rejected(
+            code="CONFLICT",
+            message=("the log's time is not ahead of the requested time"),
+            field="to_us",
+        )
     yield TimeSetBack(index=context.index, from_us=context.at, to_us=command.to_us)
     return Accepted(value=context.at - command.to_us)
 
 
 @evolves(TimeSetBack)
 def time_set_back(state: State, event: TimeSetBack) -> None:
-    """What was stamped by the wrong time is so by the right one."""
+    """Correct the timestamps in the state that were set by the wrong time."""
     state.now, state.set_back, state.clock = event.to_us, event, event.index
     state.leapt_us = event.to_us
     next_us = state.next_us.get
@@ -76,7 +81,7 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
     for execution in state.executions.values():
         state.executions[execution.id] = _earlier(execution, event.to_us, ahead_us)
     for pause in state.pauses.values():
-        if pause.changed_us > event.to_us:  # what was said by the wrong time means the right one
+        if pause.changed_us > event.to_us:  # it was set by the wrong time, so shift it
             state.pauses[pause.id] = _sooner(pause, event.to_us, ahead_us)
     for circuit in state.circuits.values():
         if circuit.since_us > event.to_us:
@@ -96,7 +101,7 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
 
 
 def _earlier(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
-    """The same, with its moments as far from now as they were; a fire time stays what it is."""
+    """Return a run with its future timestamps shifted back. Its fire time does not change."""
     names = ["due_us", "planned_us", "started_us", "attempt_started_us"]
     if execution.trigger is not Trigger.SCHEDULE:
         names.append("scheduled_us")
@@ -110,7 +115,7 @@ def _earlier(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
 
 
 def _sooner(pause: Pause, to_us: Instant, ahead_us: int) -> Pause:
-    """The same, as long from now and as long as it was."""
+    """Return a pause shifted back, so that its distance from now and its length are unchanged."""
 
     def moved(at: Instant) -> Instant:
         return at - ahead_us if at > to_us else at
@@ -125,7 +130,10 @@ def _sooner(pause: Pause, to_us: Instant, ahead_us: int) -> Pause:
 
 @decides(AimJobs)
 def aim(state: State, command: AimJobs, context: Context) -> Decision:
-    """Until then nothing else is decided of these jobs, so that the aims hold."""
+    """Reschedule a batch of jobs after a time correction.
+
+    Nothing else is decided for these jobs until then, so the computed fire times stay valid.
+    """
     if refusal := fenced(state, command.epoch):
         return refusal
     if command.left != len(state.unaimed):
@@ -136,7 +144,7 @@ def aim(state: State, command: AimJobs, context: Context) -> Decision:
 
 @evolves(JobsAimed)
 def aimed(state: State, event: JobsAimed) -> None:
-    """The jobs fire at other times."""
+    """Store the jobs' corrected next fire times."""
     for aim in event.aims:
         restart_handoff(state, aim.job_id, aim.next_us, is_retimed=True)
         if aim.next_us is None:

@@ -1,4 +1,4 @@
-"""Workers take runs and report them; whoever is silent for too long loses what it has."""
+"""State machine rules for workers: registration, claims, reports and lease expiry."""
 
 from __future__ import annotations
 
@@ -57,22 +57,28 @@ from engine.state.workers import (
 
 WORKERS_MAX: Final = 10_000
 OVERRUN_US: Final = 30 * SECOND_US
-"""So long after a job's time-out its worker has to report that."""
+"""How long after a job's timeout its worker has to report that timeout."""
 _WAITED_US: Final = SECOND_US
-"""Who waited for less did not wait."""
+"""A wait for a worker that is shorter than this is not recorded on the run."""
 
 
 @decides(RegisterWorker)
 def register(state: State, command: RegisterWorker, context: Context) -> Decision:
-    """Another process takes over a name of its own; one of others it gets when that is silent."""
-    known = state.workers.known.get(command.worker)
-    if known is None and len(state.workers.known) >= WORKERS_MAX:
-        message = f"there are {WORKERS_MAX:,} workers, which is the most"
+    """Register a worker process under a name.
+
+    A process can take over a name that its own API key registered. It can only take another key's
+    name once that worker has stopped responding.
+    """
+    existing = state.workers.known.get(command.worker)
+    if existing is None and len(state.workers.known) >= WORKERS_MAX:
+        message = f"the limit of {WORKERS_MAX:,} workers has been reached"
         return Rejected(code="CONFLICT", message=message, field="name", hint="end some")
-    if known is not None and known.by != context.actor and not known.is_silent(context.at):
-        message = f"another key's worker is called {command.worker}"
-        return Rejected(code="CONFLICT", message=message, field="name", hint="take another name")
-    if known is not None and known.session != command.session:
+    if existing is not None and existing.by != context.actor and not existing.is_silent(context.at):
+        message = f"the worker name {command.worker} is in use by another key"
+        return Rejected(
+            code="CONFLICT", message=message, field="name", hint=("choose another name")
+        )
+    if existing is not None and existing.session != command.session:
         error = f"the worker {command.worker} began anew"
         yield from _lose(state, _runs_of(state, command.worker), error, context)
     fresh = Worker(
@@ -93,26 +99,26 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
 
 @evolves(WorkerJoined)
 def joined_in(state: State, event: WorkerJoined) -> None:
-    """It is there."""
+    """Store a registered worker."""
     state.workers.known[event.worker.name] = event.worker
 
 
 @decides(ClaimAttempts)
 def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
-    """Each run goes to one worker; one whose places are taken gets in line for them instead."""
+    """Assign waiting runs to a worker. A run whose slots are taken is queued for them instead."""
     if refusal := _stranger(state, command.worker, command.session):
         return refusal
     worker = state.workers.known[command.worker]
-    places = Places(frozenset(command.namespaces), command.others)
-    if context.level >= 4 and places != worker.scope:
+    scope = Places(frozenset(command.namespaces), command.others)
+    if context.level >= 4 and scope != worker.scope:
         worker = structs.replace(worker, namespaces=command.namespaces, others=command.others)
         yield WorkerJoined(worker=worker)
-    if command.turn <= worker.turn:  # of an earlier one nobody waits for the answer any more
+    if command.turn <= worker.turn:  # a retry; earlier claims are no longer awaited
         return Accepted(value=list(worker.given) if command.turn == worker.turn else [])
     lines = lines_for(state, worker.all_labels)
-    given: list[str] = []
-    while len(given) < command.most:
-        execution = next_for(state, lines, places)
+    assigned: list[str] = []
+    while len(assigned) < command.most:
+        execution = next_for(state, lines, scope)
         if execution is None:
             break
         job = state.job_of(execution)
@@ -123,12 +129,12 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
                 yield ExecutionQueued(execution=running)
                 continue
         yield AttemptBegun(execution=running, claimed=False, next_us=None)
-        given.append(execution.id)
-    if given:
+        assigned.append(execution.id)
+    if assigned:
         yield AttemptsGiven(
-            worker=worker.name, turn=command.turn, given=tuple(given), at=context.at
+            worker=worker.name, turn=command.turn, given=tuple(assigned), at=context.at
         )
-    return Accepted(value=given)
+    return Accepted(value=assigned)
 
 
 def _begun_by(
@@ -150,21 +156,21 @@ def _begun_by(
 
 
 def _stranger(state: State, name: str, session: str) -> Rejected | None:
-    """The refusal of a process that is not the worker of that name."""
+    """Return a rejection unless the session belongs to the registered worker of that name."""
     worker = state.workers.known.get(name)
     if worker is None:
         message = f"there is no worker {name}"
         return Rejected(code="NOT_FOUND", message=message, field="name", hint="register it")
     if worker.session != session:
-        message = f"another process is the worker {name} by now"
-        hint = "give each worker a name of its own"
+        message = f"another process has registered as the worker {name}"
+        hint = "give each worker a unique name"
         return Rejected(code="CONFLICT", message=message, field="session", hint=hint)
     return None
 
 
 @evolves(AttemptsGiven)
 def given(state: State, event: AttemptsGiven) -> None:
-    """What it got is remembered until its next claim."""
+    """Remember the runs assigned to a worker until its next claim, in case it retries."""
     worker = state.workers.known[event.worker]
     state.workers.known[event.worker] = structs.replace(
         worker, turn=event.turn, given=event.given, heard_us=event.at, is_lost=False
@@ -173,39 +179,42 @@ def given(state: State, event: AttemptsGiven) -> None:
 
 @decides(ReportAttempts)
 def report(state: State, command: ReportAttempts, context: Context) -> Decision:
-    """Never refused: what is late, or about what somebody else runs, changes nothing."""
+    """Record attempts' results and output.
+
+    Never refused. Reports that are late, or concern another reporter's attempts, change nothing.
+    """
     late = []
-    for place, result in enumerate(command.results):
+    for position, result in enumerate(command.results):
         execution = _reported(state, command.worker, result.execution_id, result.attempt, context)
         if execution is None:
-            late.append(place)
+            late.append(position)
             continue
         reported = result if command.worker else _at_target(execution, result, context.at)
-        # A time may have stamped it that has been set back since.
+        # The time may have been set back since the result was recorded.
         reported = structs.replace(reported, finished_us=min(reported.finished_us, context.at))
         if reported.outcome is AttemptOutcome.LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, reported.error, reported=reported)
         else:
             yield from conclude(state, execution, reported, context)
-    for place, said in enumerate(command.said, len(command.results)):
-        execution = _reported(state, command.worker, said.execution_id, said.attempt, context)
+    for position, output in enumerate(command.said, len(command.results)):
+        execution = _reported(state, command.worker, output.execution_id, output.attempt, context)
         if execution is None:
-            late.append(place)
+            late.append(position)
             continue
         lease = execution.lease and structs.replace(execution.lease, heard_us=context.at)
-        if command.worker:  # a piece may end within a line
-            text = (execution.said + said.text)[-SAID_MAX:]
+        if command.worker:  # a chunk may end in the middle of a line
+            text = (execution.said + output.text)[-SAID_MAX:]
         else:
-            text = joined(execution.said, said.text)
-        heard = structs.replace(execution, said=text, lease=lease)
-        yield RunReported(execution=heard, text=said.text)
+            text = joined(execution.said, output.text)
+        updated = structs.replace(execution, said=text, lease=lease)
+        yield RunReported(execution=updated, text=output.text)
     return Accepted(value=late)
 
 
 def _reported(
     state: State, worker: str, execution_id: str, attempt: int, context: Context
 ) -> Execution | None:
-    """The run of a report, if that attempt is under way, and with whoever reports it."""
+    """Return the run that a report refers to, if the reporter holds that running attempt."""
     execution = state.executions.get(execution_id)
     if (
         execution is None
@@ -214,12 +223,12 @@ def _reported(
         or (execution.lease.worker if execution.lease else "") != worker
     ):
         return None
-    known = state.workers.known.get(worker)
-    return execution if not worker or (known and known.by == context.actor) else None
+    registered = state.workers.known.get(worker)
+    return execution if not worker or (registered and registered.by == context.actor) else None
 
 
 def _at_target(execution: Execution, result: AttemptResult, at: Instant) -> AttemptResult:
-    """What a target reports of itself, with what was known before."""
+    """Combine a result that a target reported with what is already known about the attempt."""
     return structs.replace(
         result,
         started_us=execution.attempt_started_us,
@@ -231,7 +240,7 @@ def _at_target(execution: Execution, result: AttemptResult, at: Instant) -> Atte
 
 @decides(NoteWorkers)
 def note(state: State, command: NoteWorkers, context: Context) -> Decision:
-    """Never refused: one may be gone by now."""
+    """Record that workers are alive. Never refused; removed workers are ignored."""
     names = tuple(name for name in command.heard if name in state.workers.known)
     if names:
         yield WorkersHeard(names=names, at=context.at)
@@ -240,15 +249,15 @@ def note(state: State, command: NoteWorkers, context: Context) -> Decision:
 
 @evolves(WorkersHeard)
 def heard(state: State, event: WorkersHeard) -> None:
-    """Who was taken for lost is back."""
-    known = state.workers.known
+    """Update workers' last-seen times, and restore any that were considered lost."""
+    workers = state.workers.known
     for name in event.names:
-        known[name] = structs.replace(known[name], heard_us=event.at, is_lost=False)
+        workers[name] = structs.replace(workers[name], heard_us=event.at, is_lost=False)
 
 
 @decides(DismissWorker)
 def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
-    """What it did not finish is tried again at once."""
+    """Deregister a worker. Its unfinished attempts are retried immediately."""
     if refusal := _stranger(state, command.worker, command.session):
         return refusal
     error = f"the worker {command.worker} was ended"
@@ -259,7 +268,7 @@ def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
 
 @decides(EndLeases)
 def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
-    """The log's own time says what is overdue, whoever proposes it."""
+    """End overdue leases. The log's time decides what is overdue, not the proposer's."""
     at, ended = context.at, 0
     runs = runs_by_worker(state.executions.values() if command.workers else ())
     for name in dict.fromkeys(command.workers):
@@ -267,13 +276,13 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         if worker is None or not worker.is_silent(at):
             continue
         is_over = at - worker.heard_us > FORGOTTEN_US
-        theirs = runs[name] if is_over else forsaken(state, runs[name], at)
-        ended += yield from _lose(state, theirs, f"the worker {name} was silent", context)
+        lost_runs = runs[name] if is_over else forsaken(state, runs[name], at)
+        ended += yield from _lose(state, lost_runs, f"the worker {name} was silent", context)
         if is_over or not worker.is_lost:
             yield WorkerGone(worker=structs.replace(worker, is_lost=True), is_over=is_over)
-    for one in command.attempts:
-        execution = state.executions.get(one.execution_id)
-        if execution is None or execution.attempt != one.attempt:
+    for attempt in command.attempts:
+        execution = state.executions.get(attempt.execution_id)
+        if execution is None or execution.attempt != attempt.attempt:
             continue
         job = state.sent_by(execution)
         if reason := why_stranded(execution, job, state.workers.known.get, at):
@@ -294,7 +303,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
 
 @evolves(WorkerGone)
 def gone(state: State, event: WorkerGone) -> None:
-    """One that is silent may come back."""
+    """Remove a worker, or mark it as lost if it is only unresponsive and may come back."""
     if event.is_over:
         del state.workers.known[event.worker.name]
     else:
@@ -308,7 +317,7 @@ def _runs_of(state: State, name: str) -> Collection[Execution]:
 def _lose(
     state: State, executions: Collection[Execution], error: str, context: Context
 ) -> Generator[Event, None, int]:
-    """What a worker ran is lost, and follows the guarantee of its job."""
+    """Mark a worker's attempts as lost. Each job's delivery guarantee decides what follows."""
     for execution in executions:
         yield from lose_attempt(state, execution, context, error)
     return len(executions)

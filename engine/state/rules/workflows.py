@@ -1,4 +1,4 @@
-"""Runs of workflows: what the leader and people have them go on with."""
+"""State machine rules that advance workflow runs and record approvals."""
 
 from __future__ import annotations
 
@@ -44,12 +44,12 @@ from engine.state.state import State
 from engine.state.step_overlap import blockers
 
 NESTED_MAX: Final = 20
-"""So deep workflows may run others; one that runs itself would never end."""
+"""Maximum nesting depth of workflows. Without it, one that runs itself would never end."""
 
 
 @decides(AdvanceWorkflows)
 def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decision:
-    """Each is done if the run still waits for it: what was decided meanwhile is passed over."""
+    """Apply the leader's workflow updates, ignoring those that a run no longer waits for."""
     if refusal := fenced(state, command.epoch):
         return refusal
     begun: list[str] = []
@@ -93,7 +93,7 @@ def _settled(state: State, settled: Settled, context: Context, by: str = "") -> 
 
 
 def _go(state: State, going: Going, context: Context) -> Generator[Event, None, list[str]]:
-    """A step begins as a run of its job, once that has room."""
+    """Start a workflow step as a run of its job, if the job's concurrency allows it."""
     flow, run = state.flows.get(going.run), state.executions.get(going.run)
     if flow is None or run is None or going.node not in flow.ready:
         return []
@@ -152,7 +152,7 @@ def _is_too_deep(state: State, run: Execution) -> bool:
 
 
 def _end(state: State, run: str, context: Context) -> Generator[Event, None, None]:
-    """A run none of whose steps is open is over, once what can be undone is."""
+    """End a workflow run that has no open steps, after undoing what must be undone."""
     flow, execution = state.flows.get(run), state.executions.get(run)
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:
         return
@@ -186,7 +186,7 @@ def _first_error(flow: Flow, failed: list[str]) -> str:
 
 
 def _is_last_attempt(state: State, run: Execution) -> bool:
-    """Whether no retry follows if the current attempt of a workflow run does not succeed."""
+    """Return whether no retry follows if a workflow run's current attempt does not succeed."""
     flow, job = state.flows[run.id], state.job_of(run)
     is_cancelled = flow.abort is not None and flow.abort.outcome is AttemptOutcome.CANCELLED
     is_disabled = state.level >= 4 and not job.enabled and ends_when_disabled(run)
@@ -196,39 +196,41 @@ def _is_last_attempt(state: State, run: Execution) -> bool:
 
 @decides(AnswerStep)
 def answer(state: State, command: AnswerStep, context: Context) -> Decision:
-    """A step that waits for a person goes on, or has failed."""
+    """Complete an approval step as succeeded or failed, according to a user's decision."""
     flow = state.flows.get(command.run)
     run = state.executions.get(command.run)
     step = flow.steps.get(command.node) if flow else None
     if flow is None or run is None or step is None:
-        message = f"no open run {command.run} has a step {command.node}"
+        message = f"there is no open run {command.run} with a step {command.node}"
         return Rejected(code="NOT_FOUND", message=message, field="node")
     node = graph_of(state.sent_by(run)).nodes[command.node]
     if step.status is not StepStatus.WAITING or node.type != "approval":
-        message = f"{command.node} waits for nobody's approval"
-        return Rejected(code="CONFLICT", message=message, field="node", hint="look at it again")
-    said = f": {command.note}" if command.note else ""
+        message = f"the step {command.node} is not waiting for approval"
+        return Rejected(
+            code="CONFLICT", message=message, field="node", hint=("check the run's current state")
+        )
+    note_suffix = f": {command.note}" if command.note else ""
     settled = Settled(
         command.run,
         command.node,
         StepStatus.SUCCESS if command.is_approved else StepStatus.FAILED,
         output=command.note,
-        error="" if command.is_approved else f"{context.actor} did not approve{said}",
+        error="" if command.is_approved else f"{context.actor} did not approve{note_suffix}",
     )
     yield _settled(state, settled, context, by=context.actor)
     return Accepted(value=command.run)
 
 
-# ---- what follows from facts --------------------------------------------------------------------
+# ---- state updates -------------------------------------------------------------------------------
 
 
 @evolves(StepSpread)
 def spread(state: State, event: StepSpread) -> None:
-    """Its entries are ready to start, except those that an earlier run has done."""
+    """Make a fan-out step's entries ready to start, except those done by an earlier run."""
     run, node, values = event.spread
     flow = state.flows[run]
-    left = dict.fromkeys(range(len(values)))
-    flow.items[node] = Items(values=values, left=left, is_broadcast=event.is_broadcast)
+    unstarted = dict.fromkeys(range(len(values)))
+    flow.items[node] = Items(values=values, left=unstarted, is_broadcast=event.is_broadcast)
     graph = graph_of(state.sent_by(state.executions[run]))
     reuse_entries(flow, node, is_read=flow.keeps_output(graph, node))
     if values and not flow.items[node].left:
@@ -237,7 +239,7 @@ def spread(state: State, event: StepSpread) -> None:
 
 @evolves(StepBegun)
 def step_begun(state: State, event: StepBegun) -> None:
-    """A step is under way, or an entry of its list."""
+    """Mark a workflow step, or one entry of a fan-out step, as running."""
     run, node, item = event.part
     flow = state.flows[run]
     step, items = flow.steps[node], flow.items.get(node)
@@ -257,7 +259,7 @@ def step_begun(state: State, event: StepBegun) -> None:
 
 @evolves(EntriesAbandoned)
 def entries_abandoned(state: State, event: EntriesAbandoned) -> None:
-    """The step reports the error when its open entries have ended."""
+    """Fail a fan-out step's unstarted entries. It reports the error once the open ones end."""
     flow = state.flows[event.run]
     items = flow.items[event.node]
     items.failed, items.left = items.failed | items.left, {}
@@ -267,7 +269,7 @@ def entries_abandoned(state: State, event: EntriesAbandoned) -> None:
 
 @evolves(StepSettled)
 def step_settled(state: State, event: StepSettled) -> None:
-    """A step is over, or waits."""
+    """Mark a workflow step as finished or waiting."""
     settled = event.settled
     flow = state.flows[settled.run]
     if settled.status is StepStatus.WAITING:
@@ -288,6 +290,6 @@ def step_settled(state: State, event: StepSettled) -> None:
 
 @evolves(FlowUndone)
 def undone(state: State, event: FlowUndone) -> None:
-    """The latest step that can be undone is, next."""
+    """Start undoing the latest step of a workflow run that can be undone."""
     flow, graph = state.flows[event.run], graph_of(state.sent_by(state.executions[event.run]))
     undo(flow, graph, to_undo(flow, graph))
