@@ -1,4 +1,4 @@
-"""The next change of a zone's offset, and what it does to the fires of a job."""
+"""Finds a time zone's next daylight saving change and its effect on a job's fire times."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _AHEAD_SECONDS: Final = 2 * 366 * 86_400  # a zone that changes at all does so e
 
 
 class ChangeEffect(StrEnum):
-    """What a change does to the wall-clock times of a job that it skips or repeats."""
+    """What a clock change does to a job's wall-clock times that it skips or repeats."""
 
     NONE = "none"
     NOT_RUN = "not_run"
@@ -34,14 +34,15 @@ class ChangeEffect(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClockChange:
-    """A change of offset as a job meets it.
+    """A change of a time zone's UTC offset, and its effect on a job.
 
     Attributes:
-        at_us: when it happens, microseconds UTC.
-        before_s, after_s: seconds east of UTC before and after.
-        times: how many of the job's wall-clock times are skipped or come twice.
-        examples: the first of these, as the wall clock shows them, seconds of the day.
-        effect: what becomes of them.
+        at_us: when the change happens, in microseconds UTC.
+        before_s: the offset before the change, in seconds east of UTC.
+        after_s: the offset after the change, in seconds east of UTC.
+        times: how many of the job's wall-clock times are skipped or repeated.
+        examples: the first of these times, in seconds since local midnight.
+        effect: what happens to these times.
     """
 
     at_us: Instant
@@ -53,7 +54,7 @@ class ClockChange:
 
     @property
     def words(self) -> str:
-        """Two sentences for people."""
+        """Two sentences that describe the clock change and its effect on the job."""
         old, new = (
             to_datetime(self.at_us + offset * SECOND_US) for offset in (self.before_s, self.after_s)
         )
@@ -64,27 +65,29 @@ class ClockChange:
 
     def _consequence(self, new: datetime) -> str:
         if self.effect is ChangeEffect.NONE:
-            return "No time of this job is touched."
-        shown = ", ".join(f"{at // 3600:02}:{at // 60 % 60:02}" for at in self.examples)
-        shown += ", ..." if self.times > len(self.examples) else ""
-        one = self.times == 1
-        times = f"{self.times} time{'' if one else 's'} of this job ({shown})"
-        back = f"{times} {'comes' if one else 'come'} twice"
-        gone = f"{times} {'does' if one else 'do'} not exist that day"
+            return "This job's fire times are not affected."
+        examples = ", ".join(
+            f"{second // 3600:02}:{second // 60 % 60:02}" for second in self.examples
+        )
+        examples += ", ..." if self.times > len(self.examples) else ""
+        is_single = self.times == 1
+        times = f"{self.times} time{'' if is_single else 's'} of this job ({examples})"
+        back = f"{times} {'comes' if is_single else 'come'} twice"
+        missing = f"{times} {'does' if is_single else 'do'} not exist that day"
         later = format_duration(abs(self.after_s - self.before_s) * SECOND_US)
         return {
-            ChangeEffect.NOT_RUN: f"{gone}, and {'is' if one else 'are'} left out.",
-            ChangeEffect.AT_THE_END: f"{gone}; it runs once, at {new:%H:%M}.",
-            ChangeEffect.LATER: f"{gone}, and {'runs' if one else 'run'} {later} later.",
-            ChangeEffect.ONCE: f"{back}, and {'runs' if one else 'run'} the first time only.",
-            ChangeEffect.TWICE: f"{back}, and {'runs' if one else 'run'} both times.",
+            ChangeEffect.NOT_RUN: f"{missing}, and {'is' if is_single else 'are'} left out.",
+            ChangeEffect.AT_THE_END: f"{missing}; it runs once, at {new:%H:%M}.",
+            ChangeEffect.LATER: f"{missing}, and {'runs' if is_single else 'run'} {later} later.",
+            ChangeEffect.ONCE: f"{back}, and {'runs' if is_single else 'run'} the first time only.",
+            ChangeEffect.TWICE: f"{back}, and {'runs' if is_single else 'run'} both times.",
         }[self.effect]
 
 
 def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
-    """The first change of the zone's offset after an instant while the schedule still fires.
+    """Return the first clock change after an instant, provided the schedule still fires then.
 
-    None where the schedule has no zone or the zone keeps its offset from then on.
+    Return None if the schedule has no time zone, or the zone's offset never changes again.
     """
     inner = schedule
     while isinstance(inner, Within | Observing):
@@ -97,17 +100,17 @@ def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
     segment = bisect_right(table.starts, now)
     if segment >= len(table.offsets):
         return None
-    at, before, after = table.starts[segment], *table.offsets[segment - 1 : segment + 1]
-    low, high = sorted((at + before, at + after))
+    change_s, before, after = table.starts[segment], *table.offsets[segment - 1 : segment + 1]
+    low, high = sorted((change_s + before, change_s + after))
     affected = [part for part in parts if part.count_walls(low, high)]
     # Where expressions are affected differently, the first one's effect is described.
     effect = _effect(affected[0], after - before) if affected else ChangeEffect.NONE
     alike = (part for part in affected if _effect(part, after - before) is effect)
     walls = sorted({wall for part in alike for wall in part.walls(low, high, high - low)})
-    if schedule.next_after((at - 86_400) * SECOND_US) is None:
+    if schedule.next_after((change_s - 86_400) * SECOND_US) is None:
         return None
     return ClockChange(
-        at_us=at * SECOND_US,
+        at_us=change_s * SECOND_US,
         before_s=before,
         after_s=after,
         times=len(walls),

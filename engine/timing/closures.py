@@ -1,10 +1,13 @@
-"""When a calendar is closed, and the fires of a schedule that observes it.
+"""The closed periods of a calendar, and the fire times of a schedule that uses one.
 
-Days are local days of the job's zone, counted from 1970-01-01; instants are microseconds UTC.
-A fire in a closure is moved in steps until it is free: out of a closed day to the same time of the
-clock on the nearest open day, out of a timed span to its end, or to a second before it begins.
-Since the day comes first, all that a span catches leaves it by one way; so a moved fire is either
-a time of a closed day that came to lie on an open one, or the way out of a span.
+Days are local days in the job's time zone, counted from 1970-01-01. Instants are microseconds UTC.
+
+A fire time in a closure is moved in steps until it is outside all closures. From a closed day it
+moves to the same wall-clock time on the nearest open day. From a timed span it moves to the span's
+end, or to one second before its start.
+
+Because days are handled first, all fire times in a span leave it at the same instant. A moved fire
+time is therefore either a closed day's time that landed on an open day, or the exit of a span.
 """
 
 from __future__ import annotations
@@ -34,24 +37,25 @@ from engine.timing.schedule import Schedule, Span
 from engine.timing.zones import Zone
 
 MOVED_DAYS_MAX: Final = 400
-"""A fire that would be moved over more days than this is left out."""
+"""A fire time that would have to move by more days than this is skipped."""
 
 HORIZON_US: Final = 50 * 366 * DAY_US
-"""Where closed fires alone follow each other for so long, it is taken that no other comes."""
+"""If all fire times are in closures for this long, the schedule is assumed to have ended."""
 
 _MOVED_US_MAX: Final = MOVED_DAYS_MAX * DAY_US
-_FAR_US: Final = 3 * _MOVED_US_MAX  # onto an open day, out of a span, and a day more for each
-_STEP_US: Final = 3600 * SECOND_US  # dense schedules are looked at an hour at a time,
-_STEP_US_MAX: Final = 64 * DAY_US  # sparse ones soon two months at a time
+_FAR_US: Final = 3 * _MOVED_US_MAX  # to an open day, out of a span, and one more day for each
+_STEP_US: Final = 3600 * SECOND_US  # dense schedules are scanned an hour at a time,
+_STEP_US_MAX: Final = 64 * DAY_US  # sparse ones in steps that grow to two months
 _THURSDAY: Final = 4  # the weekday of 1970-01-01
 
 
 class ClosedRule(StrEnum):
-    """What becomes of a fire time that falls into a closure.
+    """What happens to a fire time that falls within a calendar closure.
 
-    SKIP: it does not fire.
-    NEXT: it fires on the next open day at the same time of the clock; when a timed span ends.
-    PREVIOUS: on the last open day before; a second before a timed span begins.
+    - SKIP: it is skipped.
+    - NEXT: it moves to the same wall-clock time on the next open day, or to the end of a timed
+      span.
+    - PREVIOUS: it moves to the previous open day, or to one second before a timed span.
     """
 
     SKIP = "skip"
@@ -61,17 +65,17 @@ class ClosedRule(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Closures:
-    """The closed days and spans of a calendar.
+    """The closed days and time spans of a calendar.
 
     Attributes:
-        weekend: the weekdays that are closed each week, Sunday 0.
-        days: ranges of closed days, first and last included; ascending, with a day between any two.
-        open_days: days that are open whatever `weekend` and `days` say; ascending. They do not
-            open a span.
-        spans: timed closures, from an instant (included) to another (excluded); ascending.
+        weekend: the weekdays that are closed every week, with Sunday as 0.
+        days: inclusive ranges of closed days, ascending, with at least one day between ranges.
+        open_days: days that are open despite `weekend` and `days`, ascending. They do not override
+            `spans`.
+        spans: timed closures, each with an inclusive start and an exclusive end, ascending.
 
     Raises:
-        ValueError: out of order or overlapping; no weekday is open.
+        ValueError: the values are out of order or overlap, or no weekday is open.
     """
 
     weekend: frozenset[int] = frozenset()
@@ -81,7 +85,7 @@ class Closures:
 
     def __post_init__(self) -> None:
         if not self.weekend <= set(range(7)):
-            raise ValueError("weekend: a weekday is a number from 0, Sunday, to 6")
+            raise ValueError("weekend: a weekday must be a number from 0 (Sunday) to 6")
         if len(self.weekend) == 7:
             raise ValueError("weekend: no day of the week is open")
         if any(first > last for first, last in self.days):
@@ -104,18 +108,18 @@ class Closures:
         open_days: Iterable[int] = (),
         spans: Iterable[Span] = (),
     ) -> Closures:
-        """The closures of parts in any order that may overlap; a span without length is none.
+        """Build closures from unsorted, possibly overlapping parts. Empty spans are dropped.
 
         >>> Closures.merged(days=[(4, 5), (1, 2), (3, 3)]).days
         ((1, 5),)
 
         Raises:
-            ValueError: no weekday is open; a range of days ends before it begins.
+            ValueError: no weekday is open, or a range of days ends before it begins.
         """
-        given = sorted(days)
-        if any(first > last for first, last in given):
+        day_ranges = sorted(days)
+        if any(first > last for first, last in day_ranges):
             raise ValueError("days: a range ends before it begins")
-        as_spans = _merged((first, last + 1) for first, last in given)
+        as_spans = _merged((first, last + 1) for first, last in day_ranges)
         return cls(
             weekend=frozenset(weekend),
             days=tuple((first, end - 1) for first, end in as_spans),
@@ -124,13 +128,13 @@ class Closures:
         )
 
     def closes(self, day: int) -> bool:
-        """Whether a day is closed as a whole."""
+        """Return whether the calendar is closed for the whole of a day."""
         listed = bisect_right(self.days, day, key=itemgetter(0)) - 1
         is_listed = listed >= 0 and day <= self.days[listed][1]
         return (is_listed or self._is_weekend(day)) and not self._is_opened(day)
 
     def first_open(self, day: int) -> int:
-        """The first open day at or after a day."""
+        """Return the first open day on or after a day."""
         while self.closes(day):
             listed = bisect_right(self.days, day, key=itemgetter(0)) - 1
             after = max(day, self.days[listed][1] if listed >= 0 else day) + 1
@@ -139,7 +143,7 @@ class Closures:
         return day
 
     def last_open(self, day: int) -> int:
-        """The last open day at or before a day."""
+        """Return the last open day on or before a day."""
         while self.closes(day):
             listed = bisect_left(self.days, day, key=itemgetter(1))
             before = min(day, self.days[listed][0] if listed < len(self.days) else day) - 1
@@ -148,7 +152,7 @@ class Closures:
         return day
 
     def first_closed(self, day: int) -> int | None:
-        """The first closed day at or after a day; None where all are open from then on."""
+        """Return the first closed day on or after a day, or None if there is none."""
         while not self.closes(day):
             listed = bisect_right(self.days, day, key=itemgetter(0))
             if self.weekend or self._is_opened(day):
@@ -160,34 +164,34 @@ class Closures:
         return day
 
     def span_at(self, instant: Instant) -> Span | None:
-        """The timed closure that holds an instant."""
-        place = bisect_right(self.spans, instant, key=itemgetter(0)) - 1
-        return self.spans[place] if place >= 0 and instant < self.spans[place][1] else None
+        """Return the timed closure that contains an instant, or None."""
+        index = bisect_right(self.spans, instant, key=itemgetter(0)) - 1
+        return self.spans[index] if index >= 0 and instant < self.spans[index][1] else None
 
     def next_span(self, instant: Instant) -> Span | None:
-        """The first timed closure that begins after an instant."""
-        place = bisect_right(self.spans, instant, key=itemgetter(0))
-        return self.spans[place] if place < len(self.spans) else None
+        """Return the first timed closure that begins after an instant, or None."""
+        index = bisect_right(self.spans, instant, key=itemgetter(0))
+        return self.spans[index] if index < len(self.spans) else None
 
     def _is_weekend(self, day: int) -> bool:
         return (day + _THURSDAY) % 7 in self.weekend
 
     def _is_opened(self, day: int) -> bool:
-        place = bisect_left(self.open_days, day)
-        return place < len(self.open_days) and self.open_days[place] == day
+        index = bisect_left(self.open_days, day)
+        return index < len(self.open_days) and self.open_days[index] == day
 
 
 def closed_at(closures: Closures, zone: Zone, instant: Instant) -> bool:
-    """Whether an instant lies in a closed day of the zone or in a closed span."""
+    """Return whether an instant is in a closed local day of the zone or in a closed span."""
     return closures.span_at(instant) is not None or closures.closes(day_at(zone, instant))
 
 
 @dataclass(frozen=True, slots=True)
 class Observing:
-    """The fires of a schedule that observes closures; a closed day is the zone's local day.
+    """A schedule whose fire times respect a calendar's closures, using the zone's local days.
 
-    A fire that would be moved over more than `MOVED_DAYS_MAX` days is left out. Moved fires that
-    coincide with others are one.
+    A fire time that would have to move by more than `MOVED_DAYS_MAX` days is skipped. Moved fire
+    times that coincide with others are merged.
     """
 
     schedule: Schedule
@@ -196,11 +200,11 @@ class Observing:
     zone: Zone
 
     def next_after(self, instant: Instant) -> Instant | None:
-        """Return the first fire strictly after `instant`; None when it never fires again."""
+        """Return the first fire time strictly after `instant`, or None if there is none."""
         if self.rule is ClosedRule.SKIP:
             return self._free_after(instant, HORIZON_US)
         first = self.schedule.next_after(instant)
-        # What lies behind the instant is moved no further than this.
+        # Fire times before the instant cannot be moved further than this.
         past = max([instant, *(span[1] for span in self.closures.spans[-1:])]) + _FAR_US
         low, step = instant, _STEP_US
         for reach in (_STEP_US_MAX, HORIZON_US):
@@ -219,7 +223,7 @@ class Observing:
         return None
 
     def last_before(self, instant: Instant) -> Instant | None:
-        """Return the last fire strictly before `instant`; None when it had never fired."""
+        """Return the last fire time strictly before `instant`, or None if there is none."""
         if self.rule is ClosedRule.SKIP:
             return self._free_before(instant, HORIZON_US)
         last = self.schedule.last_before(instant)
@@ -241,25 +245,25 @@ class Observing:
         return None
 
     def between(self, start: Instant, end: Instant, limit: int = BETWEEN_MAX) -> list[Instant]:
-        """Return the fires t with start < t <= end, the earliest `limit` of them, ascending."""
+        """Return the earliest `limit` fire times t with start < t <= end, ascending."""
         if self.rule is ClosedRule.SKIP:
             return self._free_between(start, end, limit)
         fires: list[Instant] = []
         step = _STEP_US
-        while (wanted := limit - len(fires)) > 0:
+        while (remaining := limit - len(fires)) > 0:
             first = self.next_after(start)
             if first is None or first > end:
                 break
             high = min(end, first + step)
-            free = self._free_between(first - 1, high, wanted)
-            if len(free) == wanted:
+            free = self._free_between(first - 1, high, remaining)
+            if len(free) == remaining:
                 high = free[-1]
-            fires += sorted({*free, *self._moved(first - 1, high)})[:wanted]
+            fires += sorted({*free, *self._moved(first - 1, high)})[:remaining]
             start, step = high, min(2 * step, _STEP_US_MAX)
         return fires
 
     def count(self, start: Instant, end: Instant) -> int:
-        """Return how many fires t have start < t <= end."""
+        """Return the number of fire times t with start < t <= end."""
         total, at = 0, start + 1
         while at <= end:
             closed = self._closed_until(at)
@@ -276,9 +280,9 @@ class Observing:
     # ---- fires outside closures -----------------------------------------------------------------
 
     def _free_after(self, instant: Instant, reach: int) -> Instant | None:
-        """The first fire after `instant` that is in no closure.
+        """Return the first fire time after `instant` that is outside all closures.
 
-        None where closed ones follow the first for `reach` microseconds.
+        Return None if all fire times within `reach` microseconds of the first one are closed.
         """
         first = fire = self.schedule.next_after(instant)
         while fire is not None and (until := self._closed_until(fire)) is not None:
@@ -305,7 +309,7 @@ class Observing:
         return fires
 
     def _closed_until(self, instant: Instant) -> Instant | None:
-        """A moment up to which all is closed from `instant` on; None where that is open."""
+        """Return a time until which the calendar stays closed from `instant`, or None if open."""
         span = self.closures.span_at(instant)
         _, ends, offset = segment_at(self.zone, instant)
         day = (instant + offset) // DAY_US
@@ -315,7 +319,7 @@ class Observing:
         return max(until, span[1]) if span else until
 
     def _closed_since(self, instant: Instant) -> Instant | None:
-        """A moment from which on all is closed up to `instant`; None where that is open."""
+        """Return a time since which the calendar has been closed at `instant`, or None if open."""
         span = self.closures.span_at(instant)
         begins, _, offset = segment_at(self.zone, instant)
         day = (instant + offset) // DAY_US
@@ -325,7 +329,7 @@ class Observing:
         return min(since, span[0]) if span else since
 
     def _open_until(self, instant: Instant) -> Instant:
-        """A later moment up to which all is open from `instant` on, which is open itself."""
+        """Return a later time until which the calendar stays open from the open `instant`."""
         _, until, offset = segment_at(self.zone, instant)
         closed = self.closures.first_closed((instant + offset) // DAY_US)
         if closed is not None:
@@ -336,14 +340,14 @@ class Observing:
     # ---- fires moved out of closures ------------------------------------------------------------
 
     def _moved(self, low: Instant, high: Instant) -> set[Instant]:
-        """Where fires t with low < t <= high come to lie that were in closures."""
+        """Return the fire times t with low < t <= high that were moved out of closures."""
         first, last = (highest_wall(self.zone, at) + 1 for at in (low, high))
-        found = (landing(self.zone, wall) for wall in self._arrivals(first, last))
-        free = {at for at in found if not closed_at(self.closures, self.zone, at)}
+        landings = (landing(self.zone, wall) for wall in self._arrivals(first, last))
+        free = {at for at in landings if not closed_at(self.closures, self.zone, at)}
         return free | set(self._exits(low, high))
 
     def _arrivals(self, low: int, high: int) -> set[int]:
-        """The walls low <= w < high of open days that times of closed days come to lie on."""
+        """Return the wall-clock times in [low, high) that closed days' times are moved to."""
         walls: set[int] = set()
         for day in range(low // DAY_US, (high - 1) // DAY_US + 1):
             if not self._is_target(day) or self._is_target(day - self._way):
@@ -357,7 +361,7 @@ class Observing:
         return walls
 
     def _run(self, day: int) -> Iterator[int]:
-        """The closed days whose fires are moved to an open one."""
+        """Yield the closed days whose fire times are moved to the open day `day`."""
         for distance in range(1, MOVED_DAYS_MAX + 1):
             closed = day - distance * self._way
             if self._is_target(closed):
@@ -366,7 +370,7 @@ class Observing:
                 yield closed
 
     def _exits(self, low: Instant, high: Instant) -> Iterator[Instant]:
-        """Where fires come to lie in low < t <= high that a span has caught on their way."""
+        """Yield the fire times t with low < t <= high that result from leaving a timed span."""
         if self.rule is ClosedRule.NEXT:
             first, last = low - _MOVED_US_MAX, high
         else:
@@ -376,26 +380,26 @@ class Observing:
             if free is not None and low < free <= high and self._catches(span):
                 yield free
         for gap in gaps_over_midnight(self.zone, first, last):
-            # A time that a gap at the end of an open day swallows comes to lie on the next day.
+            # A time in a daylight saving gap at the end of an open day lands on the next day.
             if self.closures.closes(day_at(self.zone, gap)):
                 free = self._settled(gap)
                 if free is not None and low < free <= high and self._arrivals_at(gap, gap + 1):
                     yield free
 
     def _spans_left(self, first: Instant, last: Instant) -> Iterator[Span]:
-        """The spans that are left within first <= t <= last."""
+        """Yield the timed spans whose exit instant t is in first <= t <= last."""
         side = int(self.rule is ClosedRule.NEXT)
         late = 0 if side else SECOND_US
-        place = bisect_left(self.closures.spans, first + late, key=itemgetter(side))
-        while place < len(self.closures.spans) and self.closures.spans[place][side] <= last + late:
-            yield self.closures.spans[place]
-            place += 1
+        index = bisect_left(self.closures.spans, first + late, key=itemgetter(side))
+        while index < len(self.closures.spans) and self.closures.spans[index][side] <= last + late:
+            yield self.closures.spans[index]
+            index += 1
 
     def _way_out(self, span: Span) -> Instant:
         return span[1] if self.rule is ClosedRule.NEXT else span[0] - SECOND_US
 
     def _catches(self, span: Span) -> bool:
-        """Whether a fire comes to lie in the open days of a span, moved there or not."""
+        """Return whether any fire time, moved or not, lands in a span during an open day."""
         start, end = span
         fire = self.schedule.next_after(start - 1)
         while fire is not None and fire < end:
@@ -410,12 +414,12 @@ class Observing:
         )
 
     def _arrivals_at(self, start: Instant, end: Instant) -> list[Instant]:
-        """When times of closed days come to lie on open ones within start <= t < end."""
+        """Return the instants start <= t < end on open days that closed days' times move to."""
         low, high = (highest_wall(self.zone, at - 1) + 1 for at in (start, end))
         return [landing(self.zone, wall) for wall in self._arrivals(low, high)]
 
     def _settled(self, instant: Instant) -> Instant | None:
-        """Where a moved fire comes free that has come to `instant`; None where it is too far."""
+        """Return where a moved fire time at `instant` leaves all closures, or None if too far."""
         at = instant
         while abs(at - instant) <= _MOVED_US_MAX:
             day, time = divmod(wall_at(self.zone, at), DAY_US)
@@ -434,21 +438,21 @@ class Observing:
 
     @property
     def _way(self) -> int:
-        """The direction in which fires are moved."""
+        """The direction in which fire times are moved: 1 for later, -1 for earlier."""
         return 1 if self.rule is ClosedRule.NEXT else -1
 
     def _is_target(self, day: int) -> bool:
-        """Whether fires can be moved to a day: it is open, and the zone has it."""
+        """Return whether fire times can move to a day: it is open and exists in the time zone."""
         return not self.closures.closes(day) and day not in missing_days(self.zone)
 
 
 def _merged(spans: Iterable[Span]) -> list[Span]:
-    """Spans in order; those that overlap or touch are one."""
-    found: list[Span] = []
+    """Return the spans in order, merging those that overlap or touch."""
+    merged: list[Span] = []
     for span in sorted(spans):
-        if found and span[0] <= found[-1][1]:
-            start, end = found.pop()
-            found.append((start, max(end, span[1])))
+        if merged and span[0] <= merged[-1][1]:
+            start, end = merged.pop()
+            merged.append((start, max(end, span[1])))
         else:
-            found.append(span)
-    return found
+            merged.append(span)
+    return merged

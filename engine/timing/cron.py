@@ -1,9 +1,9 @@
-"""The fires of a cron expression, by bit sets over integers.
+"""Computes the fire times of a cron expression with integer bit sets.
 
-There is no datetime on the way: a wall-clock second is a day (found in a table of months) and a
-minute of that day (a bit in a set of 1,440), and a zone is a table of offset changes. What happens
-where an offset changes is one question: at which wall-clock second does a segment of the table
-begin for this job (see `DstPolicy`). All times in here are whole seconds.
+No datetime objects are involved. A wall-clock second consists of a day, found in a table of months,
+and a minute of that day, which is a bit in a set of 1,440. A time zone is a table of offset
+changes. Daylight saving time comes down to one question: at which wall-clock second each segment of
+that table begins for this job (see `DstPolicy`). All internal times are whole seconds.
 """
 
 from __future__ import annotations
@@ -26,14 +26,15 @@ BETWEEN_MAX: Final = 100_000
 
 
 class DstPolicy(StrEnum):
-    """What a job does where the clocks of its zone change.
+    """How a job handles the times that a daylight saving change skips or repeats.
 
-    DEBIAN: as Debian's cron. A job with `*` in the minute or hour follows the wall clock; of any
-        other one, a skipped time fires when the gap ends, a repeated one the first time only.
-    SKIP: a skipped time does not fire, a repeated one fires the first time only.
-    SHIFT: a skipped time fires as much later as the clocks were put forward, a repeated one the
-        first time only.
-    BOTH: the wall clock as it stands: a skipped time does not fire, a repeated one fires twice.
+    - DEBIAN: like Debian's cron. A job with `*` in the minute or hour follows the wall clock. For
+      any other job, a skipped time fires when the gap ends, and a repeated time fires only the
+      first time.
+    - SKIP: a skipped time does not fire, and a repeated time fires only the first time.
+    - SHIFT: a skipped time fires later by the amount that the clocks went forward, and a repeated
+      time fires only the first time.
+    - BOTH: follows the wall clock. A skipped time does not fire, and a repeated time fires twice.
     """
 
     DEBIAN = "debian"
@@ -42,14 +43,14 @@ class DstPolicy(StrEnum):
     BOTH = "both"
 
 
-# Which column of the table tells the first wall-clock second of each segment.
+# The columns of the zone table that give the first wall-clock second of each segment.
 _WALL: Final = Table._fields.index("wall_starts")
 _FIXED: Final = Table._fields.index("fixed_starts")
 _ONCE: Final = Table._fields.index("once_starts")
 
 
 class Cron:
-    """A cron expression in a zone. Immutable to its users, and shared between jobs."""
+    """A cron expression in a time zone. Instances act as immutable and are shared by jobs."""
 
     __slots__ = (
         "_days",
@@ -67,10 +68,10 @@ class Cron:
     )
 
     def __init__(self, text: str, fields: Fields, zone: Zone, dst: DstPolicy = DstPolicy.DEBIAN):
-        """Prepare the sets; the years of `fields` are not looked at.
+        """Precompute the expression's bit sets. The years in `fields` are ignored.
 
         Raises:
-            ValueError: no month of the calendar has a day that matches.
+            ValueError: no month has a day that matches the expression.
         """
         self.text = text
         self.zone = zone
@@ -85,8 +86,8 @@ class Cron:
         self._months = fields.months
         self._days = fields.days
         self._firsts = _column(dst, fields.is_fixed)
-        # The month looked at last: its first day, the first day after it, its matching days. One
-        # tuple, so that threads that share the schedule never see half of it.
+        # Cache of the last month used: its first day, the first day after it, and its matching
+        # days. It is one tuple, so that threads that share the schedule never see a partial update.
         self._month = (0, 0, 0)
         if not any(self._matching_days(index) for index in range(MONTHS_A_CYCLE)):
             raise ValueError("no month has such a day")
@@ -95,7 +96,7 @@ class Cron:
         return f"{type(self).__name__}({self.text!r}, {self.zone.name!r})"
 
     def next_after(self, instant: int) -> int:
-        """Return the first fire strictly after `instant`; both in microseconds since the epoch."""
+        """Return the first fire time strictly after `instant`, in microseconds since the epoch."""
         now = instant // SECOND_US
         zone = self.zone
         table = zone.table
@@ -127,7 +128,7 @@ class Cron:
         return fire * SECOND_US
 
     def last_before(self, instant: int) -> int:
-        """Return the last fire strictly before `instant`; both in microseconds since the epoch."""
+        """Return the last fire time strictly before `instant`, in microseconds since the epoch."""
         now = -(-instant // SECOND_US)  # the fire's second is less than this
         table = self.zone.grow(now)
         firsts: tuple[int, ...] = table[self._firsts]  # type: ignore[assignment]  # no `until`
@@ -136,12 +137,12 @@ class Cron:
             opening, offset, first = table.starts[segment], table.offsets[segment], firsts[segment]
             wall = self._wall_to(min(now, table.starts[segment + 1]) + offset - 1)
             if wall >= first:
-                # Times of the gap before the segment fire when it opens.
+                # Times in the gap before the segment fire at the segment's start.
                 return max(wall - offset, opening) * SECOND_US
             segment -= 1
 
     def between(self, start: int, end: int, limit: int = BETWEEN_MAX) -> list[int]:
-        """Return the fires t with start < t <= end, the earliest `limit` of them, ascending."""
+        """Return the earliest `limit` fire times t with start < t <= end, ascending."""
         fires: list[int] = []
         fire = start
         while len(fires) < limit:
@@ -152,7 +153,7 @@ class Cron:
         return fires
 
     def count(self, start: int, end: int) -> int:
-        """Return how many fires t have start < t <= end, without making them one by one."""
+        """Return the number of fire times t with start < t <= end, without enumerating them."""
         low, high = start // SECOND_US + 1, end // SECOND_US + 1
         if low >= high:
             return 0
@@ -166,8 +167,8 @@ class Cron:
             offset, first = table.offsets[segment], firsts[segment]
             wall = max(first, opening + offset, low + offset)
             total += self.count_walls(wall, min(high, table.starts[segment + 1]) + offset)
-            # Times in the gap before the segment fire as one when it opens, unless that instant
-            # has been counted for a time of its own.
+            # Times in the gap before the segment fire once at the segment's start, unless that
+            # instant was already counted as a fire time of its own.
             base = opening + offset
             if first < base and low <= opening and not self.count_walls(base, base + 1):
                 total += self.count_walls(first, base) > 0
@@ -189,12 +190,12 @@ class Cron:
 
     def walls(self, low: int, high: int, limit: int) -> list[int]:
         """Return the first `limit` matching wall-clock seconds w with low <= w < high."""
-        found: list[int] = []
+        matches: list[int] = []
         wall = self._wall_from(low)
-        while wall < high and len(found) < limit:
-            found.append(wall)
+        while wall < high and len(matches) < limit:
+            matches.append(wall)
             wall = self._wall_from(wall + 1)
-        return found
+        return matches
 
     def matches_day(self, day: int) -> bool:
         """Return whether the expression fires on a wall-clock day, counted from the epoch."""
@@ -229,24 +230,24 @@ class Cron:
         if self._seconds == 1:
             return self._minute_from(-(-wall // 60)) * 60
         minute, second = divmod(wall, 60)
-        found = self._minute_from(minute)
-        if found == minute:
-            rest = self._seconds >> second
-            if rest:
-                return wall + (rest & -rest).bit_length() - 1
-            found = self._minute_from(minute + 1)
-        return found * 60 + self._first_second
+        match = self._minute_from(minute)
+        if match == minute:
+            later_seconds = self._seconds >> second
+            if later_seconds:
+                return wall + (later_seconds & -later_seconds).bit_length() - 1
+            match = self._minute_from(minute + 1)
+        return match * 60 + self._first_second
 
     def _wall_to(self, wall: int) -> int:
         """Return the last matching wall-clock second at or before `wall`."""
         minute, second = divmod(wall, 60)
-        found = self._minute_to(minute)
-        if found == minute:
-            rest = self._seconds & (2 << second) - 1
-            if rest:
-                return minute * 60 + rest.bit_length() - 1
-            found = self._minute_to(minute - 1)
-        return found * 60 + self._seconds.bit_length() - 1
+        match = self._minute_to(minute)
+        if match == minute:
+            earlier_seconds = self._seconds & (2 << second) - 1
+            if earlier_seconds:
+                return minute * 60 + earlier_seconds.bit_length() - 1
+            match = self._minute_to(minute - 1)
+        return match * 60 + self._seconds.bit_length() - 1
 
     def _minute_from(self, minute: int) -> int:
         """Return the first matching minute at or after `minute`, counted from the epoch."""
@@ -254,16 +255,16 @@ class Cron:
         first, end, days = self._month
         if not first <= day < end:
             first, end, days = self._turn_to(day)
-        rest = days >> day - first
-        if rest & 1:
+        later_days = days >> day - first
+        if later_days & 1:
             times = self._times >> time
             if times:
                 return minute + (times & -times).bit_length() - 1
-            rest -= 1
-        while not rest:
+            later_days -= 1
+        while not later_days:
             day = end
-            _, end, rest = self._turn_to(end)
-        return (day + (rest & -rest).bit_length() - 1) * 1440 + self._first_time
+            _, end, later_days = self._turn_to(end)
+        return (day + (later_days & -later_days).bit_length() - 1) * 1440 + self._first_time
 
     def _minute_to(self, minute: int) -> int:
         """Return the last matching minute at or before `minute`, counted from the epoch."""
@@ -271,15 +272,15 @@ class Cron:
         first, end, days = self._month
         if not first <= day < end:
             first, end, days = self._turn_to(day)
-        rest = days & (2 << day - first) - 1
-        if rest >> day - first:
+        earlier_days = days & (2 << day - first) - 1
+        if earlier_days >> day - first:
             times = self._times & (2 << time) - 1
             if times:
                 return day * 1440 + times.bit_length() - 1
-            rest &= (1 << day - first) - 1
-        while not rest:
-            first, _, rest = self._turn_to(first - 1)
-        return (first + rest.bit_length() - 1) * 1440 + self._times.bit_length() - 1
+            earlier_days &= (1 << day - first) - 1
+        while not earlier_days:
+            first, _, earlier_days = self._turn_to(first - 1)
+        return (first + earlier_days.bit_length() - 1) * 1440 + self._times.bit_length() - 1
 
     def _turn_to(self, day: int) -> tuple[int, int, int]:
         index, cycle = locate(day)
@@ -296,16 +297,16 @@ class Cron:
 
 
 class ShiftedCron(Cron):
-    """A cron expression whose skipped times fire as much later as the clocks were put forward.
+    """A cron expression whose skipped times fire later, by as much as the clocks went forward.
 
-    That is: on the clock as it was before the change, during the first moments after it. Two
-    times that so come to fall together fire once.
+    In effect, the old UTC offset applies for a short period after the change. Two times that then
+    coincide fire only once.
     """
 
     __slots__ = ()
 
     def next_after(self, instant: int) -> int:
-        """Return the first fire strictly after `instant`; both in microseconds since the epoch."""
+        """Return the first fire time strictly after `instant`, in microseconds since the epoch."""
         fire = super().next_after(instant) // SECOND_US
         now = instant // SECOND_US
         for opening, end, before in self._gaps(now, fire):
@@ -315,7 +316,7 @@ class ShiftedCron(Cron):
         return fire * SECOND_US
 
     def last_before(self, instant: int) -> int:
-        """Return the last fire strictly before `instant`; both in microseconds since the epoch."""
+        """Return the last fire time strictly before `instant`, in microseconds since the epoch."""
         fire = super().last_before(instant) // SECOND_US
         now = -(-instant // SECOND_US)
         for opening, end, before in reversed(self._gaps(fire, now)):
@@ -325,21 +326,24 @@ class ShiftedCron(Cron):
         return fire * SECOND_US
 
     def count(self, start: int, end: int) -> int:
-        """Return how many fires t have start < t <= end."""
+        """Return the number of fire times t with start < t <= end."""
         low, high = start // SECOND_US + 1, end // SECOND_US + 1
         total = super().count(start, end)
         for opening, closing, before in self._gaps(low - 1, high):
             shifted = max(low, opening)
             while (shifted := self._wall_from(shifted + before) - before) < min(high, closing):
-                own = super().next_after(shifted * SECOND_US - 1) == shifted * SECOND_US
-                total += not own
+                is_regular_fire = super().next_after(shifted * SECOND_US - 1) == shifted * SECOND_US
+                total += not is_regular_fire
                 shifted += 1
         return total
 
     def _gaps(self, low: int, high: int) -> list[tuple[int, int, int]]:
-        """Where skipped times fire, within low < t < high: from, to (excluded), offset before."""
+        """Return the periods within low < t < high in which skipped times fire.
+
+        Each is a tuple of its start, its exclusive end and the UTC offset before the change.
+        """
         table = self.zone.grow(high)
-        # No gap is longer than a day: the first that matters opens at most so long before.
+        # No gap is longer than a day, so the first relevant one starts at most a day earlier.
         first = max(1, bisect_right(table.starts, low - 86_400) - 1)
         return [
             (opening, opening + after - before, before)

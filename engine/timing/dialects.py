@@ -1,8 +1,9 @@
-"""The dialects of cron: what each of them writes, told in the one grammar of `fields.py`.
+"""Cron dialects, and their translation into one canonical grammar.
 
-A dialect is data: which fields it has in which order, from where it counts its weekdays, and what
-it takes beside plain terms. `canonical` puts an expression of any of them into Debian's grammar as
-`fields.py` has it, so that one evaluator, one set of words and one set of tools serve them all.
+A dialect is described as data: its fields and their order, the number of its first weekday, and the
+special syntax that it accepts. `canonical` translates an expression in any dialect into the
+extended Debian grammar of `parse_fields`, so that all dialects share one evaluator, one describer
+and one set of tools.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ from engine.timing.spread import drawn, is_spread
 
 
 class Dialect(StrEnum):
-    """Whose cron a job's schedule is written for."""
+    """The cron implementation whose syntax a job's schedule is written in."""
 
     DEBIAN = "debian"
     QUARTZ = "quartz"
@@ -50,20 +51,20 @@ class Dialect(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Grammar:
-    """What a dialect takes.
+    """The syntax that a cron dialect accepts.
 
     Attributes:
-        layouts: the fields in their order, by how many there are.
-        counts: the number of fields, in words.
-        wants_question: exactly one of the two day fields is `?`, and the other decides.
-        takes_question: `?` is `*` in any field.
-        wraps: a range that runs backwards goes around: `22-2`, `FRI-MON`.
-        has_special_days: `L`, `W` and `#` are known.
-        has_descriptors: `@daily` and the like are known.
-        drops_empty_terms: `1,,2` is `1,2`.
-        is_quartz: `/5` is `*/5`; a step reaches no further than its field and does not follow a
-            name, and a special day of the week stands alone: of anything else Quartz drops a part
-            in silence.
+        layouts: the fields in order, keyed by the number of fields.
+        counts: a description of the allowed numbers of fields.
+        wants_question: exactly one of the two day fields must be `?`, and the other one applies.
+        takes_question: `?` means `*` in any field.
+        wraps: a range that runs backwards wraps around, as in `22-2` or `FRI-MON`.
+        has_special_days: `L`, `W` and `#` are supported.
+        has_descriptors: `@daily` and similar shortcuts are supported.
+        drops_empty_terms: `1,,2` means `1,2`.
+        is_quartz: `/5` means `*/5`. A step may not exceed its field or follow a name, and a special
+            day of the week must stand alone, because Quartz would silently ignore part of the
+            field.
     """
 
     layouts: Mapping[int, tuple[Unit, ...]]
@@ -123,10 +124,10 @@ GRAMMARS: Final[Mapping[Dialect, Grammar]] = {
 
 
 def fields_of(dialect: Dialect, text: str) -> list[tuple[Unit, str]]:
-    """The fields of an expression with what they stand for, as written.
+    """Split a cron expression into its fields as written, each paired with its unit.
 
     Raises:
-        ValueError: the dialect has no expressions of so many fields.
+        ValueError: the dialect does not allow this number of fields.
     """
     grammar = GRAMMARS[dialect]
     if grammar.has_descriptors:
@@ -139,16 +140,16 @@ def fields_of(dialect: Dialect, text: str) -> list[tuple[Unit, str]]:
 
 
 def canonical(dialect: Dialect, text: str, key: str = "") -> str:
-    """Return the expression in the grammar of `parse_fields`, with `H` terms drawn for `key`.
-
-    Raises:
-        FieldError: a field is not in the dialect.
-        ValueError: the dialect has no expressions of so many fields.
+    """Translate an expression into the grammar of `parse_fields`, resolving `H` from `key`.
 
     >>> canonical(Dialect.QUARTZ, "0 0/20 22-2 ? * 2-6")
     '0 0-59/20 22-23,0-2 * * 1-5'
     >>> canonical(Dialect.AWS, "15 10 ? * 6L 2027-2028")
     '0 15 10 * * 5L 2027-2028'
+
+    Raises:
+        FieldError: a field is not valid in the dialect.
+        ValueError: the dialect does not allow this number of fields.
     """
     written = fields_of(dialect, text)
     if dialect is Dialect.DEBIAN and len(written) == len(_FIVE):
@@ -156,16 +157,16 @@ def canonical(dialect: Dialect, text: str, key: str = "") -> str:
     grammar = GRAMMARS[dialect]
     parts = {unit.name: (unit, part) for unit, part in written}
     _check_question(dialect, grammar.wants_question, parts)
-    told = {name: _field(dialect, unit, part, key) for name, (unit, part) in parts.items()}
+    translated = {name: _field(dialect, unit, part, key) for name, (unit, part) in parts.items()}
     return " ".join(
-        told.get(unit.name, "0" if unit is SECOND else "*")
+        translated.get(unit.name, "0" if unit is SECOND else "*")
         for unit in (SECOND, *_FIVE, YEAR)
-        if unit is not YEAR or told.get(unit.name, "*") != "*"
+        if unit is not YEAR or translated.get(unit.name, "*") != "*"
     )
 
 
 def goes_around(text: str) -> bool:
-    """Whether an expression of EventBridge has a range that ends before it starts.
+    """Return whether an AWS EventBridge expression has a range that ends before it starts.
 
     >>> goes_around("cron(0/30 20-2 ? * MON-FRI *)"), goes_around("cron(0 8-18 ? * MON-FRI *)")
     (True, False)
@@ -177,24 +178,24 @@ def goes_around(text: str) -> bool:
                 if parse_value(unit, first, part) > parse_value(unit, last, part):
                     return True
             except FieldError:
-                continue  # L-3, or what no schedule has
+                continue  # L-3, or an invalid value
     return False
 
 
 def takers(text: str) -> list[Dialect]:
-    """The dialects that take an expression."""
-    found = []
+    """Return the cron dialects in which an expression is valid."""
+    dialects = []
     for dialect in Dialect:
         try:
             parse_fields(canonical(dialect, text))
         except ValueError:
             continue
-        found.append(dialect)
-    return found
+        dialects.append(dialect)
+    return dialects
 
 
 def _debian(unit: Unit, part: str, key: str) -> str:
-    """Debian's own fields are the grammar; only `H` is drawn."""
+    """Resolve the `H` terms of a Debian field, which is otherwise already canonical."""
     return ",".join(drawn(unit, term, key) if is_spread(term) else term for term in part.split(","))
 
 
@@ -204,11 +205,13 @@ def _check_question(
     (_, day), (_, weekday) = parts[DAY.name], parts[WEEKDAY.name]
     if is_wanted and (day == "?") == (weekday == "?"):
         both = "both are '?'" if day == "?" else "neither it nor the day of week is '?'"
-        reason = f"{both}, and {dialect} wants exactly one of the two"
-        raise FieldError(DAY, reason, "'?' in the one that does not matter")
+        reason = f"{both}, but {dialect} requires '?' in exactly one of the two"
+        raise FieldError(DAY, reason, "'?' in the day field that should be ignored")
     numbers = weekday.partition("/")[0].partition("#")[0]
     if dialect is Dialect.DEBIAN and day == "?" and any(c.isdigit() for c in numbers):
-        reason = "'?' is Quartz's, whose weekdays run from 1 = Sunday; here 0 is Sunday"
+        reason = (
+            "'?' is Quartz syntax, where weekdays start at 1 = Sunday; in this dialect 0 is Sunday"
+        )
         raise FieldError(
             DAY, reason, "'*' and weekdays by name, such as MON-FRI, or dialect: quartz"
         )
@@ -218,13 +221,17 @@ def _check_quartz(unit: Unit, terms: Sequence[str]) -> None:
     for term in terms:
         span, slash, step = term.partition("/")
         if slash and span[-1:].isalpha():
-            reason = f"{term!r}: Quartz drops a step that follows a name"
+            reason = f"{term!r}: Quartz ignores a step that follows a name"
             raise FieldError(unit, reason, f"{span}, or the numbers: 2 is Monday, 1 is January")
         reach = unit.high - unit.low + (unit.low > 0)
         if slash and "-" not in span and step.isdigit() and int(step[:9]) > reach:
-            raise FieldError(unit, f"the step of {term!r} is beyond its field", f"at most {reach}")
+            raise FieldError(
+                unit, f"the step of {term!r} is larger than the field's range", f"at most {reach}"
+            )
     if unit.name == WEEKDAY.name and len(terms) > 1 and any("l" in t or "#" in t for t in terms):
-        raise FieldError(unit, "Quartz takes one L or # and nothing beside it", "two jobs")
+        raise FieldError(
+            unit, "Quartz allows only one L or # term, with no other terms beside it", "two jobs"
+        )
 
 
 def _field(dialect: Dialect, unit: Unit, part: str, key: str) -> str:
@@ -236,19 +243,22 @@ def _field(dialect: Dialect, unit: Unit, part: str, key: str) -> str:
         return "*"
     if grammar.is_quartz:
         _check_quartz(unit, terms)
-    told = [_term(dialect, unit, term, key) for term in terms]
-    if "*" in told:
+    translated = [_term(dialect, unit, term, key) for term in terms]
+    if "*" in translated:
         return "*"
-    # A leading star says "all" to Debian's rule of the two day fields; a stepped one is no such
-    # star to the others.
+    # Debian's rule for the two day fields treats any leading star as "all". The other dialects do
+    # not treat a star with a step that way.
     if dialect is not Dialect.DEBIAN and unit.name in (DAY.name, WEEKDAY.name):
-        whole = _CANONICAL[unit.name]
-        told = [term.replace("*", f"{whole.low}-{unit.high - _shift(unit)}") for term in told]
-    return ",".join(told)
+        canonical_unit = _CANONICAL[unit.name]
+        translated = [
+            term.replace("*", f"{canonical_unit.low}-{unit.high - _shift(unit)}")
+            for term in translated
+        ]
+    return ",".join(translated)
 
 
 def _shift(unit: Unit) -> int:
-    """How much larger the field's numbers are than those of `fields.py`."""
+    """Return how much larger a field's numbers are than those of the canonical grammar."""
     return unit.low if unit.name == WEEKDAY.name else 0
 
 
@@ -281,7 +291,7 @@ def _term(dialect: Dialect, unit: Unit, term: str, key: str) -> str:
 
 
 def _around(unit: Unit, low: int, high: int, step: int, shift: int) -> str:
-    """A range that goes around the end of its unit, and each step of it."""
+    """Expand a range that wraps around the end of its unit, applying its step."""
     size = unit.high - unit.low + 1
     if step == 1:
         spans: Sequence[tuple[int, int]] = ((low, unit.high), (unit.low, high))
@@ -291,14 +301,14 @@ def _around(unit: Unit, low: int, high: int, step: int, shift: int) -> str:
 
 
 def _special(dialect: Dialect, unit: Unit, term: str) -> str:
-    """An `L`, `W` or `#` term in the numbers of `fields.py`; empty where it is none."""
+    """Translate an `L`, `W` or `#` term into canonical numbers; return "" for other terms."""
     if not any(letter in term for letter in "lw#"):
         return ""
     if not GRAMMARS[dialect].has_special_days:
         return ""
     if unit.name == DAY.name:
-        known = (NEAREST, FROM_END, NEAREST_FROM_END)
-        return term.upper() if any(form.fullmatch(term) for form in known) else ""
+        forms = (NEAREST, FROM_END, NEAREST_FROM_END)
+        return term.upper() if any(form.fullmatch(term) for form in forms) else ""
     if match := NTH.fullmatch(term):
         return f"{parse_value(unit, match[1], term) - unit.low}#{match[2]}"
     if match := LAST_WEEKDAY.fullmatch(term):

@@ -1,4 +1,4 @@
-"""What an edit of a schedule does to the fires of the coming hours."""
+"""Computes how editing a schedule changes its fire times in the next 24 hours."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SPAN_US: Final = 24 * 3_600_000_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Effect:
-    """The fires that one schedule has in a span and the other has not, ascending."""
+    """The fire times that a schedule edit removes and adds within a period, ascending."""
 
     span_us: int
     removed: tuple[Instant, ...]
@@ -22,7 +22,7 @@ class Effect:
 
     @property
     def words(self) -> str:
-        """One sentence without a full stop.
+        """A one-sentence summary of the edit's effect, without a full stop.
 
         >>> Effect(span_us=SPAN_US, removed=(1, 2, 3), added=(5,)).words
         'Removes 3 and adds 1 fire time in the next 24h'
@@ -36,16 +36,18 @@ class Effect:
             if fires
         ]
         last = self.added or self.removed
-        words = f"{' and '.join(counts)} fire time{'s' if len(last) != 1 else ''} {ahead}"
-        return words[0].upper() + words[1:]
+        sentence = f"{' and '.join(counts)} fire time{'s' if len(last) != 1 else ''} {ahead}"
+        return sentence[0].upper() + sentence[1:]
 
 
 def effect_of(before: Schedule | None, after: Schedule | None, now_us: Instant) -> Effect:
-    """What becomes otherwise in the day after `now_us`; None for a schedule that does not fire."""
+    """Compare two schedules over the day after `now_us`. None is a schedule that never fires."""
     old, new = (
         schedule.between(now_us, now_us + SPAN_US) if schedule else []
         for schedule in (before, after)
     )
-    kept = set(old) & set(new)
-    removed, added = (tuple(fire for fire in fires if fire not in kept) for fires in (old, new))
+    unchanged = set(old) & set(new)
+    removed, added = (
+        tuple(fire for fire in fires if fire not in unchanged) for fires in (old, new)
+    )
     return Effect(span_us=SPAN_US, removed=removed, added=added)

@@ -1,8 +1,8 @@
-"""A schedule in words, for people who do not read cron.
+"""Describes a schedule in plain English, for users who do not read cron.
 
-Common forms become a sentence; what has none is told field by field, so that the words never say
-less or more than the schedule does. The words are those of the one grammar of `fields.py`, into
-which every dialect is told.
+Common forms become a sentence. Anything else is described field by field, so that the description
+never says less or more than the schedule does. Expressions in every dialect are first translated
+into the canonical grammar.
 """
 
 from __future__ import annotations
@@ -44,35 +44,35 @@ _WEEKDAYS: Final = (
     *("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"),
 )
 _NUMBERS: Final = ("first", "second", "third", "fourth", "fifth")
-_TIMES_MAX: Final = 6  # a longer list of clock times is not read by anybody
+_TIMES_MAX: Final = 6  # a longer list of clock times is unreadable
 
 
 class _When(NamedTuple):
-    """The time of day in words; `is_clock` if it reads "at 02:25", not "every 5 minutes"."""
+    """A phrase for the time of day. `is_clock` is true for "at 02:25", not "every 5 minutes"."""
 
     words: str
     is_clock: bool
 
 
 class _Which(NamedTuple):
-    """The days in words: to open a sentence ("every Monday") and to end one ("on Mondays")."""
+    """Phrases for the days, to open a sentence ("every Monday") or end one ("on Mondays")."""
 
     opening: str
     ending: str
 
 
 def explain(timing: Timing, key: str = "") -> str:
-    """Return one sentence, without a full stop, that says when the schedule fires.
-
-    Args:
-        timing: what was written.
-        key: the job's id, where there is one: what is drawn for it is told as it came out.
-
-    Raises:
-        InvalidDocument: as `schedule_of` does.
+    """Return one sentence, without a full stop, that says when a schedule fires.
 
     >>> explain(Timing(text="25 2 * * 1-5", timezone="Europe/Berlin"))
     'Every weekday at 02:25, Europe/Berlin'
+
+    Args:
+        timing: the schedule as the user wrote it.
+        key: the job's id, if there is one. Values derived from it, such as `H`, are shown resolved.
+
+    Raises:
+        InvalidDocument: the schedule is invalid, as in `schedule_of`.
     """
     schedule = schedule_of(timing, key)
     if is_reboot(timing.text):
@@ -103,12 +103,12 @@ def _phase(schedule: Every, key: str) -> str:
 
 
 def _bounds(timing: Timing) -> str:
-    words = ""
-    for word, instant in (("from", timing.starts_us), ("until", timing.ends_us)):
+    suffix = ""
+    for preposition, instant in (("from", timing.starts_us), ("until", timing.ends_us)):
         if instant is not None:
             moment = to_datetime(instant)
-            words += f", {word} {moment:%Y-%m-%d %H:%M:%S} UTC"
-    return words
+            suffix += f", {preposition} {moment:%Y-%m-%d %H:%M:%S} UTC"
+    return suffix
 
 
 def _cron(timing: Timing, key: str) -> str:
@@ -129,7 +129,7 @@ def _sentence(parts: list[str]) -> str:
         parts.insert(0, "0")
     second, minute, hour, day, month, weekday, *year = parts
     in_years = f" in {_join(_spans(values_of(parse_set(YEAR, year[0]))))}" if year else ""
-    when = _when(
+    time_phrase = _when(
         values_of(parse_set(SECOND, second)),
         values_of(parse_set(MINUTE, minute)),
         values_of(parse_set(HOUR, hour)),
@@ -143,18 +143,18 @@ def _sentence(parts: list[str]) -> str:
             days = f"{dates}, if that is {_alternatives(weekdays)},"
         else:
             days = f"{dates} and {weekdays.ending}"
-        which = _Which(days, days)
+        day_phrase = _Which(days, days)
     elif dates:
-        which = _Which(dates, dates)
+        day_phrase = _Which(dates, dates)
     elif weekdays:
-        which = weekdays
+        day_phrase = weekdays
     else:
-        which = _Which("every day", "")
+        day_phrase = _Which("every day", "")
     if dates and len(months) != 12 and not weekdays and day.isdigit():
-        in_months = ""  # the date has named them
-    if when.is_clock:
-        return f"{which.opening}{in_months}{in_years} {when.words}"
-    return " ".join(filter(None, [when.words, which.ending])) + in_months + in_years
+        in_months = ""  # the date already names the months
+    if time_phrase.is_clock:
+        return f"{day_phrase.opening}{in_months}{in_years} {time_phrase.words}"
+    return " ".join(filter(None, [time_phrase.words, day_phrase.ending])) + in_months + in_years
 
 
 def _when(seconds: list[int], minutes: list[int], hours: list[int]) -> _When:
@@ -167,11 +167,11 @@ def _when(seconds: list[int], minutes: list[int], hours: list[int]) -> _When:
             for s in seconds
         ]
         return _When(f"at {_join(times)}", True)
-    words = _minutes_and_hours(minutes, hours)
+    phrase = _minutes_and_hours(minutes, hours)
     if seconds == [0]:
-        return _When(words, False)
+        return _When(phrase, False)
     if len(seconds) == 1:
-        return _When(f"{words}, at second {seconds[0]}", False)
+        return _When(f"{phrase}, at second {seconds[0]}", False)
     step = _step(seconds, 60)
     each_second = f"every {step} seconds" if step else f"at {_counted('second', seconds)} of"
     if len(seconds) == 60:
@@ -179,7 +179,7 @@ def _when(seconds: list[int], minutes: list[int], hours: list[int]) -> _When:
     if len(minutes) == 60 and len(hours) == 24 and (step or len(seconds) == 60):
         return _When(each_second, False)
     each_second = each_second.removesuffix(" of")
-    return _When(f"{each_second} of {words.removeprefix('at ')}", False)
+    return _When(f"{each_second} of {phrase.removeprefix('at ')}", False)
 
 
 def _minutes_and_hours(minutes: list[int], hours: list[int]) -> str:
@@ -233,13 +233,13 @@ def _dates(text: str, months: list[int]) -> str:
             special.append(_from_end(int(match[1] or 0)))
         else:
             plain.append(term)
-    words = []
+    phrases = []
     if plain:
         values = values_of(parse_set(DAY, ",".join(plain)))
         if len(values) == 31:
             return ""
-        words.append(_counted("day", values))
-    return f"on {_join([*words, *special])} of the month"
+        phrases.append(_counted("day", values))
+    return f"on {_join([*phrases, *special])} of the month"
 
 
 def _weekdays(text: str) -> _Which | None:
@@ -260,11 +260,11 @@ def _weekdays(text: str) -> _Which | None:
         if len(days) == 7:
             return None
     if special:
-        words = _join([*(f"each {_WEEKDAYS[day]}" for day in days), *special])
-        return _Which(f"on {words} of the month", f"on {words} of the month")
+        phrase = _join([*(f"each {_WEEKDAYS[day]}" for day in days), *special])
+        return _Which(f"on {phrase} of the month", f"on {phrase} of the month")
     if days == [1, 2, 3, 4, 5]:
         return _Which("every weekday", "on weekdays")
-    days.sort(key=lambda day: (day - 1) % 7)  # read from Monday on
+    days.sort(key=lambda day: (day - 1) % 7)  # list the days starting from Monday
     names = [_WEEKDAYS[day] for day in days]
     return _Which(f"every {_join(names)}", f"on {_join([f'{name}s' for name in names])}")
 
@@ -284,17 +284,17 @@ def _from_end(before: int) -> str:
 
 
 def _by_field(fields: Sequence[tuple[Unit, str]]) -> str:
-    words = []
+    phrases = []
     for unit, part in fields:
         if part in ("*", "?") or (unit is SECOND and part == "0"):
             continue
         spread = " (drawn for each job)" if has_spread(part) else ""
-        words.append(f"{unit.name} {part.upper()}{spread}")
-    return f"at {_join(words)}"
+        phrases.append(f"{unit.name} {part.upper()}{spread}")
+    return f"at {_join(phrases)}"
 
 
 def _spans(values: list[int]) -> list[str]:
-    """Numbers as words, what follows each other as one: 2026, 2028 to 2030."""
+    """Format numbers, joining consecutive ones into ranges: 2026, 2028 to 2030."""
     spans: list[list[int]] = []
     for value in values:
         if spans and value == spans[-1][-1] + 1:
@@ -309,7 +309,7 @@ def _weekday(text: str) -> str:
 
 
 def _step(values: list[int], size: int) -> int:
-    """Return n if the values are every n-th of `size` from 0 on, evenly around; otherwise 0."""
+    """Return n if the values are 0, n, 2n, ... and n divides `size` evenly; otherwise 0."""
     if len(values) < 2 or values[0] != 0 or size % values[1]:
         return 0
     step = values[1]
@@ -324,10 +324,10 @@ def _counted(noun: str, values: list[int]) -> str:
     return f"{noun}s {_join([str(value) for value in values])}"
 
 
-def _join(words: Sequence[str]) -> str:
-    if len(words) < 2:
-        return "".join(words)
-    return f"{', '.join(words[:-1])} and {words[-1]}"
+def _join(phrases: Sequence[str]) -> str:
+    if len(phrases) < 2:
+        return "".join(phrases)
+    return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
 
 
 def _ordinal(number: int) -> str:
@@ -337,12 +337,12 @@ def _ordinal(number: int) -> str:
 
 
 def _duration(duration_us: int) -> str:
-    words = []
+    phrases = []
     for noun, size in (("hour", 3_600_000_000), ("minute", 60_000_000), ("second", 1_000_000)):
         count, duration_us = divmod(duration_us, size)
         if count:
-            words.append(f"{count} {noun}{'s' if count > 1 else ''}")
+            phrases.append(f"{count} {noun}{'s' if count > 1 else ''}")
     if duration_us:
-        words.append(f"{duration_us / 1000:g} milliseconds")
-    joined = _join(words)
-    return joined.removeprefix("1 ") if len(words) == 1 else joined
+        phrases.append(f"{duration_us / 1000:g} milliseconds")
+    joined = _join(phrases)
+    return joined.removeprefix("1 ") if len(phrases) == 1 else joined

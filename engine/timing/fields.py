@@ -1,9 +1,9 @@
-"""The grammar of cron expressions: text to bit sets, faithful to Debian's cron.
+"""Parses cron expressions into bit sets, exactly as Debian's cron interprets them.
 
-A field becomes an int with one bit per value. What Debian does not have (a field of seconds or of
-years, `L`, `W`, `#`) is added where Debian would refuse the text or drop part of it; the page
-`docs/reference/schedules.md` lists every difference. What other crons write is told in this
-grammar by `dialects.py`. What to read next: `cron.py`.
+Each field becomes an int with one bit per value. Extensions that Debian lacks (a seconds or year
+field, `L`, `W`, `#`) only apply where Debian would refuse the text or ignore part of it. The
+schedule reference in the manual lists every difference. Other cron dialects are translated into
+this grammar first.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from engine.timing.months import KINDS, kind_shape
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """One field of the grammar: its name, its lowest and highest value, words for values."""
+    """One field of a cron expression: its name, its range, and the names of its values."""
 
     name: str
     low: int
@@ -57,11 +57,11 @@ FROM_END: Final = re.compile(r"l(?:-(\d{1,2}))?")
 NEAREST_FROM_END: Final = re.compile(r"l(?:-(\d{1,2}))?w")
 
 Pick = Callable[[int, int], int]
-"""From the length of a month and the weekday of its first, the bits of the days meant."""
+"""A function from a month's length and first weekday to the bit set of matching days."""
 
 
 class FieldError(ValueError):
-    """A field says something that is not in the grammar."""
+    """A field of a cron expression is invalid."""
 
     def __init__(self, unit: Unit, reason: str, hint: str = ""):
         self.unit = unit
@@ -72,16 +72,17 @@ class FieldError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """A parsed cron expression. Bit n of a set stands for value n, unless said otherwise.
+    """A parsed cron expression. Unless noted otherwise, bit n of a set stands for value n.
 
     Attributes:
-        seconds: 0 to 59; bit 0 alone in the five-field form.
-        minutes, hours: 0 to 59, 0 to 23.
+        seconds: 0 to 59. In the five-field form, only bit 0 is set.
+        minutes: 0 to 59.
+        hours: 0 to 23.
         months: bit 0 is January.
-        days: for each kind of month (see `months.py`), bit 0 is the first.
-        is_fixed: neither the minute nor the hour begins with `*`, which decides how a change of
-            the zone's offset is treated.
-        years: the years meant, ascending; None where all are.
+        days: one set for each kind of month (see `kind_shape`). Bit 0 is the first day.
+        is_fixed: neither the minute nor the hour begins with `*`. This decides how daylight saving
+            changes are handled.
+        years: the matching years, ascending, or None for all years.
     """
 
     seconds: int
@@ -94,15 +95,15 @@ class Fields:
 
 
 def parse_fields(text: str) -> Fields:
-    """Return the bit sets of an expression.
+    """Parse a cron expression into bit sets.
 
     Args:
-        text: minute, hour, day of month, month and day of week; six fields have the seconds
-            first, and seven the year last as well.
+        text: minute, hour, day of month, month and day of week. With six fields, the seconds come
+            first. With seven, the year also comes last.
 
     Raises:
-        FieldError: a field is not in the grammar.
-        ValueError: there are not five to seven fields.
+        FieldError: a field is invalid.
+        ValueError: the expression does not have five to seven fields.
     """
     parts = text.lower().split()
     if not 5 <= len(parts) <= len(FIELDS):
@@ -135,10 +136,10 @@ def parse_fields(text: str) -> Fields:
 
 
 def parse_set(unit: Unit, text: str) -> int:
-    """Return the bits of a field without `L`, `W` and `#`; bit n stands for value n.
+    """Parse a cron field without `L`, `W` or `#` into a set in which bit n means value n.
 
     Raises:
-        FieldError: the text is not in the grammar.
+        FieldError: the field is invalid.
     """
     bits = 0
     for term in text.split(","):
@@ -147,7 +148,7 @@ def parse_set(unit: Unit, text: str) -> int:
 
 
 def values_of(bits: int) -> list[int]:
-    """The values of a set, ascending.
+    """Return the values in a bit set, ascending.
 
     >>> values_of(0b100101)
     [0, 2, 5]
@@ -156,10 +157,10 @@ def values_of(bits: int) -> list[int]:
 
 
 def parse_step(unit: Unit, term: str, text: str) -> int:
-    """The number after the slash of a term.
+    """Parse the step of a cron term, which is the number after the slash.
 
     Raises:
-        FieldError: it is no number, or zero.
+        FieldError: the step is not a number, or is zero.
     """
     if not (text.isascii() and text.isdigit()):
         reason = f"the step of {term!r} is not a number"
@@ -191,17 +192,18 @@ def _term(unit: Unit, term: str) -> int:
 
 
 def backwards(unit: Unit, span: str) -> FieldError:
-    """What is wrong with a range whose end comes before its start, and how to write it."""
+    """Return the error for a range that ends before it starts, with a corrected form."""
     first, _, last = span.partition("-")
     hint = f"{first}-{unit.high},{unit.low}-{last}"
-    return FieldError(unit, f"{span!r} runs backwards", hint)
+    return FieldError(unit, f"the range {span!r} runs backwards", hint)
 
 
 def parse_value(unit: Unit, text: str, term: str) -> int:
-    """A number or a word of a field.
+    """Parse one value of a cron field: a number or a name such as `mon`.
 
     Raises:
-        FieldError: it is neither, or out of range; `term` is what surrounds it.
+        FieldError: the value is neither, or is out of range. The message quotes the enclosing
+            `term`.
     """
     if text.isascii() and text.isdigit():
         value = int(text[:9])
@@ -211,15 +213,19 @@ def parse_value(unit: Unit, text: str, term: str) -> int:
         raise FieldError(unit, reason, f"a number from {unit.low} to {unit.high}")
     if text in unit.words:
         return unit.words.index(text) + unit.low
-    where = f" in {term!r}" if term != text else ""
+    in_term = f" in {term!r}" if term != text else ""
     if text == "?":
-        raise FieldError(unit, "'?' is not in Debian's grammar", "'*' for every value")
+        raise FieldError(unit, "'?' is not supported by Debian's cron", "'*' for every value")
     if "~" in text:
-        hint = "H(15-45), which is drawn once for the job"
-        raise FieldError(unit, f"{term!r} is a random value of cronie and OpenBSD", hint)
+        hint = "H(15-45), which picks one fixed value for each job"
+        raise FieldError(
+            unit,
+            f"{term!r} is the random-value syntax of cronie and OpenBSD, which is not supported",
+            hint,
+        )
     names = f", {unit.words[0].upper()}-{unit.words[-1].upper()}" if unit.words else ""
     hint = f"{unit.low}-{unit.high}{names}, *, lists a,b, ranges a-b and steps */n"
-    raise FieldError(unit, f"{text!r}{where} is not a value" if text else f"empty{where}", hint)
+    raise FieldError(unit, f"{text!r}{in_term} is not a value" if text else f"empty{in_term}", hint)
 
 
 def _day_of_month(text: str) -> tuple[int, list[Pick]]:
@@ -238,7 +244,7 @@ def _day_of_month(text: str) -> tuple[int, list[Pick]]:
 
 
 def _day_of_week(text: str) -> tuple[int, list[Pick]]:
-    """Return the weekdays spread over six weeks from a Sunday, and what depends on the month."""
+    """Parse the day-of-week field into bits for six weeks from a Sunday, and `L`/`#` terms."""
     bits = 0
     picks: list[Pick] = []
     for term in text.split(","):
@@ -282,7 +288,11 @@ def _nearest_working_day(day: int) -> Pick:
 
 def _nth(weekday: int, number: int, term: str) -> Pick:
     if not 1 <= number <= 5:
-        raise FieldError(WEEKDAY, f"{term!r}: a month has a first to a fifth of a weekday", "1-5")
+        raise FieldError(
+            WEEKDAY,
+            f"{term!r}: only the first to fifth occurrence of a weekday in a month can be selected",
+            "1-5",
+        )
     return lambda _, first: 1 << (weekday - first) % 7 + 7 * (number - 1)
 
 

@@ -1,4 +1,4 @@
-"""How far apart the fires of a schedule are at the least. Pure; the same answer on every node."""
+"""Computes the shortest interval between a schedule's fire times, equally on every node."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from engine.timing.cron import Cron
 from engine.timing.schedule import Every, Schedule, Within
 from engine.timing.union import CronUnion
 
-_MONDAY_US: Final = 1_767_571_200_000_000  # 2026-01-05, far from changes of offset
+_MONDAY_US: Final = 1_767_571_200_000_000  # 2026-01-05, far from daylight saving changes
 _WEEK_US: Final = 8 * 86_400_000_000
 _YEARS_US: Final = 5 * 366 * 86_400_000_000
 _FIRES: Final = 1_500  # a whole day of minutes
@@ -19,13 +19,15 @@ _RARE_FIRES: Final = 24
 
 
 def shortest_interval(schedule: Schedule) -> Instant | None:
-    """The shortest time between two fires in an ordinary week, or of rare ones in five years.
+    """Return the shortest time between two fire times of a schedule.
 
-    Returns:
-        Microseconds; None where fires do not repeat, as of `@at`.
+    An ordinary week is examined, or five years if the schedule fires rarely.
 
     >>> shortest_interval(Every(90_000_000))
     90000000
+
+    Returns:
+        The interval in microseconds, or None if the schedule does not repeat, as with `@at`.
     """
     if isinstance(schedule, Within):
         return shortest_interval(schedule.schedule)

@@ -1,8 +1,8 @@
-"""What the clocks of a zone show: which moments belong to a day, and when a time is first shown.
+"""Converts between instants and the wall-clock times and days of a time zone.
 
-Instants are microseconds UTC. A *wall* is what a clock shows, in microseconds since
-1970-01-01 00:00 of that clock; its day is its 86,400-second part, counted from 1970-01-01. Nothing
-here assumes that a day is one piece: where the clocks go back over midnight it is two.
+Instants are microseconds UTC. A *wall* is a wall-clock time, in microseconds since 1970-01-01 00:00
+on that clock. Its day is the number of whole 86,400-second periods since then. A day is not assumed
+to be contiguous: if the clocks go back across midnight, it has two parts.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from engine.timing.zones import Zone
 
 DAY_US: Final = 86_400 * SECOND_US
 _DAY: Final = 86_400
-_MARGIN: Final = 2 * _DAY  # no clock is further from UTC than that
+_MARGIN: Final = 2 * _DAY  # no time zone is further from UTC than this
 
 
 def wall_at(zone: Zone, instant: Instant) -> int:
-    """The wall that the zone's clocks show at an instant."""
+    """Return the wall-clock time in a time zone at an instant."""
     return instant + zone.offset_at(instant // SECOND_US) * SECOND_US
 
 
 def day_at(zone: Zone, instant: Instant) -> int:
-    """The day that the zone's clocks show at an instant.
+    """Return the local day in a time zone at an instant, counted from 1970-01-01.
 
     >>> from engine.timing.zones import find_zone
     >>> day_at(find_zone("Asia/Tokyo"), 15 * 3600 * SECOND_US)
@@ -38,9 +38,9 @@ def day_at(zone: Zone, instant: Instant) -> int:
 
 
 def highest_wall(zone: Zone, instant: Instant) -> int:
-    """The highest wall that the clocks have shown up to an instant, it included.
+    """Return the highest wall-clock time that a zone has shown up to and including an instant.
 
-    So `landing(zone, wall) > instant` exactly where `wall > highest_wall(zone, instant)`.
+    As a result, `landing(zone, wall) > instant` exactly if `wall > highest_wall(zone, instant)`.
     """
     second = instant // SECOND_US
     table = zone.grow(second)
@@ -53,23 +53,26 @@ def highest_wall(zone: Zone, instant: Instant) -> int:
 
 
 def landing(zone: Zone, wall: int) -> Instant:
-    """The first instant at which the clocks show `wall`, or the end of the gap that it is in."""
-    second, rest = divmod(wall, SECOND_US)
-    found = zone.instant_at(second)
-    is_shown = found + zone.offset_at(found) == second
-    return found * SECOND_US + (rest if is_shown else 0)
+    """Return the first instant at which a zone's clocks show `wall`.
+
+    If the clocks skip that time, return the end of the gap.
+    """
+    second, fraction_us = divmod(wall, SECOND_US)
+    instant_s = zone.instant_at(second)
+    is_shown = instant_s + zone.offset_at(instant_s) == second
+    return instant_s * SECOND_US + (fraction_us if is_shown else 0)
 
 
 def shown(zone: Zone, low: int, high: int) -> Iterator[tuple[Instant, Instant, int]]:
-    """When the clocks show a wall of low <= wall < high.
+    """Yield the periods in which a zone's clocks show a time with low <= wall < high.
 
     Yields:
-        From an instant (included) to another (excluded), and what to add to get the wall.
+        The inclusive start, the exclusive end, and the offset to add to get the wall-clock time.
     """
     table = zone.grow(high // SECOND_US + _MARGIN)
     segment = bisect_right(table.starts, low // SECOND_US - _MARGIN) - 1
     while segment < len(table.offsets):
-        opening, closing = (at * SECOND_US for at in table.starts[segment : segment + 2])
+        opening, closing = (start_s * SECOND_US for start_s in table.starts[segment : segment + 2])
         if opening > high + _MARGIN * SECOND_US:
             return
         offset = table.offsets[segment] * SECOND_US
@@ -80,11 +83,15 @@ def shown(zone: Zone, low: int, high: int) -> Iterator[tuple[Instant, Instant, i
 
 
 def segment_at(zone: Zone, instant: Instant) -> tuple[Instant, Instant, int]:
-    """A stretch of one offset around an instant: from, to (excluded), what to add for the wall."""
+    """Return the period with a constant UTC offset around an instant.
+
+    The tuple has the start, the exclusive end, and the offset to add to get the wall-clock time.
+    """
     second = instant // SECOND_US
     table = zone.grow(second)
     segment = bisect_right(table.starts, second) - 1
-    # What is not sampled yet may hold another change: the stretch ends where the table does.
+    # The time beyond the sampled table may contain another change, so the period ends with the
+    # table.
     closing = min(table.starts[segment + 1], table.until)
     return (
         table.starts[segment] * SECOND_US,
@@ -94,23 +101,23 @@ def segment_at(zone: Zone, instant: Instant) -> tuple[Instant, Instant, int]:
 
 
 def gaps_over_midnight(zone: Zone, low: Instant, high: Instant) -> Iterator[Instant]:
-    """The moments of low <= t <= high at which the clocks jump from one day into a later one."""
+    """Yield the instants low <= t <= high at which a zone's clocks jump into a later day."""
     table = zone.grow(high // SECOND_US)
     segment = bisect_right(table.starts, low // SECOND_US - 1)
-    while segment < len(table.offsets) and (at := table.starts[segment]) * SECOND_US <= high:
+    while segment < len(table.offsets) and (change_s := table.starts[segment]) * SECOND_US <= high:
         before, after = table.offsets[segment - 1 : segment + 1]
-        if (at + before) // _DAY < (at + after) // _DAY:
-            yield at * SECOND_US
+        if (change_s + before) // _DAY < (change_s + after) // _DAY:
+            yield change_s * SECOND_US
         segment += 1
 
 
 @lru_cache(1024)
 def missing_days(zone: Zone) -> frozenset[int]:
-    """The days that the zone's clocks never show, such as 2011-12-30 in Samoa."""
+    """Return the days that a time zone skipped entirely, such as 2011-12-30 in Samoa."""
     table = zone.table
     jumps = zip(table.starts[1:], pairwise(table.offsets), strict=False)
     return frozenset(
         day
-        for at, (before, after) in jumps
-        for day in range(-(-(at + before) // _DAY), (at + after) // _DAY)
+        for change_s, (before, after) in jumps
+        for day in range(-(-(change_s + before) // _DAY), (change_s + after) // _DAY)
     )

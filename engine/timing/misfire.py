@@ -1,7 +1,7 @@
-"""What becomes of fires that nobody made while the cluster had no leader or a job was late.
+"""Decides what happens to fire times that were missed, such as while there was no leader.
 
-Pure: a schedule, a span of time and a policy in, the fires to make and the fires to skip out.
-Skipped fires are reported as a span and a count, never dropped in silence.
+A pure function takes a schedule, a period and a policy, and returns the fire times to run and those
+to skip. Skipped fire times are reported as a range and a count, and never dropped silently.
 """
 
 from __future__ import annotations
@@ -20,14 +20,15 @@ RUN_COUNT_MAX: Final = 1_000
 
 @dataclass(frozen=True, slots=True)
 class Missed:
-    """The fires of a gap, divided.
+    """The fire times in a gap, divided into those to run and those to skip.
 
     Attributes:
-        run: fires to make now, ascending: what the policy makes up for, then what is on time.
-        skipped: how many fires are not made; all of them are earlier than any of `run`.
-        skipped_from: the first skipped fire, or None.
-        skipped_to: the last skipped fire, or None.
-        next_fire: the first fire after the gap, or None when there is none.
+        run: the fire times to run now, ascending: first the late ones that the policy catches up
+            on, then those that are on time.
+        skipped: the number of skipped fire times. All of them are earlier than those in `run`.
+        skipped_from: the first skipped fire time, or None.
+        skipped_to: the last skipped fire time, or None.
+        next_fire: the first fire time after the gap, or None if there is none.
     """
 
     run: tuple[Instant, ...]
@@ -45,20 +46,20 @@ def split_missed(
     limit: int = RUN_COUNT_MAX,
     grace_us: int = ON_TIME_US,
 ) -> Missed:
-    """Return which fires from `first_missed` to `now` are made and which are skipped.
+    """Decide which fire times from `first_missed` to `now` run and which are skipped.
 
-    A fire no older than `grace_us` is on time: it is made under any policy. Of the older ones
-    `ignore` makes none, `execute_one` the latest, `execute_all` the latest `limit`.
+    A fire time no older than `grace_us` is on time, and runs under any policy. Of the older ones,
+    `ignore` runs none, `execute_one` the latest, and `execute_all` the latest `limit`.
 
     Args:
         schedule: the job's schedule.
-        first_missed: the first fire not yet made, microseconds UTC; an instant at or before it
-            does as well.
-        now: microseconds UTC; a fire at `now` is part of the gap.
+        first_missed: the first fire time that has not run, in microseconds UTC. An earlier instant
+            also works.
+        now: the current time in microseconds UTC. A fire time at `now` is part of the gap.
         policy: the job's `missed_run_policy`.
-        limit: the most late fires that `execute_all` makes up for, at least 1.
-        grace_us: the age, in microseconds, up to which a fire is on time; a negative one says
-            that none is.
+        limit: the maximum number of late fire times that `execute_all` runs; at least 1.
+        grace_us: the age, in microseconds, up to which a fire time is on time. If negative, none
+            is.
     """
     start = first_missed - 1
     late_end = max(start, min(now, now - grace_us - 1))
@@ -77,10 +78,10 @@ def split_missed(
 
 
 def _latest(schedule: Schedule, start: Instant, end: Instant, count: int) -> list[Instant]:
-    """The last `count` fires with start < t <= end, ascending."""
-    found: list[Instant] = []
+    """Return the last `count` fire times t with start < t <= end, ascending."""
+    fires: list[Instant] = []
     fire = schedule.last_before(end + 1)
-    while fire is not None and fire > start and len(found) < count:
-        found.append(fire)
+    while fire is not None and fire > start and len(fires) < count:
+        fires.append(fire)
         fire = schedule.last_before(fire)
-    return found[::-1]
+    return fires[::-1]

@@ -1,7 +1,7 @@
-"""A moment as people write it: "02:00", "yesterday 02:00", "25 Nov 14:30", "2 h ago".
+"""Parses times as users write them: "02:00", "yesterday 02:00", "25 Nov 14:30", "2 h ago".
 
-Every form in which Chronos shows a time is read back to the same moment, on the clock that it was
-shown by.
+Every format in which Chronos displays a time parses back to the same instant, in the time zone in
+which it was displayed.
 """
 
 from __future__ import annotations
@@ -43,31 +43,33 @@ _WRITTEN: Final = re.compile(
 
 
 def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "moment") -> Instant:
-    """The instant that a person means.
+    """Parse a human-written time into an instant.
 
-    A time alone is today's, a weekday the latest of its name, a day without a year the latest such
-    day, and a day alone its midnight. In the hour that a zone repeats in autumn the first one is
-    meant, unless the text names the other, as in "02:30 CET".
-
-    Args:
-        text: what was written.
-        zone: IANA name of the zone whose clock is meant, unless the text says; None is the
-            machine's own.
-        now_us: the present, microseconds UTC.
-        field: what a fault names.
-
-    Raises:
-        InvalidDocument: it is no moment.
+    A time without a date means today. A weekday, or a date without a year, means the most recent
+    such day. A date without a time means midnight. In the hour that repeats when daylight saving
+    time ends, the first occurrence is used unless the text names the other, as in "02:30 CET".
 
     >>> from engine.core.clock import rfc3339
     >>> now = 1_795_617_000_000_000  # 2026-11-25T14:30:00Z
     >>> rfc3339(parse_moment("yesterday 02:00", "Europe/Berlin", now))
     '2026-11-24T01:00:00Z'
+
+    Args:
+        text: the user's input.
+        zone: the IANA name of the time zone to use if the text names none. None means the machine's
+            zone.
+        now_us: the current time, in microseconds UTC.
+        field: the field name to report in an error.
+
+    Raises:
+        InvalidDocument: the text is not a valid time.
     """
-    words = " ".join(text.split())
+    normalized = " ".join(text.split())
     try:
-        here = ZoneInfo(zone) if zone else None
-        return from_datetime(_exact(words) or _away(words, now_us) or _written(words, here, now_us))
+        tz = ZoneInfo(zone) if zone else None
+        return from_datetime(
+            _exact(normalized) or _away(normalized, now_us) or _written(normalized, tz, now_us)
+        )
     except _Contradiction as error:
         reason = str(error)
     except (ValueError, OverflowError, ZoneInfoNotFoundError):
@@ -76,60 +78,62 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
 
 
 class _Contradiction(ValueError):
-    """A time that says two things."""
+    """Raised when the parts of a written time contradict each other."""
 
 
-def _exact(words: str) -> datetime | None:
-    """RFC 3339, with its offset."""
+def _exact(text: str) -> datetime | None:
+    """Parse an RFC 3339 time with a UTC offset, or return None."""
     try:
-        found = datetime.fromisoformat(words)
+        moment = datetime.fromisoformat(text)
     except ValueError:
         return None
-    return found if found.tzinfo else None
+    return moment if moment.tzinfo else None
 
 
-def _away(words: str, now_us: Instant) -> datetime | None:
-    """So long before or after now."""
+def _away(text: str, now_us: Instant) -> datetime | None:
+    """Parse a time relative to now, such as "2 h ago" or "in 5 min", or return None."""
     now = to_datetime(now_us)
-    if words.lower() == "now":
+    if text.lower() == "now":
         return now
-    found = _AWAY.fullmatch(words)
-    if found is None or bool(found["ahead"]) == bool(found["past"]):
+    match = _AWAY.fullmatch(text)
+    if match is None or bool(match["ahead"]) == bool(match["past"]):
         return None
-    span = timedelta(seconds=int(found["count"]) * _UNITS[found["unit"][0].lower()])
-    return now + span if found["ahead"] else now - span
+    span = timedelta(seconds=int(match["count"]) * _UNITS[match["unit"][0].lower()])
+    return now + span if match["ahead"] else now - span
 
 
-def _written(words: str, here: tzinfo | None, now_us: Instant) -> datetime:
-    """A day, a time, or both, perhaps with the zone that it was shown in."""
-    found = _WRITTEN.fullmatch(words)
-    if found is None or not words:
-        raise ValueError(words)
-    name = found["zone"] or ""
+def _written(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
+    """Parse a day, a time or both, with an optional time zone."""
+    match = _WRITTEN.fullmatch(text)
+    if match is None or not text:
+        raise ValueError(text)
+    name = match["zone"] or ""
     if "/" in name or name.upper() in ("UTC", "GMT"):
-        here, name = ZoneInfo(name), ""
-    day = _day(found, to_datetime(now_us).astimezone(here).date())
-    at = time.fromisoformat(f"{found['hour']:0>2}:{found['rest']}") if found["hour"] else time()
-    # Only its name tells the second hour of autumn from the first.
+        tz, name = ZoneInfo(name), ""
+    day = _day(match, to_datetime(now_us).astimezone(tz).date())
+    time_of_day = (
+        time.fromisoformat(f"{match['hour']:0>2}:{match['rest']}") if match["hour"] else time()
+    )
+    # Only the zone's abbreviation distinguishes the two occurrences of a repeated hour.
     for fold in (0, 1):
-        local = datetime.combine(day, at).replace(tzinfo=here, fold=fold).astimezone(here)
+        local = datetime.combine(day, time_of_day).replace(tzinfo=tz, fold=fold).astimezone(tz)
         if not name or f"{local:%Z}".upper() == name.upper():
             return local.astimezone(UTC)
-    raise _Contradiction(f"{name} is not what clocks there say at that time")
+    raise _Contradiction(f"{name} is not the time zone's abbreviation at that time")
 
 
-def _day(found: re.Match[str], today: date) -> date:
-    if found["named"]:
-        return today + timedelta(days=_NAMED[found["named"].lower()])
-    if found["iso"]:
-        return date.fromisoformat(found["iso"])
-    weekday = _WEEKDAYS.index(found["weekday"][:3].lower()) if found["weekday"] else None
-    number, month = found["day"] or found["day_after"], found["month"] or found["month_first"]
+def _day(match: re.Match[str], today: date) -> date:
+    if match["named"]:
+        return today + timedelta(days=_NAMED[match["named"].lower()])
+    if match["iso"]:
+        return date.fromisoformat(match["iso"])
+    weekday = _WEEKDAYS.index(match["weekday"][:3].lower()) if match["weekday"] else None
+    number, month = match["day"] or match["day_after"], match["month"] or match["month_first"]
     if number is None:
         return today if weekday is None else today - timedelta((today.weekday() - weekday) % 7)
-    place = _MONTHS.index(month[:3].lower()) + 1
-    day = date(int(found["year"] or today.year), place, int(number))
-    if day > today and not found["year"]:
+    month_number = _MONTHS.index(month[:3].lower()) + 1
+    day = date(int(match["year"] or today.year), month_number, int(number))
+    if day > today and not match["year"]:
         day = day.replace(year=day.year - 1)
     if weekday not in (None, day.weekday()):
         raise _Contradiction(f"{day} is a {day:%A}")

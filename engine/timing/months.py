@@ -1,7 +1,7 @@
-"""The months of the Gregorian calendar as tables over one cycle of 400 years.
+"""Lookup tables for the months of the Gregorian calendar over one 400-year cycle.
 
-The calendar repeats, weekdays included, after 146,097 days; so 4,800 months from 1970 on stand
-for every month there is. Days are counted from 1970-01-01, weekdays from Sunday = 0.
+The calendar, including its weekdays, repeats after 146,097 days, so the 4,800 months from 1970 on
+represent every month. Days are counted from 1970-01-01, and weekdays from Sunday = 0.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Final
 
 DAYS_A_CYCLE: Final = 146_097
 MONTHS_A_CYCLE: Final = 4_800
-KINDS: Final = 28  # four lengths times seven weekdays of the first: all that a month can look like
+KINDS: Final = 28  # all possible kinds of month: four lengths times seven starting weekdays
 MONTH_LENGTHS: Final = (31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 _THURSDAY: Final = 4  # the weekday of 1970-01-01
 
@@ -32,19 +32,19 @@ def _tables() -> tuple[tuple[int, ...], tuple[int, ...]]:
 
 
 FIRST_DAYS, MONTH_KINDS = _tables()
-"""The first day of each month of the cycle (and of the one after it); each month's kind."""
+"""The first day of each month of the cycle and of the month after it; each month's kind."""
 
 
 def kind_shape(kind: int) -> tuple[int, int]:
-    """Return the length in days and the weekday of the first (Sunday 0) of a kind of month."""
+    """Return the length in days and the starting weekday (Sunday = 0) of a kind of month."""
     return 28 + kind // 7, kind % 7
 
 
 def locate(day: int) -> tuple[int, int]:
-    """Return the month index in the cycle and the first day of the cycle that holds `day`.
+    """Return a day's month index within its 400-year cycle, and that cycle's first day.
 
     >>> locate(0), locate(31), locate(-1)
     ((0, 0), (1, 0), (4799, -146097))
     """
-    cycle, rest = divmod(day, DAYS_A_CYCLE)
-    return bisect_right(FIRST_DAYS, rest) - 1, cycle * DAYS_A_CYCLE
+    cycle, day_in_cycle = divmod(day, DAYS_A_CYCLE)
+    return bisect_right(FIRST_DAYS, day_in_cycle) - 1, cycle * DAYS_A_CYCLE

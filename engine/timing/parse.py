@@ -1,4 +1,4 @@
-"""From what people write to a schedule: the text, its dialect, its zone and its bounds."""
+"""Parses a job's schedule text, dialect, time zone and bounds into a `Schedule`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from engine.timing.zones import Zone, find_zone
 
 TEXT_LENGTH_MAX: Final = 1_000
 MANUALLY: Final = "@manually"
-"""The schedule of what runs only when it is asked to."""
+"""The schedule of a job that only runs on request."""
 REBOOT: Final = "@reboot"
 """The schedule of a job that runs when the cluster starts. It has no fire times of its own."""
 CACHE_SIZE: Final = 65_536
@@ -38,17 +38,17 @@ _RATE: Final = re.compile(r"([1-9]\d{0,5}) (minute|hour|day)(s?)")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Timing:
-    """Everything that decides when a job fires, apart from its id.
+    """All the settings that determine when a job fires, apart from its id.
 
     Attributes:
-        text: the schedule: a cron expression of the dialect; a descriptor such as `@daily`;
-            `@every 90s`; `@at 2027-01-01T09:00:00Z`; `@manually`; `@reboot`. Several cron
-            expressions and descriptors are separated by semicolons.
-        timezone: an IANA name; cron expressions and descriptors follow its wall clock.
-        dialect: whose cron the expression is written for.
-        dst: what becomes of fires where the zone's clocks change.
-        starts_us: nothing fires before; microseconds UTC.
-        ends_us: nothing fires at it or after; microseconds UTC.
+        text: the schedule: a cron expression in the dialect, a descriptor such as `@daily`,
+            `@every 90s`, `@at 2027-01-01T09:00:00Z`, `@manually` or `@reboot`. Several cron
+            expressions and descriptors can be separated by semicolons.
+        timezone: an IANA name. Cron expressions and descriptors follow its wall clock.
+        dialect: the cron dialect in which the expression is written.
+        dst: how fire times are handled at daylight saving changes.
+        starts_us: nothing fires before this time, in microseconds UTC.
+        ends_us: nothing fires at or after this time, in microseconds UTC.
     """
 
     text: str
@@ -60,32 +60,32 @@ class Timing:
 
 
 def parse_schedule(text: str, timezone: str = "UTC", key: str = "") -> Schedule:
-    """Return the schedule of a text that has nothing but a zone; see `schedule_of`."""
+    """Parse a schedule from only its text and time zone; see `schedule_of`."""
     return schedule_of(Timing(text=text, timezone=timezone), key)
 
 
 def schedule_of(timing: Timing, key: str = "") -> Schedule:
-    """Return the schedule that is meant; what is equal shares one object.
+    """Parse a job's timing into a schedule. Equal timings share one cached object.
 
     Args:
-        timing: what was written.
-        key: the job's id, from which `H` and the phase of `@every` are drawn.
+        timing: the schedule as the user wrote it.
+        key: the job's id, from which `H` values and the phase of `@every` are derived.
 
     Raises:
-        InvalidDocument: a Problem for each of the fields "schedule", "timezone", "starts_at" and
-            "ends_at" at fault.
+        InvalidDocument: with a Problem for each invalid field among "schedule", "timezone",
+            "starts_at" and "ends_at".
     """
     return _parse(timing, key if is_drawn(timing.text) else "")
 
 
 def is_reboot(text: str) -> bool:
-    """Whether a schedule is `@reboot`."""
+    """Return whether a schedule is `@reboot`."""
     return text.strip().lower() == REBOOT
 
 
 @lru_cache(CACHE_SIZE)
 def is_drawn(text: str) -> bool:
-    """Whether the job's id has a say in when a schedule fires."""
+    """Return whether a schedule's fire times depend on the job's id."""
     if SEPARATOR in text:
         return any(map(is_drawn, expressions_of(text)))
     text = text.strip()
@@ -119,13 +119,13 @@ def _bounded(schedule: Schedule, timing: Timing) -> Schedule:
     ends = _EVER if timing.ends_us is None else timing.ends_us
     first = schedule.next_after(starts - 1)
     if first is None and timing.ends_us is None:
-        reason = "leaves no fire: all lie before it"
-        raise InvalidDocument([Problem("starts_at", reason, "an earlier moment, or none")])
+        reason = "leaves no fire times: all of them are earlier"
+        raise InvalidDocument([Problem("starts_at", reason, "an earlier time, or none")])
     if first is None or first >= ends:
-        reason = "leaves no fire: " + (
-            "it is not after starts_at" if ends <= starts else "none lies before it"
+        reason = "leaves no fire times: " + (
+            "it is not after starts_at" if ends <= starts else "none of them is earlier"
         )
-        raise InvalidDocument([Problem("ends_at", reason, "a later moment, or none")])
+        raise InvalidDocument([Problem("ends_at", reason, "a later time, or none")])
     return Within(schedule, ((starts, ends),))
 
 
@@ -144,19 +144,21 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
         if form == "at":
             return _local(text, zone)
     if text.startswith("@"):
-        word, rest = [*text.split(maxsplit=1), ""][:2]
-        word = word.lower()
-        if word == "@every":
-            return _every(rest, key)
-        if word == "@at":
-            return _once(rest)
-        if word in (MANUALLY, REBOOT) and not rest:
+        keyword, argument = [*text.split(maxsplit=1), ""][:2]
+        keyword = keyword.lower()
+        if keyword == "@every":
+            return _every(argument, key)
+        if keyword == "@at":
+            return _once(argument)
+        if keyword in (MANUALLY, REBOOT) and not argument:
             return Never()
-        known = list(DESCRIPTORS) if GRAMMARS[timing.dialect].has_descriptors else []
-        if word not in known or rest:
-            where = "" if timing.dialect is Dialect.DEBIAN else f" in the dialect {timing.dialect}"
-            examples = [*known, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY, REBOOT]
-            raise _refusal(f"{text!r} is unknown{where}", " ".join(examples))
+        descriptors = list(DESCRIPTORS) if GRAMMARS[timing.dialect].has_descriptors else []
+        if keyword not in descriptors or argument:
+            in_dialect = (
+                "" if timing.dialect is Dialect.DEBIAN else f" in the dialect {timing.dialect}"
+            )
+            examples = [*descriptors, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY, REBOOT]
+            raise _refusal(f"{text!r} is unknown{in_dialect}", " ".join(examples))
     return _cron(text, timing, zone, key)
 
 
@@ -181,7 +183,10 @@ def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
 def _cron(text: str, timing: Timing, zone: Zone, key: str) -> Schedule:
     dialect = timing.dialect
     if match := _ZONE_PREFIX.match(text):
-        raise _refusal(f"{match[0]!r} stands in the expression", f"timezone: {match[1] or 'UTC'}")
+        raise _refusal(
+            f"the time zone prefix {match[0]!r} is not allowed in the expression",
+            f"timezone: {match[1] or 'UTC'}",
+        )
     try:
         fields = parse_fields(dialects.canonical(dialect, text, key))
     except FieldError as error:
@@ -204,7 +209,7 @@ def _cron(text: str, timing: Timing, zone: Zone, key: str) -> Schedule:
 
 
 def _elsewhere(text: str) -> str:
-    """Which other dialects take the expression."""
+    """Return a hint that names the cron dialects which accept the expression, or ""."""
     names = [str(dialect) for dialect in dialects.takers(text)]
     return f"the dialect{'s' if len(names) > 1 else ''} {' and '.join(names)} would take it" * bool(
         names
@@ -212,7 +217,7 @@ def _elsewhere(text: str) -> str:
 
 
 def _year_spans(years: Iterable[int], zone: Zone) -> tuple[Span, ...]:
-    """The years as spans of the zone's time; years that follow each other are one."""
+    """Convert years to time spans in a zone, merging consecutive years."""
     spans: list[Span] = []
     for year in years:
         start, end = (
@@ -234,7 +239,10 @@ def _every(text: str, key: str) -> Every:
 
 
 def _phased(period_us: int, key: str) -> Every:
-    """Every job has a phase of its own, in whole seconds; what has no id yet has none."""
+    """Build an `@every` schedule whose phase, in whole seconds, derives from the job's id.
+
+    Without an id, the phase is 0.
+    """
     seconds = spread.digest_of("period", key) % (period_us // SECOND_US) if key else 0
     return Every(period_us, seconds * SECOND_US)
 
@@ -252,15 +260,15 @@ def _once(text: str) -> Once:
     hint = "@at 2027-01-01T09:00:00Z or @at 2027-01-01T09:00:00+01:00"
     moment = _moment(text, hint)
     if moment.utcoffset() is None:
-        raise _refusal(f"{text.strip()!r} does not say its offset from UTC", hint)
+        raise _refusal(f"{text.strip()!r} has no UTC offset", hint)
     return Once(from_datetime(moment))
 
 
 def _local(text: str, zone: Zone) -> Once:
-    hint = "at(2027-01-01T09:00:00), on the clock of the job's zone"
+    hint = "at(2027-01-01T09:00:00), which uses the job's time zone"
     moment = _moment(text, hint)
     if moment.utcoffset() is not None:
-        raise _refusal(f"at({text}) has an offset of its own", hint)
+        raise _refusal(f"at({text}) must not include a UTC offset", hint)
     return Once(from_datetime(moment.replace(tzinfo=ZoneInfo(zone.name))))
 
 

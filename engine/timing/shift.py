@@ -1,7 +1,7 @@
-"""A cron expression moved later by minutes, in its own dialect.
+"""Shifts a cron expression later by a number of minutes, in its own dialect.
 
-Only what can be moved without a change of its days is moved: nothing crosses midnight. What the
-clocks do when they change is looked at fire by fire (`keeps_window`).
+An expression is only shifted if its days do not change, so no fire time crosses midnight.
+`keeps_window` checks the effect of daylight saving changes for each fire time.
 """
 
 from __future__ import annotations
@@ -27,41 +27,41 @@ _AROUND_US: Final = 2 * DAY_US
 
 
 def shifted(timing: Timing, minutes: int) -> Timing | None:
-    """The timing whose fires come so many minutes later on the wall clock.
-
-    Returns:
-        None where no cron expression says it: for `@every`, `@at` and `H`, and where a fire would
-        come to lie on another day, or some fires in the next hour and some not.
+    """Return a timing whose fire times are `minutes` later on the wall clock.
 
     >>> shifted(Timing(text="0 2,4 * * *"), 20).text, shifted(Timing(text="@daily"), 75).text
     ('20 2,4 * * *', '15 1 * * *')
     >>> shifted(Timing(text="50 23 * * *"), 15), shifted(Timing(text="@every 1h"), 5)
     (None, None)
+
+    Returns:
+        None if no cron expression can express that: for `@every`, `@at` and `H`, if a fire time
+        would move to another day, or if only some fire times would move into the next hour.
     """
     if minutes == 0:
         return timing
     parts = _parts(timing)
     if minutes < 0 or parts is None:
         return None
-    meant = parse_fields(canonical(timing.dialect, timing.text))
-    later = [value + minutes for value in values_of(meant.minutes)]
+    fields = parse_fields(canonical(timing.dialect, timing.text))
+    later = [value + minutes for value in values_of(fields.minutes)]
     carry = later[0] // 60
     if later[-1] // 60 != carry:
         return None
-    hours = values_of(meant.hours)
+    hours = values_of(fields.hours)
     if carry and (len(hours) == 24 or hours[-1] + carry > 23):
         return None
     moved = _with(parts, MINUTE, [value % 60 for value in later])
     if carry:
         moved = _with(moved, HOUR, [hour + carry for hour in hours])
     after = replace(timing, text=_text(moved))
-    # A star decides what a change of offset means; a schedule keeps the kind that it has.
+    # A leading star determines how daylight saving changes are handled, which must not change.
     is_fixed = parse_fields(canonical(after.dialect, after.text)).is_fixed
-    return after if is_fixed == meant.is_fixed else None
+    return after if is_fixed == fields.is_fixed else None
 
 
 def hours_of(timing: Timing) -> list[int] | None:
-    """The hours at which a cron expression fires, ascending; None where it has none of its own.
+    """Return the hours at which a single cron expression without `H` fires, or else None.
 
     >>> hours_of(Timing(text="0 2,14 * * *")), hours_of(Timing(text="@every 1h"))
     ([2, 14], None)
@@ -72,19 +72,19 @@ def hours_of(timing: Timing) -> list[int] | None:
 
 
 def with_hours(timing: Timing, hours: list[int]) -> Timing:
-    """The timing that fires at these hours, ascending, and otherwise as before.
+    """Return the timing with its hour field replaced by `hours`, which must be ascending.
 
     >>> with_hours(Timing(text="0 2,14 * * 1-5"), [3, 14]).text
     '0 3,14 * * 1-5'
     """
     parts = _parts(timing)
     if parts is None or not hours:
-        raise ValueError(f"has no hours of its own: {timing.text}")
+        raise ValueError(f"the schedule has no hour field that can be changed: {timing.text}")
     return replace(timing, text=_text(_with(parts, HOUR, hours)))
 
 
 def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
-    """The fields of a single cron expression without `H`, as written."""
+    """Return the fields of a single cron expression without `H` as written, or else None."""
     if spread.has_spread(timing.text) or SEPARATOR in timing.text:
         return None
     try:
@@ -94,7 +94,9 @@ def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
 
 
 def _with(parts: list[tuple[Unit, str]], unit: Unit, values: list[int]) -> list[tuple[Unit, str]]:
-    return [(one, listed(values) if one is unit else text) for one, text in parts]
+    return [
+        (field_unit, listed(values) if field_unit is unit else text) for field_unit, text in parts
+    ]
 
 
 def _text(parts: list[tuple[Unit, str]]) -> str:
@@ -102,7 +104,7 @@ def _text(parts: list[tuple[Unit, str]]) -> str:
 
 
 def listed(values: list[int]) -> str:
-    """Values of a cron field, ascending, as the shortest of its usual forms.
+    """Format the ascending values of a cron field in the shortest of the usual forms.
 
     >>> listed([2]), listed([0, 1, 2, 4, 5, 6]), listed([7, 22, 37, 52]), listed([3, 9])
     ('2', '0-2,4-6', '7-52/15', '3,9')
@@ -122,10 +124,11 @@ def listed(values: list[int]) -> str:
 
 
 def keeps_window(before: Timing, after: Timing, key: str, window_us: int, now_us: Instant) -> bool:
-    """Whether every fire of `after` comes at or after its own of `before`, within the window.
+    """Return whether each fire time of `after` is within the window of its one in `before`.
 
-    Looked at: the coming 32 days, and the days around each change of the zone's offset within
-    400 days, since elsewhere every day is like those.
+    That is, it is not earlier and at most `window_us` later. This checks the next 32 days, and the
+    days around each daylight saving change in the next 400 days, because all other days behave the
+    same.
     """
     try:
         old, new = schedule_of(before, key), schedule_of(after, key)

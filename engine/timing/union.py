@@ -1,4 +1,4 @@
-"""Several cron expressions as one schedule. A time that more than one of them names fires once."""
+"""Combines several cron expressions into one schedule. A time they share fires once."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _DAY_S: Final = 86_400
 
 
 def expressions_of(text: str) -> list[str]:
-    """The expressions in the text of a schedule.
+    """Split a schedule's text into its semicolon-separated expressions.
 
     >>> expressions_of("0 9 * * 1-5; @monthly")
     ['0 9 * * 1-5', '@monthly']
@@ -25,27 +25,28 @@ def expressions_of(text: str) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class CronUnion:
-    """The fire times of all its `parts`, which have the same time zone."""
+    """A schedule with the fire times of all its `parts`, which share one time zone."""
 
     parts: tuple[Cron, ...]
 
     def next_after(self, instant: Instant) -> Instant:
-        """Return the first fire strictly after `instant`."""
+        """Return the first fire time strictly after `instant`."""
         return min(part.next_after(instant) for part in self.parts)
 
     def last_before(self, instant: Instant) -> Instant:
-        """Return the last fire strictly before `instant`."""
+        """Return the last fire time strictly before `instant`."""
         return max(part.last_before(instant) for part in self.parts)
 
     def between(self, start: Instant, end: Instant, limit: int = BETWEEN_MAX) -> list[Instant]:
-        """Return the fires t with start < t <= end, the earliest `limit` of them, ascending."""
+        """Return the earliest `limit` fire times t with start < t <= end, ascending."""
         fires = {fire for part in self.parts for fire in part.between(start, end, limit)}
         return sorted(fires)[:limit]
 
     def count(self, start: Instant, end: Instant) -> int:
-        """Return how many fires t have start < t <= end.
+        """Return the number of fire times t with start < t <= end.
 
-        Fires are listed only just after a clock change, where each part follows its own rule.
+        Fire times are only enumerated just after a clock change, where each part follows its own
+        rule.
         """
         low, high = start // SECOND_US + 1, end // SECOND_US + 1
         table = self.parts[0].zone.grow(high)
@@ -61,7 +62,7 @@ class CronUnion:
         return total
 
     def _count_walls(self, low: int, high: int) -> int:
-        """The number of wall-clock seconds w with low <= w < high that any part matches."""
+        """Count the wall-clock seconds w with low <= w < high that any part matches."""
         times = [part.seconds_of_day() for part in self.parts]
         counts: dict[tuple[int, int, tuple[bool, ...]], int] = {}
         total = 0

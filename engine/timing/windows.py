@@ -1,4 +1,4 @@
-"""Where in its window a fire starts: drawn once for each fire time, the same on every node."""
+"""Start-time jitter: picks a start within a job's window, equally on every node."""
 
 from __future__ import annotations
 
@@ -9,12 +9,15 @@ _STEP_US = 1_000
 
 
 def drawn_start(key: str, fire_us: Instant, window_us: int) -> Instant:
-    """When the fire starts: fire_us <= start <= fire_us + window_us, in whole milliseconds after.
+    """Return the pseudo-random start of a fire time within its window.
+
+    The start is a whole number of milliseconds after the fire time, and fire_us <= start <= fire_us
+    + window_us.
 
     Args:
         key: the job's id.
-        fire_us: the fire time, microseconds UTC.
-        window_us: how long after it the job may start, microseconds.
+        fire_us: the fire time, in microseconds UTC.
+        window_us: how long after the fire time the job may start, in microseconds.
     """
     steps = window_us // _STEP_US
     return fire_us + digest_of("window", f"{key}\0{fire_us}") % (steps + 1) * _STEP_US

@@ -1,9 +1,11 @@
-"""Time zones as tables of offset changes, so that a next fire asks no zone library.
+"""Time zones as tables of offset changes, so that fire times need no zone library calls.
 
-A table is sampled from `zoneinfo` on first use, covers 1970 to 2100 and grows when somebody asks
-beyond, up to 2400; before 1970 the first offset holds, after 2400 the last.
-Everything here counts whole seconds. The offsets are those of the package `tzdata`, which is
-locked: nodes of one release agree, whatever their machines have under /usr/share/zoneinfo.
+A table is sampled from `zoneinfo` on first use. It covers 1970 to 2100, and grows on demand up to
+2400. The first offset applies before 1970, and the last one after 2400. All times here are whole
+seconds.
+
+The offsets come from the pinned `tzdata` package, so nodes of one release agree regardless of what
+their machines have in /usr/share/zoneinfo.
 """
 
 from __future__ import annotations
@@ -21,28 +23,29 @@ HORIZON: Final = 4_133_980_800  # 2101-01-01
 CLOCK_CORRECTION_SECONDS: Final = 3 * 3600
 _SAMPLE_SECONDS: Final = 7 * 86_400  # no zone has changed twice within a week since 1970
 _GROWTH_SECONDS: Final = 50 * 31_556_952
-_LAST: Final = 13_569_465_600  # 2400-01-01; from then on the offset stays what it is
+_LAST: Final = 13_569_465_600  # 2400-01-01; the offset is constant after that
 _FOREVER: Final = 1 << 62
-_FURTHEST: Final = 2 * 86_400  # no clock is further from UTC than that
-reset_tzpath(())  # for this process: the package alone is asked
+_FURTHEST: Final = 2 * 86_400  # no time zone is further from UTC than this
+reset_tzpath(())  # make this process use only the tzdata package
 # These name whatever the machine is set to, which may differ from node to node.
 _NOT_PORTABLE: Final = frozenset({"localtime", "posixrules", "Factory"})
 
 
 class Table(NamedTuple):
-    """Offset segments of a zone: segment k holds from `starts[k]` until `starts[k + 1]`.
+    """A time zone's offset segments. Segment k lasts from `starts[k]` until `starts[k + 1]`.
 
     Attributes:
-        starts: UTC seconds, ascending; the first is far in the past and one more than there are
-            offsets closes the last segment.
+        starts: UTC seconds, ascending. The first is far in the past, and one extra value ends the
+            last segment.
         offsets: seconds east of UTC in each segment.
-        wall_starts: the first wall second of a segment for jobs that follow the wall clock: a
-            skipped time belongs to none, a repeated one to both.
-        fixed_starts: the same for fixed-time jobs: where the segment before it ended on the wall,
-            so that a skipped time belongs to the later segment and a repeated one to the earlier.
-        once_starts: the same where a skipped time belongs to none and a repeated one to the
-            earlier segment.
-        until: UTC seconds up to which the table was sampled.
+        wall_starts: each segment's first wall-clock second, for jobs that follow the wall clock. A
+            skipped time belongs to no segment, and a repeated time to both.
+        fixed_starts: the same for fixed-time jobs: the wall-clock time at which the previous
+            segment ended. A skipped time belongs to the later segment, and a repeated time to the
+            earlier one.
+        once_starts: the same if a skipped time belongs to no segment, and a repeated time to the
+            earlier one.
+        until: the UTC second up to which the table was sampled.
     """
 
     starts: tuple[int, ...]
@@ -54,7 +57,7 @@ class Table(NamedTuple):
 
 
 class Zone:
-    """A named zone and its table; shared by all schedules in that zone."""
+    """A named time zone and its offset table, shared by all schedules in that zone."""
 
     __slots__ = ("_offset", "name", "table")
 
@@ -64,14 +67,18 @@ class Zone:
         self.table = _sample(offset, until)
 
     def grow(self, instant: int) -> Table:
-        """Return a table that covers `instant` (UTC seconds); build it if need be."""
+        """Return an offset table that covers `instant` (UTC seconds), extending it if needed."""
         if instant >= self.table.until:
-            # One attribute is swapped, so a reader in another thread sees either table whole.
+            # Only one attribute is replaced, so another thread sees either the old or the new
+            # table.
             self.table = _sample(self._offset, min(instant + _GROWTH_SECONDS, _LAST))
         return self.table
 
     def stretches(self, first: int, last: int) -> list[tuple[int, int, int]]:
-        """The stretches of one offset within [first, last]: from, to (not included), offset."""
+        """Return each period of constant offset in [first, last] as (start, end, offset).
+
+        The end is exclusive.
+        """
         table = self.grow(last)
         return [
             (max(begins, first), min(ends, last + 1), offset)
@@ -82,7 +89,7 @@ class Zone:
         ]
 
     def instant_at(self, wall: int) -> int:
-        """The first UTC second at which the wall clock shows `wall` (seconds) or more."""
+        """Return the first UTC second at which the wall clock shows `wall` seconds or later."""
         table = self.grow(wall + 86_400)
         first = bisect_right(table.starts, wall - _FURTHEST) - 1
         for begins, ends, offset in zip(
@@ -93,16 +100,16 @@ class Zone:
         raise AssertionError("the last segment has no end")
 
     def offset_at(self, instant: int) -> int:
-        """Return the seconds east of UTC at `instant` (UTC seconds)."""
+        """Return the zone's offset in seconds east of UTC at `instant` (UTC seconds)."""
         table = self.grow(instant)
         return table.offsets[bisect_right(table.starts, instant) - 1]
 
 
 def is_set_clock(change: int) -> bool:
-    """Whether Debian's cron takes a change of the offset for a clock that was set.
+    """Return whether Debian's cron treats an offset change as a clock correction.
 
-    It compares minutes: of a jump over three hours the minute that follows lies beyond its bound,
-    of a fall by three hours it does not.
+    It compares minutes. After a jump forward of three hours, the following minute is beyond its
+    limit; after a jump back of three hours, it is not.
     """
     return change >= CLOCK_CORRECTION_SECONDS or change < -CLOCK_CORRECTION_SECONDS
 
@@ -135,39 +142,39 @@ def _sample(offset: Callable[[int], int], until: int) -> Table:
 
 @lru_cache(1)
 def _by_letters() -> dict[str, str]:
-    """All names, each by what is left of it without its letter case."""
+    """Return all time zone names, keyed by their case-folded form."""
     return {name.casefold(): name for name in available_timezones()}
 
 
 def zone_names() -> list[str]:
-    """The names of all zones, in no order."""
+    """Return the names of all time zones, in no particular order."""
     return [*_by_letters().values()]
 
 
 @lru_cache(1024)
 def find_zone(name: str) -> Zone:
-    """Return the zone with an IANA name, its table built on first use.
+    """Return the time zone with an IANA name, building its table on first use.
 
     Raises:
-        InvalidDocument: no such zone; one Problem on the field "timezone".
+        InvalidDocument: there is no such zone. It has one Problem for the field "timezone".
     """
     if name == "UTC":
         return Zone(name, lambda _: 0, until=0)
     hint = "an IANA name such as Europe/Berlin, or UTC"
     if name in _NOT_PORTABLE:
-        reason = f"{name!r} means something else on each machine"
+        reason = f"{name!r} refers to a different time zone on each machine"
         raise InvalidDocument([Problem("timezone", reason, hint)])
     try:
         info = ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
-        # OSError: the name of a folder of the database, such as "America".
+        # OSError is raised for a directory of the zone database, such as "America".
         if near := _by_letters().get("_".join(name.split()).casefold()):
             hint = f"did you mean {near}?"
         problem = Problem("timezone", f"{name!r} is not a known time zone", hint)
         raise InvalidDocument([problem]) from None
 
     def offset(instant: int) -> int:
-        # Asked some ten thousand times for a table, so as one call of C each.
+        # Called about ten thousand times per table, so it makes only one C call.
         shift = datetime.fromtimestamp(instant, info).utcoffset()
         assert shift is not None
         return shift.days * 86_400 + shift.seconds
