@@ -1,1 +1,1 @@
-"""Pages of one section of the menu."""
+"""Console pages in the Build section of the menu."""

@@ -1,4 +1,4 @@
-"""Business calendars: what they close, which jobs observe them, and how to write one."""
+"""Console page for editing business calendars and viewing their closed days and jobs."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ _SAVED: Final = "_calendar_saved"
 
 def render(console: Console) -> None:
     calendars = console.client.business_calendars()["calendars"]
-    names = [one["name"] for one in calendars]
+    names = [calendar["name"] for calendar in calendars]
     if saved := st.session_state.pop(_SAVED, None):
-        st.session_state["calendar_name"] = saved  # before the list is drawn, or it is too late
-    with header("Business days", "calendars: when the jobs that observe them must not run"):
+        st.session_state["calendar_name"] = saved  # must be set before the select box is drawn
+    with header("Business days", "calendars of the days and times on which jobs must not run"):
         chosen = st.selectbox(
             "Calendar",
             [*names, NEW],
@@ -58,50 +58,53 @@ def render(console: Console) -> None:
         elif not names:
             empty_state(
                 "No calendar yet",
-                "Close weekends, public holidays, single dates and the events of an iCalendar "
-                "file. A job that observes the calendar skips them, or runs on the next or last "
-                "open day.",
+                "A calendar can close weekends, public holidays, single dates and the "
+                "events of an iCalendar file. A job that uses the calendar skips those "
+                "times, or runs on the next or previous open day.",
                 key="calendars",
             )
 
 
 def _closures(console: Console, calendar: dict[str, Any]) -> None:
-    told = f"beside {', '.join(calendar['weekend']) or 'no weekend'}, known through "
-    with card("Closed", f"{told}{calendar['through']}", key="closed"):
-        years = sorted({one["from"][:4] for one in calendar["closed"] + calendar["spans"]})
+    description = f"in addition to {', '.join(calendar['weekend']) or 'no weekend'}, known through "
+    with card("Closed", f"{description}{calendar['through']}", key="closed"):
+        years = sorted({closure["from"][:4] for closure in calendar["closed"] + calendar["spans"]})
         years = sorted({*years, *(text[:4] for text in calendar["dates"])})
         if not years:
-            st.caption("Nothing else.")
+            st.caption("No other closures.")
             return
         now = _today()[:4]
         year = st.selectbox(
             "Year", years, years.index(now) if now in years else 0, key="calendar_year"
         )
         rows = [
-            (one["from"], one["to"], one["label"])
-            for one in calendar["closed"]
-            if one["from"].startswith(year)
+            (closure["from"], closure["to"], closure["label"])
+            for closure in calendar["closed"]
+            if closure["from"].startswith(year)
         ]
         rows += [(text, text, "a date") for text in calendar["dates"] if text.startswith(year)]
         rows += [
-            (clock(one["from"], console.zone), clock(one["until"], console.zone), one["label"])
-            for one in calendar["spans"]
-            if one["from"].startswith(year)
+            (clock(span["from"], console.zone), clock(span["until"], console.zone), span["label"])
+            for span in calendar["spans"]
+            if span["from"].startswith(year)
         ]
         table = pd.DataFrame(sorted(rows), columns=["from", "to", "what"])
-        told = f"{counted(len(table), 'closure')} of {calendar['name']} in {year}"
-        st.dataframe(table, hide_index=True, key="closures_table", alt=told)
+        description = f"{counted(len(table), 'closure')} of {calendar['name']} in {year}"
+        st.dataframe(table, hide_index=True, key="closures_table", alt=description)
 
 
 def _today() -> str:
-    """The present day in UTC, for which year to show first; nothing is decided by it."""
+    """Return today's date in UTC. It is only used for display, such as the initial year."""
     return f"{to_datetime(SystemClock().now_us()):%Y-%m-%d}"
 
 
 def _observers(console: Console, calendar: dict[str, Any]) -> None:
     with card("Observed by", key="observers"):
         if not calendar["jobs"]:
-            st.caption("No job. Choose it in the editor of a job, or name it in its document.")
+            st.caption(
+                "No job uses this calendar. Select it in the job editor, or name it in a "
+                "job's document."
+            )
 
             def delete() -> None:
                 done = console.carry_out(
@@ -115,7 +118,7 @@ def _observers(console: Console, calendar: dict[str, Any]) -> None:
                     st.session_state[_SAVED] = NEW
                     st.rerun()
 
-            effect = f"**{plain(calendar['name'])}** is forgotten."
+            effect = f"The calendar **{plain(calendar['name'])}** will be deleted."
             confirmed("Delete", f"calendar_{calendar['name']}", effect, delete, ":material/delete:")
             return
         st.markdown(" · ".join(plain(name) for name in calendar["jobs"][:50]))
@@ -146,7 +149,7 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
         selection_mode="multi",
         key=f"cal_week_{version}",
     )
-    countries = {one["code"]: one for one in console.client.countries()["countries"]}
+    countries = {country["code"]: country for country in console.client.countries()["countries"]}
     row = st.columns(2)
     codes = ["", *countries]
     country = row[0].selectbox(
@@ -198,13 +201,15 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
 
 def _preview(console: Console, document: dict[str, Any]) -> None:
     try:
-        shown = console.client.create_business_calendar(document, dry_run=True)
+        preview = console.client.create_business_calendar(document, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
-    coming = [one for one in shown["closed"] if one["to"] >= _today()][:8]
-    lines = [f"- {one['from']} {plain(one['label'])}" for one in coming]
-    st.markdown("\n".join(["It would close next:", "", *lines]) if lines else "Nothing more.")
+    coming = [closure for closure in preview["closed"] if closure["to"] >= _today()][:8]
+    lines = [f"- {closure['from']} {plain(closure['label'])}" for closure in coming]
+    st.markdown(
+        "\n".join(["Upcoming closures:", "", *lines]) if lines else ("No upcoming closures.")
+    )
 
 
 def _save(console: Console, stored: dict[str, Any] | None, document: dict[str, Any]) -> None:

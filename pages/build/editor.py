@@ -1,4 +1,4 @@
-"""The editor of a job: every field, and what its schedule will do before it is saved."""
+"""Console page for editing all fields of a job, with a preview of its schedule."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def render(console: Console) -> None:
         document |= behaviour_fields(
             draft, is_new_command=not identity and protocol in COMMAND_PROTOCOLS
         )
-        told = telling(console, draft)
+        notify_channels = telling(console, draft)
     with right:
         _preview(console, {name: document[name] for name in TIMING}, identity)
         _plan(console, document, identity)
@@ -105,11 +105,11 @@ def render(console: Console) -> None:
         summary.caption(plain(f"{attempts}, stops after {document['timeout']}"), width="content")
     draft.drawn()
     if save:
-        _save(console, stored, document, draft, told)
+        _save(console, stored, document, draft, notify_channels)
 
 
 def _new(report: str, console: Console) -> dict[str, Any]:
-    """A job as it begins; one that writes a report does so each Monday morning."""
+    """Return the initial document of a new job. A report job runs every Monday morning."""
     new = {**NEW_JOB, "namespace": console.place_for("job:create"), "timezone": console.zone}
     if not report:
         return _with(new, said_job())
@@ -123,18 +123,18 @@ def _new(report: str, console: Console) -> dict[str, Any]:
     }
 
 
-def _with(new: dict[str, Any], said: Mapping[str, Any]) -> dict[str, Any]:
-    """A job as it begins, with what somebody said of it."""
-    if "dispatch" in said:
+def _with(new: dict[str, Any], suggested: Mapping[str, Any]) -> dict[str, Any]:
+    """Merge the fields parsed from the user's plain-language description into a new job."""
+    if "dispatch" in suggested:
         del new["webhook"]
-    for name, value in said.items():
-        known = new.get(name)
-        new[name] = known | value if isinstance(known, dict) else value
+    for name, value in suggested.items():
+        default = new.get(name)
+        new[name] = default | value if isinstance(default, dict) else value
     return new
 
 
 def _kept_note(draft: Draft, stored: Mapping[str, Any]) -> None:
-    """Where what is shown comes from, if not from the job as it is stored."""
+    """Show a notice if the form holds an unsaved draft rather than the stored job."""
     newest = stored.get("version")
     if not draft.changed or not (draft.returned or draft.version != newest):
         return
@@ -149,7 +149,7 @@ def _kept_note(draft: Draft, stored: Mapping[str, Any]) -> None:
 
 
 def _unplaced(draft: Draft) -> None:
-    """What the server said of fields that this form does not show, and of the job as a whole."""
+    """Show server errors that concern the whole job or fields which the form does not show."""
     if draft.faults:
         count = counted(len(draft.faults), "fault")
         st.markdown(f":red-badge[:material/error: Not saved: {count}, beside the fields]")
@@ -177,8 +177,11 @@ def _what_and_when(console: Console, draft: Draft) -> dict[str, Any]:
                 "Schedule",
                 stored["schedule"],
                 **draft.field("schedule"),
-                help="A cron expression of the dialect below, @daily, @every 90s, or "
-                "@at 2027-01-01T09:00:00Z. Separate several cron expressions with semicolons.",
+                help=(
+                    "A cron expression in the dialect selected below, @daily, @every 90s, or "
+                    "@at 2027-01-01T09:00:00Z. Separate several cron expressions with "
+                    "semicolons."
+                ),
             )
             fault(draft, "schedule")
         with row[1]:
@@ -224,21 +227,21 @@ def _preview(console: Console, timing: dict[str, Any], identity: str) -> None:
                 st.caption(plain(detail.get("hint", "")))
             return
         except Unreachable:
-            st.caption("The node does not answer.")
+            st.caption("The node is not responding.")
             return
         st.markdown(f"**{preview['words']}**")
         effect = preview.get("effect")
         if effect and (effect["removed"] or effect["added"]):
             st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
         table = pd.DataFrame(fire_times(preview["next"], timing["timezone"], console.zone))
-        told = f"The next {counted(len(table), 'fire time')}"
-        st.dataframe(table, hide_index=True, key="editor_next", alt=told)
+        alt_text = f"The next {counted(len(table), 'fire time')}"
+        st.dataframe(table, hide_index=True, key="editor_next", alt=alt_text)
         if preview["clock_change"]:
             st.caption(f":material/schedule: {preview['clock_change']['words']}")
 
 
 def _plan(console: Console, document: dict[str, Any], identity: str) -> None:
-    """What saving the form would do, where the node can say that."""
+    """Show what saving the job would change, if the node can compute that."""
     try:
         plan = console.client.plan_job(document, identity)
     except (ApiError, Unreachable):
@@ -252,13 +255,13 @@ def _save(
     stored: dict[str, Any],
     document: dict[str, Any],
     draft: Draft,
-    told: list[str] | None,
+    notify_channels: list[str] | None,
 ) -> None:
     identity, version = stored.get("id", ""), draft.version
     if stored.get("version") != version:
-        whole = with_news(draft.base, document, stored)
-        if whole is not None:
-            document, version = whole, stored["version"]
+        merged = with_news(draft.base, document, stored)
+        if merged is not None:
+            document, version = merged, stored["version"]
 
     def write(key: str) -> dict[str, Any]:
         if not identity:
@@ -268,8 +271,8 @@ def _save(
         )
 
     intent = f"save_{identity}_{version}_{hash(str(document))}"
-    job, heard = save_form(console, draft, intent, write)
-    keep_telling(console, draft.base, job, told)
+    job, warnings = save_form(console, draft, intent, write)
+    keep_telling(console, draft.base, job, notify_channels)
     draft.discard()
-    console.flash_with("Job saved", heard)
+    console.flash_with("Job saved", warnings)
     console.go("job", id=job["id"])

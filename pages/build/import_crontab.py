@@ -1,4 +1,4 @@
-"""Import crontab: paste or upload one, see what becomes of each line, and create the jobs."""
+"""Console page that imports a crontab, with a preview of what each line becomes."""
 
 from __future__ import annotations
 
@@ -44,11 +44,11 @@ _PRESENT: Final = "crontab_present"
 
 
 def render(console: Console) -> None:
-    with header("Import crontab", "paste or upload one, look, and create the jobs"):
+    with header("Import crontab", "paste or upload a crontab, review it, and create the jobs"):
         console.link("Imported jobs", "jobs", jobs_tag="source:crontab")
     _tell_created(console)
     left, right = st.columns([2, 1])
-    with left, card("Crontab", "the output of crontab -l, or a file of /etc", key="crontab"):
+    with left, card("Crontab", "the output of crontab -l, or a file from /etc", key="crontab"):
         file = st.file_uploader("Upload", key="crontab_file", label_visibility="collapsed")
         text = st.text_area(
             "Or paste it", key="crontab_text", placeholder=EXAMPLE, height=170, disabled=bool(file)
@@ -59,9 +59,10 @@ def render(console: Console) -> None:
     data = file.getvalue() if file else text.encode()
     if not data.strip():
         empty_state(
-            "Nothing to look at yet",
-            "Each line is accounted for before anything is created. Lines that are one curl or "
-            "wget become calls of their address; for others, say who runs them.",
+            "No crontab to preview yet",
+            "You can review the result for each line before anything is created. A line "
+            "that is a single curl or wget command becomes an HTTP request. For other "
+            "lines, choose what runs the commands.",
             key="crontab",
         )
         return
@@ -85,13 +86,16 @@ def _options(console: Console, source: str) -> Options:
             "Time zone of its machine",
             console.zone,
             key="crontab_zone",
-            help="As `timedatectl` says.",
+            help="The time zone that `timedatectl` reports on the crontab's machine.",
         )
         template, commands = _runner(console)
         enabled = st.toggle(
             "Fire at once",
             key="crontab_enabled",
-            help="Else they are disabled until cron is stopped.",
+            help=(
+                "Enable the jobs immediately. Otherwise they are created disabled, so that "
+                "you can stop cron first."
+            ),
         )
     return Options(
         url_template=template,
@@ -106,20 +110,25 @@ def _options(console: Console, source: str) -> Options:
 
 
 def _runner(console: Console) -> tuple[str, Commands | None]:
-    """What runs the commands: a URL, or Chronos itself as they stand."""
+    """Ask what runs the crontab's commands: a URL, or Chronos on a node, worker or SSH."""
     runner = st.segmented_control(
         "Commands are run by",
         list(RUNNERS),
         format_func=RUNNERS.__getitem__,
         key="crontab_runner",
-        help="A node or worker runs them as they stand, if its configuration allows it.",
+        help=(
+            "A node or worker runs the commands unchanged, if its configuration allows commands."
+        ),
     )
     if runner == "url":
         template = st.text_input(
             "Its URL",
             key="crontab_template",
             placeholder="http://10.0.0.5:9000/run?cmd={command}",
-            help="On the old machine; also {name}, {user} and {line}.",
+            help=(
+                "A URL on the old machine that runs the command. It may also contain {name}, "
+                "{user} and {line}."
+            ),
         )
         return template.strip(), None
     if runner == "ssh":
@@ -130,47 +139,53 @@ def _runner(console: Console) -> tuple[str, Commands | None]:
     user = st.text_input(
         "User",
         key="crontab_user",
-        help="As whom commands run whose line names nobody; else as node or worker.",
+        help=(
+            "The user who runs commands whose line names no user. By default, that of the "
+            "node or worker."
+        ),
     )
     return "", Commands(labels={"host": host} if host else {}, user=user.strip())
 
 
 def _over_ssh(console: Console) -> Commands | None:
-    """Over which connection they run."""
-    known = over_ssh(console.client)
-    if not known:
+    """Ask which SSH connection runs the crontab's commands."""
+    connections = over_ssh(console.client)
+    if not connections:
         st.caption("There is no connection to an ssh:// server yet.")
         console.link("New connection", "resources", new=CONNECTION)
         return None
-    place = st.selectbox(
-        "Connection", list(known), key="crontab_connection", help="Lines run as whom it logs in."
+    connection_name = st.selectbox(
+        "Connection",
+        list(connections),
+        key="crontab_connection",
+        help=("The commands run as the user that this connection logs in as."),
     )
-    return known[place]
+    return connections[connection_name]
 
 
 def _host(console: Console) -> str:
-    """Whose worker runs them, and how to start it where there is none."""
+    """Ask which host's worker runs the commands, and show how to start one if it has none."""
     host = st.text_input("Host", key="crontab_host", placeholder="db1").strip()
-    with contextlib.suppress(ApiError):  # workers are not for this caller
-        known = [one["labels"].get("host") for one in console.client.workers()["workers"]]
-        if host and host not in known:
-            st.caption("It has no worker yet, for which runs would wait. Start one there:")
+    with contextlib.suppress(ApiError):  # the caller may not be allowed to list workers
+        hosts = [worker["labels"].get("host") for worker in console.client.workers()["workers"]]
+        if host and host not in hosts:
+            st.caption("This host has no worker yet, so its runs would wait. Start a worker there:")
             command = f"chronos worker --labels host={host} --commands host --node NODE_URL"
             st.code(command, language=None, wrap_lines=True)
     return host
 
 
 def _present(console: Console, namespace: str, data: bytes) -> dict[str, str]:
-    """The jobs that are there, looked up once for a text: a namespace may hold very many."""
-    asked = (namespace, data)
-    if st.session_state.get(_PRESENT, (None,))[0] != asked:
-        st.session_state[_PRESENT] = (asked, present_jobs(console.client, namespace))
-    found: dict[str, str] = st.session_state[_PRESENT][1]
-    return found
+    """Return the namespace's existing jobs, cached per crontab because there may be many."""
+    cache_key = (namespace, data)
+    if st.session_state.get(_PRESENT, (None,))[0] != cache_key:
+        st.session_state[_PRESENT] = (cache_key, present_jobs(console.client, namespace))
+    jobs: dict[str, str] = st.session_state[_PRESENT][1]
+    return jobs
 
 
 def _report(rows: list[Row]) -> None:
-    """What becomes of each line."""
+    """Show a table with the import result of each crontab line."""
     outcomes = list(COLORS)
     table = pd.DataFrame(
         {
@@ -182,20 +197,22 @@ def _report(rows: list[Row]) -> None:
         }
     )
     counts = Counter(row.outcome for row in rows)
-    said = " · ".join(f"{WORDS[one]}: {counts[one]}" for one in outcomes if counts[one])
-    with card("What becomes of each line", said, key="crontab_report"):
+    summary = " · ".join(
+        f"{WORDS[outcome]}: {counts[outcome]}" for outcome in outcomes if counts[outcome]
+    )
+    with card("What becomes of each line", summary, key="crontab_report"):
         st.dataframe(
             table,
             hide_index=True,
             key="crontab_rows",
             row_height=36,
-            alt=f"{counted(len(rows), 'line')} of the crontab: {said}",
+            alt=f"{counted(len(rows), 'line')} of the crontab: {summary}",
             column_config={
                 "line": st.column_config.NumberColumn(width=50),
                 "becomes": st.column_config.MultiselectColumn(
                     width=140,
-                    options=[WORDS[one] for one in outcomes],
-                    color=[COLORS[one] for one in outcomes],
+                    options=[WORDS[outcome] for outcome in outcomes],
+                    color=[COLORS[outcome] for outcome in outcomes],
                 ),
                 "job": st.column_config.TextColumn(width=190),
                 "crontab": st.column_config.TextColumn(width=300),
@@ -209,7 +226,7 @@ def _create(console: Console, rows: list[Row]) -> None:
     label = f"Create {counted(new, 'job')}"
     if not st.button(label, type="primary", icon=":material/check:", disabled=not new):
         return
-    st.session_state.pop(_PRESENT, None)  # what is created, even in part, is there from here on
+    st.session_state.pop(_PRESENT, None)  # even a partial import makes the cache stale
     done: list[tuple[Row, str]] = []
     progress = st.progress(0.0, "Creating")
     try:
@@ -218,7 +235,7 @@ def _create(console: Console, rows: list[Row]) -> None:
             progress.progress(len(done) / new, f"{len(done):,} of {new:,}")
     except Unreachable as error:
         show_failure(error)
-        st.caption(f"{len(done):,} were created. Press again for the rest.")
+        st.caption(f"{len(done):,} jobs were created. Press the button again to create the rest.")
         return
     refused = [f"line {row.number}: {row.reason}" for row, identity in done if not identity]
     is_on = any(row.document["enabled"] for row in rows if row.document)
@@ -232,7 +249,11 @@ def _tell_created(console: Console) -> None:
         return
     count, refused, is_on = created
     is_left = count and not is_on
-    then = " Run one now, and enable each once its line is out of the crontab." if is_left else ""
+    then = (
+        (" Run one now to test it, and enable each job after removing its line from the crontab.")
+        if is_left
+        else ""
+    )
     st.success(f"{counted(count, 'job')} created.{then}", icon=":material/check:")
-    for one in refused:
-        st.error(one, icon=":material/error:")
+    for error in refused:
+        st.error(error, icon=":material/error:")

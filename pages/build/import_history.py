@@ -1,4 +1,4 @@
-"""Import history: a file of executions that ended elsewhere, looked at and then taken in."""
+"""Console page that previews and imports a file of finished runs from another system."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ FIELDS: Final = {
     "job_id": "Job id",
     "run_id": "Run id",
 }
-"""In the order in which people think of them."""
+"""The labels of the fields that a column can map to, in the order users expect them."""
 NOT_READ: Final = "not read"
 DATES: Final[dict[Order, str]] = {
     "": "as the file shows",
@@ -70,7 +70,7 @@ RESULT: Final = "import_result"
 
 @dataclass(frozen=True, slots=True)
 class Chosen:
-    """A file, and how a person wants it read."""
+    """An uploaded history file and the user's settings for reading it."""
 
     identity: str
     label: str
@@ -80,14 +80,14 @@ class Chosen:
 
 
 def render(console: Console) -> None:
-    with header("Import history", "executions that ended elsewhere, each taken once"):
+    with header("Import history", "import finished runs from another system, without duplicates"):
         pass
     file = st.file_uploader("A file of executions", type=ENDINGS, key="import_file")
     if file is None:
         empty_state(
             "CSV, Parquet or JSON",
-            "One row an execution: its job, when it started, when it ended or how long it took, "
-            "and how. Nothing is written before you say so.",
+            "Upload a file with one row per run: its job, its start time, its end time "
+            "or duration, and its status. Nothing is written until you choose Import.",
             key="import",
         )
         return
@@ -96,8 +96,8 @@ def render(console: Console) -> None:
         reading, label, encoding = _options(file.name, identity)
         sheet = Sheet(file, form_of(file.name, file), encoding)
         reading = replace(reading, commas=sheet.has_commas)
-        said = _mapping(sheet, identity)
-        plan = make_plan(sheet.columns, said, job=reading.job, sample=sheet.sample())
+        mapping = _mapping(sheet, identity)
+        plan = make_plan(sheet.columns, mapping, job=reading.job, sample=sheet.sample())
         reading = settled((line.values for line in sheet.lines()), plan, reading)
     except InvalidDocument as error:
         show_faults(error)
@@ -111,20 +111,23 @@ def render(console: Console) -> None:
 
 
 def _options(file_name: str, identity: str) -> tuple[Reading, str, str]:
-    """What the file leaves open."""
+    """Ask for the import settings that the file itself does not specify."""
     with st.container(horizontal=True, vertical_alignment="bottom"):
         label = st.text_input(
             "Label",
             label_of(file_name),
             key=f"import_label_{identity}",
-            help="Names this import: the same rows under the same label are taken once.",
+            help=(
+                "The name of this import. Rows that were already imported under the same "
+                "label are skipped."
+            ),
             width=220,
         )
         job = st.text_input(
             "Job of every row",
             key="import_job",
             bind="query-params",
-            placeholder="if no column says",
+            placeholder="if there is no job column",
             width=220,
         )
         namespace = st.text_input(
@@ -139,7 +142,7 @@ def _options(file_name: str, identity: str) -> tuple[Reading, str, str]:
             "UTC",
             key="import_timezone",
             bind="query-params",
-            help="Of times that are written without one.",
+            help="The time zone of times in the file that have none.",
             width=180,
         )
     with st.expander("Spelling", icon=":material/spellcheck:"):
@@ -158,11 +161,14 @@ def _options(file_name: str, identity: str) -> tuple[Reading, str, str]:
             format_func=SIGNS.__getitem__,
             key=f"import_decimal_{identity}",
         )
-        words = row[2].text_input(
+        status_words = row[2].text_input(
             "Words for how runs ended",
             key=f"import_words_{identity}",
             placeholder="YELLOW=success, RED=failed",
-            help="Of those that are not known: WORD=status, divided by commas.",
+            help=(
+                "Map unrecognized status words to run statuses, as comma-separated "
+                "WORD=status pairs."
+            ),
         )
     reading = Reading(
         zone=zone_of(zone.strip() or "UTC"),
@@ -170,25 +176,25 @@ def _options(file_name: str, identity: str) -> tuple[Reading, str, str]:
         namespace=namespace,
         dates=dates,
         decimal=decimal,
-        words=own_words(filter(str.strip, words.split(","))),
+        words=own_words(filter(str.strip, status_words.split(","))),
     )
     return reading, label, encoding
 
 
 def _mapping(sheet: Sheet, identity: str) -> dict[str, str]:
-    """The field of each column, as guessed and as a person corrects it."""
+    """Show the guessed field for each column, and return the mapping as the user set it."""
     try:
         guessed = make_plan(sheet.columns, {}, job="any", sample=sheet.sample()).columns
     except InvalidDocument:
-        guessed = {}  # something must be said first; the names alone do not tell
+        guessed = {}  # the column names are not enough; the user must map them
     fields = [NOT_READ, *FIELDS]
     by_column = {column: target for target, column in guessed.items()}
     first = next(sheet.lines(), None)
-    said = {}
-    with card("Columns", "what each is read as", key="import_columns"):
-        places = st.columns(4)
+    mapping = {}
+    with card("Columns", "the field that each column is imported as", key="import_columns"):
+        layout_columns = st.columns(4)
         for number, column in enumerate(sheet.columns):
-            chosen = places[number % len(places)].selectbox(
+            chosen = layout_columns[number % len(layout_columns)].selectbox(
                 plain(column) or "(no name)",
                 fields,
                 index=fields.index(by_column.get(column, NOT_READ)),
@@ -196,8 +202,8 @@ def _mapping(sheet: Sheet, identity: str) -> dict[str, str]:
                 key=f"import_map_{identity}_{column}",
                 help=_example(first.values.get(column) if first else None),
             )
-            said[column] = IGNORED if chosen == NOT_READ else chosen
-    return said
+            mapping[column] = IGNORED if chosen == NOT_READ else chosen
+    return mapping
 
 
 def _example(value: Any) -> str:
@@ -207,16 +213,18 @@ def _example(value: Any) -> str:
 def _preview(console: Console, chosen: Chosen) -> None:
     rows = []
     for line in islice(chosen.sheet.lines(), PREVIEW_ROWS):
-        fault, document = line.fault, dict[str, Any]()
-        if fault is None:
+        error_detail, document = line.fault, dict[str, Any]()
+        if error_detail is None:
             try:
                 document = to_document(line.values, chosen.plan, chosen.reading)
             except InvalidDocument as error:
-                fault = error.problems[0]
+                error_detail = error.problems[0]
         rows.append(
             {
                 "line": line.number,
-                "fault": str(replace(fault, hint=_here(fault.hint))) if fault else "",
+                "fault": str(replace(error_detail, hint=_here(error_detail.hint)))
+                if error_detail
+                else "",
                 "job": document.get("job_name") or document.get("job_id") or "",
                 "due": _shown(document.get("scheduled_time"), console.zone),
                 "started": _shown(document.get("started_at"), console.zone),
@@ -228,14 +236,14 @@ def _preview(console: Console, chosen: Chosen) -> None:
     table = pd.DataFrame(rows)
     if not table.empty and not table["fault"].any():
         del table["fault"]
-    caption = f"the first rows as they are read · times in {console.zone}"
+    caption = f"the first rows as they will be imported · times in {console.zone}"
     with card("Preview", caption, key="import_preview"):
         st.dataframe(
             table,
             hide_index=True,
             key="import_rows",
             column_config=WIDTHS,
-            alt=f"The first {counted(len(table), 'row')} of the file as they are read",
+            alt=f"The first {counted(len(table), 'row')} of the file as they will be imported",
         )
 
 
@@ -247,7 +255,9 @@ def _act(console: Console, chosen: Chosen) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         imports = st.button("Import", type="primary", icon=":material/upload:")
         tries = st.button("Dry run", icon=":material/rule:")
-        st.caption("Broken off, it can be begun again: what is there already is passed over.")
+        st.caption(
+            "An interrupted import can be restarted: rows that were already imported are skipped."
+        )
     if imports or tries:
         st.session_state.pop(RESULT, None)
         account = _run(console, chosen, dry_run=tries)
@@ -256,7 +266,7 @@ def _act(console: Console, chosen: Chosen) -> None:
 
 
 def _run(console: Console, chosen: Chosen, *, dry_run: bool) -> Account | None:
-    """Send every row and show how far it is; None when the node refused or was away."""
+    """Import all rows with a progress bar. Return None if the node refused or was unreachable."""
     total = max(1, sum(1 for _ in chosen.sheet.lines()))
     bar = st.progress(0.0, f"0 of {total} rows")
     account = None
@@ -275,8 +285,8 @@ def _run(console: Console, chosen: Chosen, *, dry_run: bool) -> Account | None:
         return None
     except Unreachable as error:
         st.error(
-            f"**No answer from the node.** {plain(error.reason)} "
-            "What came in stays; import the file again for the rest.",
+            f"**The node is not responding.** {plain(error.reason)} The rows imported so "
+            "far are saved; import the file again for the rest.",
             icon=":material/cloud_off:",
         )
         return None
@@ -286,7 +296,7 @@ def _run(console: Console, chosen: Chosen, *, dry_run: bool) -> Account | None:
 
 
 def _result(console: Console, chosen: Chosen) -> None:
-    """What came of the last run over this file under this label."""
+    """Show the result of the last import or dry run of this file under this label."""
     identity, label, was_dry, account = st.session_state.get(RESULT, ("", "", False, None))
     if account is None or (identity, label) != (chosen.identity, chosen.label):
         return
@@ -296,9 +306,12 @@ def _result(console: Console, chosen: Chosen) -> None:
         counts[0].metric("Would be imported" if was_dry else "Imported", account.imported)
         counts[1].metric("There already", account.duplicates)
         counts[2].metric("Refused", account.refused)
-        if words := account.told_words():
-            told = [f"{plain(one['word'])} as {one['status']} ({one['rows']})" for one in words]
-            st.caption(f"Read {', '.join(told[:WORDS_SHOWN])}")
+        if status_words := account.told_words():
+            descriptions = [
+                f"{plain(entry['word'])} as {entry['status']} ({entry['rows']})"
+                for entry in status_words
+            ]
+            st.caption(f"Read {', '.join(descriptions[:WORDS_SHOWN])}")
         if account.refusals:
             _refusals(account)
         if not was_dry and account.imported:
@@ -306,30 +319,30 @@ def _result(console: Console, chosen: Chosen) -> None:
 
 
 def _here(hint: str) -> str:
-    """A hint with the place on this page instead of the option of `chronosctl`.
+    """Rewrite a hint to point to this page's setting instead of a `chronosctl` option.
 
     >>> _here("say which comes first: --dates dmy or mdy")
     'say which comes first, under Spelling'
     """
-    said, option, _ = hint.partition(": --")
-    return f"{said}, under Spelling" if option and "zone" not in said else said
+    advice, option, _ = hint.partition(": --")
+    return f"{advice}, under Spelling" if option and "zone" not in advice else advice
 
 
 def _refusals(account: Account) -> None:
-    shown = account.refusals[:REFUSALS_SHOWN]
-    if len(account.refusals) > len(shown):
-        st.caption(f"The first {len(shown)} reasons.")
+    refusals = account.refusals[:REFUSALS_SHOWN]
+    if len(account.refusals) > len(refusals):
+        st.caption(f"Showing the first {len(refusals)} errors.")
     st.dataframe(
         pd.DataFrame(
             {
-                "line": [refusal.line for refusal in shown],
-                "column": [refusal.field for refusal in shown],
-                "reason": [refusal.reason for refusal in shown],
-                "what would be right": [_here(refusal.hint) for refusal in shown],
+                "line": [refusal.line for refusal in refusals],
+                "column": [refusal.field for refusal in refusals],
+                "reason": [refusal.reason for refusal in refusals],
+                "what would be right": [_here(refusal.hint) for refusal in refusals],
             }
         ),
         hide_index=True,
         key="import_refusals",
-        alt=f"{counted(len(shown), 'reason')} why lines were refused",
+        alt=f"{counted(len(refusals), 'reason')} why rows were rejected",
         column_config=WIDTHS,
     )

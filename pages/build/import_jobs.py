@@ -1,4 +1,4 @@
-"""Import jobs: what another scheduler exports, compared thing by thing, and then taken in."""
+"""Console page that compares another scheduler's exported jobs and imports them."""
 
 from __future__ import annotations
 
@@ -44,10 +44,12 @@ _REPORT: Final = "imported_report"
 
 
 def render(console: Console) -> None:
-    with header("Import jobs", "from other schedulers; nothing is created before you say so"):
+    with header(
+        "Import jobs", "import from other schedulers; nothing is created until you confirm"
+    ):
         console.link("Import a crontab", "import_crontab")
         _take_out(console)
-    systems = {one["system"]: one for one in console.client.import_systems()["systems"]}
+    systems = {system["system"]: system for system in console.client.import_systems()["systems"]}
     chosen = st.pills(
         "From",
         list(systems),
@@ -58,13 +60,13 @@ def render(console: Console) -> None:
     if chosen is None:
         empty_state(
             "Where are your jobs now?",
-            "Choose the system: then you see how it exports them.",
+            "Choose your current scheduler to see how to export its jobs.",
             key="import_system",
         )
         return
     system = systems[chosen]
     left, right = st.columns([2, 1])
-    with left, card(system["title"], f"its {system['things']}, exported by", key="import_file"):
+    with left, card(system["title"], f"export its {system['things']} with", key="import_file"):
         st.code("\n".join(system["export"]), language=None, wrap_lines=True)
         file = st.file_uploader(
             "The file, or a tar of a folder",
@@ -89,7 +91,7 @@ def render(console: Console) -> None:
 
 
 def _take_out(console: Console) -> None:
-    """The way back: jobs as others read them."""
+    """Offer the jobs for download in the formats of other schedulers."""
     with st.popover("Take jobs out", icon=":material/outbox:", key="export_jobs"):
         namespace = st.text_input("Namespace", key="export_namespace", placeholder="all").strip()
         for form, (title, name) in FORMS.items():
@@ -102,13 +104,16 @@ def _take_out(console: Console) -> None:
 
 
 def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
-    """What the file leaves open."""
+    """Ask for the import settings that the exported file does not specify."""
     options: dict[str, Any] = {
         "namespace": st.text_input(
             "Namespace", console.place_for("job:create"), key="import_jobs_namespace"
         ),
         "timezone": st.text_input(
-            "Time zone", "UTC", key="import_jobs_zone", help="Of schedules that name none."
+            "Time zone",
+            "UTC",
+            key="import_jobs_zone",
+            help=("The time zone of schedules that do not specify one."),
         ),
     }
     if system["runs_by"] == "connection":
@@ -127,49 +132,54 @@ def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
         elif runner == "connection":
             options["connection"] = _connection(console, "ssh:")
     options["enabled"] = st.toggle(
-        "Fire at once", key="import_jobs_enabled", help="Else they are disabled until you say so."
+        "Fire at once",
+        key="import_jobs_enabled",
+        help=("Enable the jobs immediately. Otherwise they are created disabled."),
     )
     options["overwrite"] = st.toggle(
         "The file decides",
         key="import_overwrite",
-        help="Where a field was changed there and here since the last import. Else it stays.",
+        help=(
+            "Use the file's value for a field that was changed both in the other scheduler "
+            "and in Chronos since the last import. Otherwise the value in Chronos is kept."
+        ),
     )
     return options
 
 
 def _connection(console: Console, scheme: str) -> str:
-    known = [
-        f"{one['namespace']}/{one['name']}"
-        for one in console.client.resources("connections")
-        if str(one["url"]).startswith(scheme)
+    connections = [
+        f"{connection['namespace']}/{connection['name']}"
+        for connection in console.client.resources("connections")
+        if str(connection["url"]).startswith(scheme)
     ]
-    if not known:
+    if not connections:
         st.caption(f"There is no connection to an {scheme}// server yet.")
         console.link("New connection", "resources", new="connection")
         return ""
-    return st.selectbox("Connection", known, index=None, key="import_connection") or ""
+    return st.selectbox("Connection", connections, index=None, key="import_connection") or ""
 
 
 def _report(
     console: Console, system: str, data: bytes, options: dict[str, Any]
 ) -> dict[str, Any] | None:
-    """What would become of each thing; asked once for a file and its options."""
-    asked = (system, data, options)
-    if st.session_state.get(_REPORT, (None,))[0] != asked:
+    """Return the dry-run report of an import, cached for each file and set of options."""
+    cache_key = (system, data, options)
+    if st.session_state.get(_REPORT, (None,))[0] != cache_key:
         try:
             with st.spinner("Comparing fire times"):
-                found = console.client.import_jobs(system, data, dry_run=True, **options)
+                preview = console.client.import_jobs(system, data, dry_run=True, **options)
         except (ApiError, Unreachable) as error:
             show_failure(error)
             return None
-        st.session_state[_REPORT] = (asked, found)
+        st.session_state[_REPORT] = (cache_key, preview)
     report: dict[str, Any] = st.session_state[_REPORT][1]
     return report
 
 
 def _show(report: dict[str, Any]) -> None:
     items, counts = report["items"], report["counts"]
-    said = " · ".join(f"{WORDS[name][0]}: {count}" for name, count in counts.items() if count)
+    summary = " · ".join(f"{WORDS[name][0]}: {count}" for name, count in counts.items() if count)
     table = pd.DataFrame(
         {
             "there": [item["name"] for item in items],
@@ -186,7 +196,7 @@ def _show(report: dict[str, Any]) -> None:
             "next there": [", ".join(item["next_there"]) for item in items],
         }
     )
-    with card("What becomes of each", said, key="import_report"):
+    with card("What becomes of each", summary, key="import_report"):
         for remark in report["remarks"]:
             st.caption(f":material/info: {remark}")
         st.dataframe(
@@ -194,11 +204,11 @@ def _show(report: dict[str, Any]) -> None:
             hide_index=True,
             key="import_items",
             row_height=36,
-            alt=f"{counted(len(items), 'thing')} of the export: {said}",
+            alt=f"{counted(len(items), 'item')} in the export: {summary}",
             column_config={
                 "is": st.column_config.MultiselectColumn(
                     width=130,
-                    options=[word for word, _ in WORDS.values()],
+                    options=[label for label, _ in WORDS.values()],
                     color=[color for _, color in WORDS.values()],
                 ),
                 "why": st.column_config.TextColumn(width="large"),
@@ -207,24 +217,28 @@ def _show(report: dict[str, Any]) -> None:
 
 
 def _show_changes(items: list[dict[str, Any]]) -> None:
-    """Which fields of jobs have another value in the file, and which value stays."""
+    """Show the job fields that differ in the file, and which value will be used."""
     rows = [
-        (item["job"], one["field"], _text(one["here"]), _text(one["there"]), outcome)
+        (item["job"], change["field"], _text(change["here"]), _text(change["there"]), outcome)
         for item in items
         for outcome, changes in (("there", item["changes"]), ("here", item["conflicts"]))
-        for one in changes
+        for change in changes
     ]
     if not rows:
         return
-    kept = sum(row[-1] == "here" for row in rows)
-    said = f"{counted(kept, 'conflict')}: what was changed here stays" if kept else ""
+    conflicts = sum(row[-1] == "here" for row in rows)
+    summary = (
+        f"{counted(conflicts, 'conflict')}: the values changed in Chronos are kept"
+        if conflicts
+        else ""
+    )
     table = pd.DataFrame(rows, columns=["job", "field", "here", "there", "taken from"])
-    with card("What changed since the last import", said, key="import_changes"):
+    with card("What changed since the last import", summary, key="import_changes"):
         st.dataframe(
             table,
             hide_index=True,
             key="import_fields",
-            alt=f"{counted(len(rows), 'field')} that changed; {said or 'no conflicts'}",
+            alt=f"{counted(len(rows), 'field')} that changed; {summary or 'no conflicts'}",
         )
 
 
@@ -242,13 +256,17 @@ def _create(
     if not st.button(label, type="primary", icon=":material/check:", disabled=not new + edited):
         return
     is_off = new and not options["enabled"]
-    then = " New ones are disabled: stop the old ones, and enable them." if is_off else ""
-    said = ", ".join(f"{counted(count, 'job')} {verb}d" for verb, count in parts)
+    then = (
+        " The new jobs are disabled. Stop them in the old scheduler, then enable them here."
+        if is_off
+        else ""
+    )
+    summary = ", ".join(f"{counted(count, 'job')} {verb}d" for verb, count in parts)
     write = partial(console.client.import_jobs, system, data, **options)
     done = console.carry_out(
         "import_jobs",
         lambda key: write(idempotency_key=key),
-        f"{said}.{then}",
+        f"{summary}.{then}",
     )
     if done is not None:
         st.session_state.pop(_REPORT, None)

@@ -1,4 +1,4 @@
-"""A job as text, which several people write at once; saving it is the same as in its form."""
+"""Console page for editing a job as YAML, which several users can do at the same time."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ def render(console: Console) -> None:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job_text")
         return
     job = console.client.job(identity)
-    # All fields: those that are left out get the defaults of the node when it is saved.
-    shown = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
-    writing = writing_of(f"job {job['id']}", write_yaml(shown), job["version"])
+    # Show all fields, because any that are left out get the node's defaults when the job is saved.
+    document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
+    writing = writing_of(f"job {job['id']}", write_yaml(document), job["version"])
     may_write = console.may("job:update", job["namespace"])
     with header(f"Edit {job['name']}", f"version {job['version']}, as text"):
         if st.button("As a form", icon=":material/edit:"):
@@ -39,20 +39,23 @@ def render(console: Console) -> None:
         save = may_write and st.button(
             "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter"
         )
-    with st.container():  # always: what comes after it must stay in its place while somebody types
+    # always drawn, so that the editor below does not move while the user types
+    with st.container():
         _note(writing)
     if save:
         _save(console, job, writing)
     left, right = st.columns([3, 2])
     with left:
-        room = f"job/{job['id']}"
-        text_editor(writing, room=room, label="Job", height=HEIGHT_PX, read_only=not may_write)
+        edit_session = f"job/{job['id']}"
+        text_editor(
+            writing, room=edit_session, label="Job", height=HEIGHT_PX, read_only=not may_write
+        )
     with right, card("If you save it", key="plan"):
         _plan(console, job["id"], writing)
 
 
 def _note(writing: Writing) -> None:
-    """That something is not saved, and what the node said of it."""
+    """Show a badge for unsaved changes, and any errors that the node returned."""
     if writing.is_changed:
         with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
             st.markdown(":orange-badge[:material/edit_note: Not saved yet]", width="content")
@@ -71,10 +74,10 @@ def _plan(console: Console, identity: str, writing: Writing) -> None:
     try:
         plan = console.client.plan_job(document, identity)
     except ApiError as error:
-        for one in error.details:
-            st.markdown(f":red[{plain(one['field'])}] {plain(one['reason'])}")
+        for detail in error.details:
+            st.markdown(f":red[{plain(detail['field'])}] {plain(detail['reason'])}")
     except Unreachable:
-        st.caption("The node does not answer.")
+        st.caption("The node is not responding.")
     else:
         show_plan(plan)
         show_times(plan, console.zone)
@@ -93,7 +96,7 @@ def _save(console: Console, job: dict[str, Any], writing: Writing) -> None:
         return console.client.update_job(job["id"], document, if_match=tag, idempotency_key=key)
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
-    saved, heard = save_form(console, writing, intent, write)
+    saved, warnings = save_form(console, writing, intent, write)
     writing.is_saved(saved["version"])
-    console.flash_with(f"Saved as version {saved['version']}", heard)
+    console.flash_with(f"Saved as version {saved['version']}", warnings)
     st.rerun()

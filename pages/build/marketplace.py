@@ -1,4 +1,4 @@
-"""Marketplace: find a template, see what was made from them, and what waits to be upgraded."""
+"""Console page for finding job templates, and the jobs that were installed from them."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ WORDS = {
 STATES = {
     "upgradable": ":orange-badge[:material/upgrade: upgrade available]",
     "current": ":green-badge[current]",
-    "version_unknown": ":gray-badge[version not kept]",
+    "version_unknown": ":gray-badge[version no longer available]",
     "gone": ":gray-badge[template withdrawn]",
 }
 
 
 def render(console: Console) -> None:
     installed = console.client.template_instances()
-    with header("Marketplace", "jobs with gaps to fill, for the services people schedule most"):
+    with header("Marketplace", "ready-made job templates for commonly scheduled services"):
         if installed["upgradable"]:
             st.markdown(f":orange-badge[:material/upgrade: {installed['upgradable']} to upgrade]")
         view = st.segmented_control(
@@ -72,23 +72,23 @@ def _templates(console: Console) -> None:
         tag = st.text_input("Tag", key="market_tag", bind="query-params", width=120)
         category = st.pills("Category", list(WORDS), key="market_category", bind="query-params")
     try:
-        found = console.client.templates(
+        matches = console.client.templates(
             q=search or None, category=category or None, tag=tag.strip() or None
         )["templates"]
     except ApiError as error:
         show_error(error)
         return
-    if not found:
+    if not matches:
         empty_state(
             "No template matches",
-            "Change the search, or publish one of your own: any job can become a template.",
+            "Change your search, or publish your own template. Any job can become a template.",
             key="market",
         )
         return
     if search or tag:
-        _cards(console, found, "found")
+        _cards(console, matches, "found")
         return
-    for name, templates in groupby(found, lambda one: one["category"]):
+    for name, templates in groupby(matches, lambda template: template["category"]):
         of_one = list(templates)
         st.markdown(f"#### {WORDS[name]} :gray[{len(of_one)}]")
         _cards(console, of_one, name)
@@ -96,31 +96,33 @@ def _templates(console: Console) -> None:
 
 def _cards(console: Console, templates: list[dict[str, Any]], key: str) -> None:
     for row in range(0, len(templates), COLUMNS):
-        some = templates[row : row + COLUMNS]
-        for place, (column, one) in enumerate(zip(st.columns(COLUMNS), some, strict=False)):
+        row_templates = templates[row : row + COLUMNS]
+        for position, (column, template) in enumerate(
+            zip(st.columns(COLUMNS), row_templates, strict=False)
+        ):
             with (
                 column,
                 st.container(
-                    border=True, height="stretch", gap="xsmall", key=f"card_{key}_{row}_{place}"
+                    border=True, height="stretch", gap="xsmall", key=f"card_{key}_{row}_{position}"
                 ),
             ):
-                _card(console, one)
+                _card(console, template)
 
 
-def _card(console: Console, one: dict[str, Any]) -> None:
-    where = {} if one["built_in"] else {"namespace": one["namespace"]}
+def _card(console: Console, template: dict[str, Any]) -> None:
+    namespace_param = {} if template["built_in"] else {"namespace": template["namespace"]}
     console.link(
-        f":material/{one['icon']}: &nbsp;**{plain(one['title'])}**",
+        f":material/{template['icon']}: &nbsp;**{plain(template['title'])}**",
         "template",
-        ref=f"{one['category']}/{one['name']}",
-        **where,
+        ref=f"{template['category']}/{template['name']}",
+        **namespace_param,
     )
-    st.caption(plain(one["description"]))
+    st.caption(plain(template["description"]))
     st.space("stretch")
-    tags = [f":gray-badge[{plain(tag)}]" for tag in one["tags"]]
-    if not one["built_in"]:
-        tags.insert(0, f":violet-badge[:material/group: {plain(one['namespace'])}]")
-    st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{one['version']}]]"]))
+    tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"]]
+    if not template["built_in"]:
+        tags.insert(0, f":violet-badge[:material/group: {plain(template['namespace'])}]")
+    st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{template['version']}]]"]))
 
 
 # ---- installed ----------------------------------------------------------------------------------
@@ -130,30 +132,33 @@ def _installed(console: Console, instances: list[dict[str, Any]]) -> None:
     if not instances:
         empty_state(
             "Nothing installed yet",
-            "Open a template, fill in its variables and install it: the job is listed here, with a "
-            "notice of later versions.",
+            "Open a template, fill in its variables and install it. The job is then "
+            "listed here, with a notice when a newer version of the template is "
+            "available.",
             key="installed",
         )
         return
     order = list(STATES)
-    for one in sorted(instances, key=lambda one: (order.index(one["state"]), one["job_name"])):
+    for job in sorted(
+        instances, key=lambda instance: (order.index(instance["state"]), instance["job_name"])
+    ):
         with st.container(
-            border=True, horizontal=True, vertical_alignment="center", key=f"made_{one['job_id']}"
+            border=True, horizontal=True, vertical_alignment="center", key=f"made_{job['job_id']}"
         ):
-            version = one["version"] or "no version"
-            if one["state"] == "upgradable":
-                version += f" → {one['latest_version']}"
-            off = "" if one["enabled"] else " :gray-badge[disabled]"
+            version = job["version"] or "no version"
+            if job["state"] == "upgradable":
+                version += f" → {job['latest_version']}"
+            off = "" if job["enabled"] else " :gray-badge[disabled]"
             st.markdown(
-                f"**{plain(one['job_name'])}** &nbsp;{STATES[one['state']]}{off}  \n"
-                f":gray[{plain(one['namespace'])} · {plain(one['template'])} · {plain(version)}]",
+                f"**{plain(job['job_name'])}** &nbsp;{STATES[job['state']]}{off}  \n"
+                f":gray[{plain(job['namespace'])} · {plain(job['template'])} · {plain(version)}]",
                 width="stretch",
             )
-            console.link(f"Job {plain(one['job_name'])}", "job", id=one["job_id"])
-            if one["state"] == "upgradable" and st.button(
-                "Upgrade", key=f"upgrade_{one['job_id']}", icon=":material/upgrade:"
+            console.link(f"Job {plain(job['job_name'])}", "job", id=job["job_id"])
+            if job["state"] == "upgradable" and st.button(
+                "Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:"
             ):
-                console.go("upgrade", id=one["job_id"])
+                console.go("upgrade", id=job["job_id"])
 
 
 # ---- publish ------------------------------------------------------------------------------------
@@ -162,8 +167,8 @@ def _installed(console: Console, instances: list[dict[str, Any]]) -> None:
 @st.dialog("Publish a template", width="large")
 def _publish(console: Console) -> None:
     st.caption(
-        "YAML, as the export of another template gives it. It belongs to a namespace, and a "
-        "later version reaches every job that was made from it."
+        "Provide the template as YAML, in the format of an exported template. It belongs "
+        "to a namespace, and jobs created from it can be upgraded to later versions."
     )
     namespace = st.text_input("Namespace", "default", key="publish_namespace")
     file = st.file_uploader("A file", type=["yaml", "yml"], key="publish_file")
@@ -172,7 +177,8 @@ def _publish(console: Console) -> None:
         and file.file_id != st.session_state.get("publish_taken")
         and (uploaded := uploaded_text(file)) is not None
     ):
-        st.session_state["publish_taken"] = file.file_id  # once: what is edited below stays
+        # load it once, so that edits are not overwritten
+        st.session_state["publish_taken"] = file.file_id
         st.session_state["publish_text"] = uploaded
     text = st.text_area("Template", key="publish_text", height=320, placeholder="category: ...")
     check, publish = st.columns(2)
@@ -181,7 +187,7 @@ def _publish(console: Console) -> None:
             lambda: console.client.publish_template(text, namespace=namespace, dry_run=True)
         )
         if checked is not None:
-            st.success(f"{checked['category']}/{checked['name']} {checked['version']} is right.")
+            st.success(f"{checked['category']}/{checked['name']} {checked['version']} is valid.")
     if publish.button("Publish", type="primary", key="really_publish", width="stretch"):
         published = console.carry_out(
             f"publish_{namespace}_{hash(text)}",

@@ -1,4 +1,4 @@
-"""Repositories: documents in Git that the cluster keeps to, and what differs from them."""
+"""Console page for GitOps repositories: sync status, drift, and plans for branches."""
 
 from __future__ import annotations
 
@@ -33,74 +33,77 @@ STATES: Final = {
 }
 RESULTS: Final = {"created": "green", "updated": "blue", "removed": "red"}
 PLANNED: Final = "repository_plan"
-"""Of which repository and branch a plan is shown, and that."""
+"""Session key of the displayed plan, stored with its repository and branch."""
 SHORT: Final = 12
 LISTED: Final = 100
 
 
 def render(console: Console) -> None:
-    with header("Repositories", f"documents in Git that the cluster keeps to · {console.times}"):
+    with header(
+        "Repositories", f"Git repositories that the cluster is synced with · {console.times}"
+    ):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New repository", "resources", kind="Repositories")
-    found = console.client.repository_states()
-    if not found:
+    repositories = console.client.repository_states()
+    if not repositories:
         empty_state(
-            "The cluster keeps to no repository yet",
-            "Jobs and all else that people define can be documents in Git.",
+            "No Git repository yet",
+            "You can define jobs and all other resources as documents in Git, and the "
+            "cluster syncs with them.",
             key="repositories",
         )
         return
     columns = {
-        "state": [one["state"] for one in found],
-        "repository": [one["repository"] for one in found],
-        "commit": [one["commit"][:SHORT] for one in found],
-        "since": [clock(one["synced_at"], console.zone) for one in found],
-        "things": [one["things"] for one in found],
-        "changed here": [len(one["drifted"]) for one in found],
-        "why": [one["fault"] for one in found],
+        "state": [repository["state"] for repository in repositories],
+        "repository": [repository["repository"] for repository in repositories],
+        "commit": [repository["commit"][:SHORT] for repository in repositories],
+        "since": [clock(repository["synced_at"], console.zone) for repository in repositories],
+        "things": [repository["things"] for repository in repositories],
+        "changed here": [len(repository["drifted"]) for repository in repositories],
+        "why": [repository["fault"] for repository in repositories],
     }
     chosen = chosen_of("repository", columns, STATES, "repositories with their commits")
     _one(console, console.client.repository_status(chosen))
 
 
-def _one(console: Console, one: Mapping[str, Any]) -> None:
-    name = one["repository"]
+def _one(console: Console, status: Mapping[str, Any]) -> None:
+    name = status["repository"]
 
     def sync(agreed: str = "") -> None:
         done = console.carry_out(
             f"sync_{name}_{agreed}",
             lambda key: console.client.sync_repository(name, agreed, idempotency_key=key),
-            "It is being looked at",
+            "Sync requested",
         )
         if done is not None:
             st.rerun()
 
     with card(plain(name), "", key="repository"):
-        if one["fault"]:
-            st.markdown(f":red[{plain(one['fault'])}]")
-        if removing := one["removing"]:
+        if status["fault"]:
+            st.markdown(f":red[{plain(status['fault'])}]")
+        if removing := status["removing"]:
             st.markdown(
-                f"Commit `{one['tried'][:SHORT]}` removes {counted(len(removing), 'thing')}. "
-                "This needs approval:"
+                f"Commit `{status['tried'][:SHORT]}` removes "
+                f"{counted(len(removing), 'resource')}. This needs approval:"
             )
             _list(removing)
-            effect = f"{counted(len(removing), 'thing')} are deleted, and all else is synced."
-            confirmed("Remove them", "agree", effect, lambda: sync(one["tried"]))
-        if changed := one["drifted"]:
-            st.markdown("Set here, and otherwise in Git:")
-            _list([line for thing in changed for line in _edits(thing)])
-        _ignored(one)
-        if not (removing or changed or one["fault"]):
-            st.caption("The cluster has what the repository says.")
+            effect = f"This deletes {counted(len(removing), 'resource')} and syncs everything else."
+            confirmed("Remove them", "agree", effect, lambda: sync(status["tried"]))
+        if changed := status["drifted"]:
+            st.markdown("Changed in the cluster, and now different from Git:")
+            _list([line for drifted in changed for line in _edits(drifted)])
+        _ignored(status)
+        if not (removing or changed or status["fault"]):
+            st.caption("The cluster is in sync with the repository.")
         if st.button("Look now", icon=":material/sync:", key="sync_now"):
             sync()
-    with card("Plan", "What a branch would change once it is merged", key="repository_plan"):
+    with card("Plan", "What a branch would change if it were merged", key="repository_plan"):
         _plan(console, name)
 
 
 def _plan(console: Console, name: str) -> None:
-    """What a branch would do, once somebody asks; and its promotion."""
+    """Show on request what a branch would change, and offer to merge it."""
     with st.form("plan", border=False):
         branch = st.text_input("Branch", placeholder="the latest commit")
         if st.form_submit_button("Show the plan", icon=":material/difference:"):
@@ -110,8 +113,8 @@ def _plan(console: Console, name: str) -> None:
     if plan is None or planned != name:
         return
     st.markdown(f"`{plan['commit'][:SHORT]}`: {plain(plan['summary'])}")
-    for fault in plan["faults"]:
-        st.markdown(f":red[{plain(fault)}]")
+    for error in plan["faults"]:
+        st.markdown(f":red[{plain(error)}]")
     for warning in plan["warnings"]:
         st.markdown(f":orange[{plain(warning)}]")
     _ignored(plan)
@@ -120,9 +123,11 @@ def _plan(console: Console, name: str) -> None:
     if branch and changes and not plan["faults"]:
         with st.container(horizontal=True):
             for label, merge in (("Open a pull request", False), ("Merge", True)):
-                effect = f"{plain(branch)} is merged, and the cluster does what the plan says."
+                effect = f"{plain(branch)} will be merged, and the cluster will apply this plan."
                 if not merge:
-                    effect = "Whoever may merge it decides."
+                    effect = (
+                        "A pull request will be opened for someone with merge permission to review."
+                    )
                 promote = partial(_promote, console, name, branch, merge=merge)
                 confirmed(label, f"promote_{merge}", effect, promote, ":material/publish:")
 
@@ -142,15 +147,15 @@ def _changes(changes: Sequence[Mapping[str, Any]]) -> None:
     st.dataframe(
         pd.DataFrame(
             {
-                "result": [[one["result"]] for one in changes],
-                "thing": [one["thing"] for one in changes],
-                "fields": [", ".join(one["fields"]) for one in changes],
-                "effect": [one["effect"] for one in changes],
-                "cost": [one.get("cost", "") for one in changes],
+                "result": [[change["result"]] for change in changes],
+                "thing": [change["thing"] for change in changes],
+                "fields": [", ".join(change["fields"]) for change in changes],
+                "effect": [change["effect"] for change in changes],
+                "cost": [change.get("cost", "") for change in changes],
             }
         ),
         hide_index=True,
-        alt=f"{len(changes)} things that would change",
+        alt=f"{len(changes)} resources that would change",
         column_config={
             "result": st.column_config.MultiselectColumn(
                 options=list(RESULTS), color=list(RESULTS.values())
@@ -159,10 +164,14 @@ def _changes(changes: Sequence[Mapping[str, Any]]) -> None:
     )
 
 
-def _edits(thing: Mapping[str, Any]) -> Iterator[str]:
-    """A thing that differs, with each field, and who set it."""
-    yield f"{thing['thing']} by {thing['by']}" if thing["by"] else f"{thing['thing']} was deleted"
-    for edit in thing.get("fields", ()):
+def _edits(drifted: Mapping[str, Any]) -> Iterator[str]:
+    """Yield lines that describe a drifted resource: each changed field and who set it."""
+    yield (
+        f"{drifted['thing']} by {drifted['by']}"
+        if drifted["by"]
+        else f"{drifted['thing']} was deleted"
+    )
+    for edit in drifted.get("fields", ()):
         yield f"  {edit['field']}: {edit['here']!r} by {edit['by']}, {edit['git']!r} in Git"
 
 

@@ -1,4 +1,4 @@
-"""Everything that people define besides jobs, of every kind: a form, its text, its versions."""
+"""Console page for resources of every kind, with a form, YAML and version history."""
 
 from __future__ import annotations
 
@@ -36,25 +36,28 @@ Json = dict[str, Any]
 
 
 def render(console: Console) -> None:
-    found = console.client.kinds()
-    kinds = {one["name"]: one for one in found["kinds"]}
+    response = console.client.kinds()
+    kinds = {kind["name"]: kind for kind in response["kinds"]}
     new, key = st.query_params.get("new", ""), st.query_params.get("id", "")
     name = new or key.partition("/")[0]
     if name and name not in kinds:
-        text = "Newer nodes of the cluster show it; this one keeps it, and shows it once upgraded."
+        text = (
+            "Newer nodes in the cluster can show this resource. This node stores it, and "
+            "will show it after an upgrade."
+        )
         empty_state(f"This node does not know the kind {plain(name)}", text, key="unknown_kind")
     elif name:
         resource_editor(console, kinds[name], key)
     else:
-        _list(console, kinds, found["unknown"])
+        _list(console, kinds, response["unknown"])
 
 
 def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None:
-    with header("Resources", "what people define besides jobs"):
+    with header("Resources", "everything that you can define besides jobs"):
         add = st.button("New", type="primary", icon=":material/add:")
     titles = {
-        title_of(one): name
-        for name, one in kinds.items()
+        title_of(kind): name
+        for name, kind in kinds.items()
         if name not in KINDS or console.may(KINDS[name].asked("read"))
     }
     title = st.pills(
@@ -71,58 +74,62 @@ def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None
     kind = kinds[name]
     if add:
         console.go("resources", new=name)
-    own = next((one for one in find_pages() if name in one.page.kinds), None)
+    dedicated_page = next(
+        (candidate for candidate in find_pages() if name in candidate.page.kinds), None
+    )
     with st.container(horizontal=True, vertical_alignment="center"):
         st.caption(plain(about_of(kind)), width="stretch")
-        if own:
-            console.link(f"Also in {own.page.title}", own.path)
+        if dedicated_page:
+            console.link(f"Also in {dedicated_page.page.title}", dedicated_page.path)
     _table(console, kind)
     if unknown:
-        told = ", ".join(f"{plain(one['name'])} ({one['total']})" for one in unknown)
-        st.caption(f"Of kinds that only newer nodes know: {told}.")
+        summary = ", ".join(
+            f"{plain(unknown_kind['name'])} ({unknown_kind['total']})" for unknown_kind in unknown
+        )
+        st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
 
 
 def _table(console: Console, kind: Json) -> None:
-    found = console.client.resources(kind["plural"])
-    if not found:
+    resources = console.client.resources(kind["plural"])
+    if not resources:
         text = "Create one here, or with `chronosctl apply -f FILE`."
         empty_state(f"No {plain(kind['name'])} yet", text, key="resources")
         return
-    wanted = st.text_input(
+    query = st.text_input(
         "Filter",
         key="resources_filter",
         bind="query-params",
         placeholder="Filter by name or content",
         label_visibility="collapsed",
     )
-    said = [_said(one) for one in found]
+    summaries = [_said(resource) for resource in resources]
     rows = [
-        (one, text)
-        for one, text in zip(found, said, strict=True)
-        if wanted.casefold() in f"{ref_of(one)} {text}".casefold()
+        (resource, text)
+        for resource, text in zip(resources, summaries, strict=True)
+        if query.casefold() in f"{ref_of(resource)} {text}".casefold()
     ]
     table = pd.DataFrame(
         {
-            "name": [ref_of(one) for one, _ in rows],
+            "name": [ref_of(resource) for resource, _ in rows],
             "says": [text for _, text in rows],
-            "named by": [len(one["used_by"]) for one, _ in rows],
-            "version": [one["version"] for one, _ in rows],
-            "changed": [clock(one["updated_at"], console.zone) for one, _ in rows],
-            "by": [one["updated_by"] for one, _ in rows],
+            "named by": [len(resource["used_by"]) for resource, _ in rows],
+            "version": [resource["version"] for resource, _ in rows],
+            "changed": [clock(resource["updated_at"], console.zone) for resource, _ in rows],
+            "by": [resource["updated_by"] for resource, _ in rows],
         }
     )
-    keys = [id_of(one) for one, _ in rows]
-    told = f"{len(rows)} of {counted(len(found), kind['name'])}"
-    table_to_open(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=told)
+    keys = [id_of(resource) for resource, _ in rows]
+    alt_text = f"{len(rows)} of {counted(len(resources), kind['name'])}"
+    table_to_open(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=alt_text)
 
 
-def _said(one: Json) -> str:
-    """What somebody wrote of it, on one line; secrets are hidden."""
-    written = {name: value for name, value in as_written(one).items() if name not in PLACE}
+def _said(resource: Json) -> str:
+    """Return a one-line summary of a resource's user-written fields, with secrets redacted."""
+    written = {name: value for name, value in as_written(resource).items() if name not in PLACE}
     return " · ".join(f"{name}: {_short(value)}" for name, value in written.items())
 
 
 def _short(value: Any) -> str:
     if isinstance(value, dict):
-        value = [f"{name}={one}" for name, one in value.items()]
+        value = [f"{name}={item}" for name, item in value.items()]
     return ", ".join(map(str, value)) if isinstance(value, list) else str(value)

@@ -1,4 +1,4 @@
-"""Secrets: values that jobs name, which of them are used, and how to give one another value."""
+"""Console page for secrets and vaults: which jobs use them, and setting their values."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NEW: Final = "new secret"
 
 def render(console: Console) -> None:
     secrets = console.client.resources("secrets")
-    with header("Secrets", "values that jobs name, and that nobody is shown"):
+    with header("Secrets", "values that jobs refer to by name, and that are never displayed"):
         pass
     if console.may("secret:create"):
         _in_text(console)
@@ -41,8 +41,8 @@ def render(console: Console) -> None:
         else:
             empty_state(
                 "No secret yet",
-                "Keep a token or a password here, and write `${secret:NAME}` in its place in a "
-                "job: in its URL, a header, the body or the credentials.",
+                "Store a token or password here, and refer to it as `${secret:NAME}` in "
+                "a job's URL, headers, body or credentials.",
                 key="secrets",
             )
         if console.may("vault:read"):
@@ -50,57 +50,61 @@ def render(console: Console) -> None:
 
 
 def _vaults(console: Console) -> None:
-    """Where other secrets are, and whether they can be had."""
-    with card("Vaults", "stores elsewhere whose secrets jobs may name", key="secrets_vaults"):
+    """Show the external vaults, and whether the node can access each."""
+    with card("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
         vaults = console.client.resources("vaults")
         if vaults:
-            with st.spinner("Asking them ..."):
-                answers = {one["vault"]: one for one in console.client.vault_answers()}
-            faults = [answers.get(one["name"], {}).get("fault", "") for one in vaults]
+            with st.spinner("Checking the vaults ..."):
+                checks = {check["vault"]: check for check in console.client.vault_answers()}
+            errors = [checks.get(vault["name"], {}).get("fault", "") for vault in vaults]
             table = pd.DataFrame(
                 {
-                    "name": [one["name"] for one in vaults],
-                    "what it is": [one["description"] or one["provider"] for one in vaults],
-                    "for jobs of": [", ".join(one["namespaces"]) or "all" for one in vaults],
-                    "only for": [", ".join(one["hosts"]) for one in vaults],
-                    "jobs": [len(one["used_by"]) for one in vaults],
-                    "answers": [f"no: {fault}" if fault else "yes" for fault in faults],
+                    "name": [vault["name"] for vault in vaults],
+                    "what it is": [vault["description"] or vault["provider"] for vault in vaults],
+                    "for jobs of": [", ".join(vault["namespaces"]) or "all" for vault in vaults],
+                    "only for": [", ".join(vault["hosts"]) for vault in vaults],
+                    "jobs": [len(vault["used_by"]) for vault in vaults],
+                    "answers": [f"no: {error}" if error else "yes" for error in errors],
                 }
             )
-            told = f"{counted(len(vaults), 'vault')}, and whether each lets the node in"
-            st.dataframe(table, hide_index=True, key="vaults_table", alt=told)
+            alt_text = f"{counted(len(vaults), 'vault')}, and whether the node can access each"
+            st.dataframe(table, hide_index=True, key="vaults_table", alt=alt_text)
             st.code(f"${{secret:{vaults[0]['name']}/PATH#FIELD}}", language=None)
         else:
             st.caption(
-                "None yet: HashiCorp Vault, OpenBao, and those of AWS, Google, Azure and Kubernetes"
+                "None yet: HashiCorp Vault, OpenBao, and the secret stores of AWS, "
+                "Google, Azure and Kubernetes are supported."
             )
         if console.may("vault:create"):
             console.link("Add a vault", "resources", new="vault")
 
 
 def _in_text(console: Console) -> None:
-    """Offer to keep apart what stands in jobs."""
-    found = console.client.move_secrets([], dry_run=True)["moved"]
-    if not found:
+    """Offer to move secrets that are written directly in jobs into secret resources."""
+    inline = console.client.move_secrets([], dry_run=True)["moved"]
+    if not inline:
         return
-    jobs = sorted({one["job"] for one in found})
+    jobs = sorted({secret["job"] for secret in inline})
     with card("In the text of jobs", counted(len(jobs), "job"), key="secrets_in_text"):
         st.caption(
-            f"{counted(len(found), 'secret')} of {', '.join(map(plain, jobs[:5]))}"
+            f"{counted(len(inline), 'secret')} of {', '.join(map(plain, jobs[:5]))}"
             + (" and others" if len(jobs) > 5 else "")
-            + " stand in the jobs themselves. Kept apart, they are sealed, and can be changed here."
+            + (
+                " are written directly in the jobs. If you move them into secrets, they are "
+                "encrypted and can be changed here."
+            )
         )
 
         def move() -> None:
             done = console.carry_out(
-                f"move_secrets_{len(found)}",
+                f"move_secrets_{len(inline)}",
                 lambda key: console.client.move_secrets([], idempotency_key=key),
                 "Moved",
             )
             if done is not None:
                 st.rerun()
 
-        effect = "Each of these jobs gets a new version that names its secrets."
+        effect = "Each of these jobs gets a new version that refers to its secrets by name."
         confirmed("Keep them apart", "move_secrets", effect, move, ":material/key:")
 
 
@@ -108,23 +112,23 @@ def _table(console: Console, secrets: list[dict[str, Any]]) -> None:
     with card("Kept", counted(len(secrets), "secret"), key="secrets_kept"):
         table = pd.DataFrame(
             {
-                "name": [_place(one) for one in secrets],
-                "what it opens": [one["description"] for one in secrets],
-                "only for": [", ".join(one.get("hosts", ())) for one in secrets],
-                "jobs": [len(one["used_by"]) for one in secrets],
-                "last set": [clock(one["updated_at"], console.zone) for one in secrets],
-                "by": [one["updated_by"] for one in secrets],
+                "name": [_place(secret) for secret in secrets],
+                "what it opens": [secret["description"] for secret in secrets],
+                "only for": [", ".join(secret.get("hosts", ())) for secret in secrets],
+                "jobs": [len(secret["used_by"]) for secret in secrets],
+                "last set": [clock(secret["updated_at"], console.zone) for secret in secrets],
+                "by": [secret["updated_by"] for secret in secrets],
             }
         )
-        told = f"{counted(len(secrets), 'secret')} and how many jobs name each"
-        st.dataframe(table, hide_index=True, key="secrets_table", alt=told)
+        alt_text = f"{counted(len(secrets), 'secret')} and how many jobs use each"
+        st.dataframe(table, hide_index=True, key="secrets_table", alt=alt_text)
 
 
 def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
-    known = {_place(one): one for one in secrets}
+    by_name = {_place(secret): secret for secret in secrets}
     with card("Set a value", key="secret_form"):
-        chosen = st.selectbox("Secret", [NEW, *known], key="secret_chosen")
-        stored = known.get(chosen)
+        chosen = st.selectbox("Secret", [NEW, *by_name], key="secret_chosen")
+        stored = by_name.get(chosen)
         with st.form("secret", clear_on_submit=True, border=False):
             row = st.columns(2)
             name = stored["name"] if stored else row[0].text_input("Name", placeholder="slack")
@@ -138,12 +142,15 @@ def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
                 ", ".join(stored.get("hosts", ())) if stored else "",
                 key=f"hosts_{chosen}",
                 placeholder="api.example.com, *.example.com",
-                help="It is sent nowhere else, whatever a job says; anywhere if this is empty.",
+                help=(
+                    "The secret is only sent to these hosts, whatever a job specifies. Leave "
+                    "this empty to allow any host."
+                ),
             )
-            asked = st.form_submit_button("Save", type="primary", icon=":material/check:")
-        if asked:
-            said = _said(value, about, hosts, stored)
-            save_resource(console, "secrets", {"name": name, "namespace": namespace} | said)
+            submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
+        if submitted:
+            fields = _said(value, about, hosts, stored)
+            save_resource(console, "secrets", {"name": name, "namespace": namespace} | fields)
         if stored:
             _use(console, stored)
 
@@ -151,7 +158,7 @@ def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
 def _said(
     value: str, about: str, hosts: str, stored: dict[str, Any] | None
 ) -> dict[str, str | list[str]]:
-    """The fields of the form; a value that is left empty stays as it is."""
+    """Return a secret's fields from the form. An empty value leaves the stored one unchanged."""
     return {
         "value": value or ("***" if stored else ""),
         "description": about,
@@ -160,7 +167,7 @@ def _said(
 
 
 def _use(console: Console, secret: dict[str, Any]) -> None:
-    """How jobs name it, and which do; it can go when none does."""
+    """Show how to refer to a secret and which jobs use it. Offer deletion if none does."""
     st.code(f"${{secret:{secret['name']}}}", language=None)
     console.link("Its versions", "resources", id=f"secret/{_place(secret)}")
     if secret["used_by"]:
@@ -178,7 +185,7 @@ def _use(console: Console, secret: dict[str, Any]) -> None:
         if done is not None:
             st.rerun()
 
-    effect = f"**{plain(_place(secret))}** is forgotten; no job names it."
+    effect = f"The secret **{plain(_place(secret))}** will be deleted. No job uses it."
     confirmed("Delete", f"secret_{_place(secret)}", effect, delete, ":material/delete:")
 
 

@@ -1,4 +1,4 @@
-"""SQL: ask the history anything; read-only, bounded, seconds behind."""
+"""Console page for read-only, bounded SQL queries on the history, which lags by seconds."""
 
 from __future__ import annotations
 
@@ -24,18 +24,18 @@ TYPES: Final = ["auto", "text", "integer", "double", "boolean", "timestamp", "da
 TEXT: Final = "sql_text"
 LINK: Final = "sql"
 LINKED: Final = "sql_linked"
-"""The text of the address that was taken over, so that it is taken over once."""
+"""Session key of the SQL last loaded from the URL, so that it is only loaded once."""
 ASK: Final = "ask"
 ASKED: Final = "sql_asked"
-"""The latest question, and what came of it."""
+"""Session key of the latest question and its result."""
 LINK_MAX: Final = 2_000
-"""Characters of a query that an address still carries."""
+"""Maximum length, in characters, of a query that is put in the page's URL."""
 
 
 def render(console: Console) -> None:
     saved = {query["name"]: query for query in console.client.saved_queries()["queries"]}
-    above, asking = st.container(), st.container()
-    with asking:  # before the choice of a saved query, which an answer may make
+    above, question_area = st.container(), st.container()
+    with question_area:  # before the saved query selector, which the response may set
         _ask(console)
     with above, header("SQL", "read-only over this node's history, DuckDB dialect, times in UTC"):
         name = st.selectbox(
@@ -66,7 +66,7 @@ def render(console: Console) -> None:
 
 
 def _fill(query: dict[str, Any] | None) -> None:
-    """The text of the saved query that was just chosen, else of a new link, else a first one."""
+    """Fill the editor from a newly chosen saved query, a new link, or else the example query."""
     if query and st.session_state.get("sql_filled_with") != query["name"]:
         st.session_state["sql_filled_with"] = query["name"]
         st.session_state[TEXT] = query["sql"]
@@ -77,33 +77,35 @@ def _fill(query: dict[str, Any] | None) -> None:
 
 
 def _ask(console: Console) -> None:
-    """A question in somebody's own words, whose SQL replaces the text below."""
+    """Accept a natural-language question, and replace the editor's text with its SQL."""
     st.text_input(
         "Ask in your own words",
         key=ASK,
         bind="query-params",
         placeholder="which jobs failed last night?",
     )
-    words = st.session_state[ASK].strip()
-    if not words:
+    question = st.session_state[ASK].strip()
+    if not question:
         return
-    asked = st.session_state.get(ASKED, {})
-    if asked.get("input") != words:
-        found = console.attempt(lambda: console.client.ask_history(words, console.zone)) or {}
-        asked = st.session_state[ASKED] = {**found, "input": words}
-        if asked.get("sql"):
-            st.session_state["query"] = asked["query"] or None
-            st.session_state["sql_filled_with"] = asked["query"]
-            st.session_state[TEXT] = asked["sql"]
-    if asked.get("message"):
-        st.markdown(f":orange-badge[:material/help: {plain(asked['message'])}]")
-    elif asked.get("provider") not in (None, "grammar", "saved"):
-        said = f"Written by the language model {asked['provider']}: read it before you run it"
-        st.markdown(f":violet-badge[:material/smart_toy: {plain(said)}]")
+    translation = st.session_state.get(ASKED, {})
+    if translation.get("input") != question:
+        response = console.attempt(lambda: console.client.ask_history(question, console.zone)) or {}
+        translation = st.session_state[ASKED] = {**response, "input": question}
+        if translation.get("sql"):
+            st.session_state["query"] = translation["query"] or None
+            st.session_state["sql_filled_with"] = translation["query"]
+            st.session_state[TEXT] = translation["sql"]
+    if translation.get("message"):
+        st.markdown(f":orange-badge[:material/help: {plain(translation['message'])}]")
+    elif translation.get("provider") not in (None, "grammar", "saved"):
+        notice = (
+            f"Written by the language model {translation['provider']}: review it before you run it"
+        )
+        st.markdown(f":violet-badge[:material/smart_toy: {plain(notice)}]")
 
 
 def _link(sql: str, query: dict[str, Any] | None) -> None:
-    """Let the address lead to what was run; a saved query's name does where the text is its own."""
+    """Put the query that was run in the URL, unless it is an unchanged saved query or too long."""
     if (query and query["sql"] == sql) or len(sql) > LINK_MAX:
         _forget_link()
     else:
@@ -116,23 +118,25 @@ def _forget_link() -> None:
 
 
 def _parameters(sql: str, query: dict[str, Any] | None) -> dict[str, Any]:
-    """An input for each `$name` of the text, with the saved type and default where there is one."""
+    """Show an input for each `$name` in a query, using any saved type and default."""
     names = names_in(sql)
-    said = {one["name"]: one for one in (query or {}).get("parameters", [])}
+    declared = {parameter["name"]: parameter for parameter in (query or {}).get("parameters", [])}
     values: dict[str, Any] = {}
     for name in names:
-        known = said.get(name, {})
-        default = "" if known.get("default") is None else str(known["default"])
+        parameter = declared.get(name, {})
+        default = "" if parameter.get("default") is None else str(parameter["default"])
         value_side, type_side = st.columns([3, 1], vertical_alignment="bottom")
         text = value_side.text_input(
             f"${name}",
             default,
             key=f"p_{name}",
             bind="query-params",
-            help=known.get("description") or None,
+            help=parameter.get("description") or None,
         )
-        place = TYPES.index(known["type"]) if known else 0
-        kind = type_side.selectbox("Type", TYPES, index=place, key=f"t_{name}", bind="query-params")
+        type_index = TYPES.index(parameter["type"]) if parameter else 0
+        kind = type_side.selectbox(
+            "Type", TYPES, index=type_index, key=f"t_{name}", bind="query-params"
+        )
         values[name] = _guess(text) if kind == "auto" else {"type": kind, "value": text}
     return values
 
@@ -151,93 +155,112 @@ def _buttons(
 ) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         run = st.button("Run", type="primary", icon=":material/play_arrow:", shortcut="Ctrl+Enter")
-        plan = st.button("Plan", icon=":material/account_tree:", help="How DuckDB would answer it")
-        analyze = st.button("Analyze", icon=":material/timer:", help="Run it, and show its plan")
+        plan = st.button(
+            "Plan",
+            icon=":material/account_tree:",
+            help=("Show DuckDB's query plan without running the query"),
+        )
+        analyze = st.button(
+            "Analyze", icon=":material/timer:", help=("Run the query and show its plan")
+        )
         if st.button("Save", icon=":material/save:"):
             _save(console, sql, values, query)
         if query and not query["built_in"] and st.button("Delete", icon=":material/delete:"):
             _delete(console, query["name"])
     if run or plan or analyze:
         _link(sql, query)
-        how = {"parameters": values, "explain": plan, "analyze": analyze}
-        _start(console, sql, how, query["chart"] if query else None)
+        options = {"parameters": values, "explain": plan, "analyze": analyze}
+        _start(console, sql, options, query["chart"] if query else None)
 
 
-def _start(console: Console, sql: str, how: dict[str, Any], chart: dict[str, Any] | None) -> None:
-    """Ask beside the page, so that it stays able to cancel."""
-    asked = {"id": new_query_id(), "sql": sql, "parameters": how["parameters"], "chart": chart}
+def _start(
+    console: Console, sql: str, options: dict[str, Any], chart: dict[str, Any] | None
+) -> None:
+    """Run a query in a background thread, so that the page can still cancel it."""
+    request = {
+        "id": new_query_id(),
+        "sql": sql,
+        "parameters": options["parameters"],
+        "chart": chart,
+    }
     recent = [sql, *(text for text in st.session_state.get("sql_recent", []) if text != sql)]
     st.session_state["sql_recent"] = recent[:RECENT_MAX]
     client = console.client
 
     def ask() -> None:
         try:
-            asked["answer"] = client.sql(sql, limit=ROWS_MAX, id=asked["id"], **how)
+            request["answer"] = client.sql(sql, limit=ROWS_MAX, id=request["id"], **options)
         except (ApiError, Unreachable) as error:
-            asked["error"] = error
+            request["error"] = error
 
-    st.session_state["sql_asked"] = asked
+    st.session_state["sql_asked"] = request
     thread = Thread(target=ask, daemon=True)
     thread.start()
     thread.join(0.3)
 
 
-def _over(asked: dict[str, Any]) -> bool:
-    return "answer" in asked or "error" in asked
+def _over(request: dict[str, Any]) -> bool:
+    return "answer" in request or "error" in request
 
 
 def _progress(console: Console) -> None:
-    asked = st.session_state.get("sql_asked")
-    if asked is not None and not _over(asked):
+    request = st.session_state.get("sql_asked")
+    if request is not None and not _over(request):
         _running(console)
 
 
 @st.fragment(run_every="1s")
 def _running(console: Console) -> None:
-    asked = st.session_state["sql_asked"]
-    if _over(asked):
+    request = st.session_state["sql_asked"]
+    if _over(request):
         st.rerun()
     with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
         st.markdown(":material/hourglass_top: Running", width="stretch")
         if st.button("Cancel", icon=":material/stop:", key="sql_cancel"):
-            console.attempt(lambda: console.client.cancel_sql(asked["id"]))
+            console.attempt(lambda: console.client.cancel_sql(request["id"]))
 
 
 def _outcome(console: Console) -> None:
-    asked = st.session_state.get("sql_asked")
-    if asked is None or not _over(asked):
+    request = st.session_state.get("sql_asked")
+    if request is None or not _over(request):
         return
-    error = asked.get("error")
+    error = request.get("error")
     if isinstance(error, ApiError):
         _mistake(error)
     elif error is not None:
         raise error
-    elif asked["answer"].get("plan"):
+    elif request["answer"].get("plan"):
         with card("Plan", key="plan"):
-            st.code(asked["answer"]["plan"]["text"], language=None)
+            st.code(request["answer"]["plan"]["text"], language=None)
             with st.expander("As a tree"):
-                st.json(asked["answer"]["plan"]["tree"])
+                st.json(request["answer"]["plan"]["tree"])
     else:
-        answer_card(console, asked)
+        answer_card(console, request)
 
 
 def _mistake(error: ApiError) -> None:
-    """A refusal; where it names a line, the line with its caret in a fixed width."""
+    """Show a query error. If it names a line, show that line and its caret in monospace."""
     reason = error.details[0].get("reason", "") if error.details else ""
-    said, mark, place = reason.partition("LINE ")
+    message, mark, location = reason.partition("LINE ")
     if not mark:
         show_error(error)
         return
-    st.error(plain(said.strip()), icon=":material/error:")
-    st.code(mark + place, language=None)
+    st.error(plain(message.strip()), icon=":material/error:")
+    st.code(mark + location, language=None)
 
 
 @st.dialog("Save the query")
 def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, Any] | None) -> None:
-    own = query if query and not query["built_in"] else None
-    name = st.text_input("Name", own["name"] if own else "", help="lower case, digits, _ and -")
-    title = st.text_input("Title", own["title"] if own else "")
-    description = st.text_area("What it answers", own["description"] if own else "", height=80)
+    editable = query if query and not query["built_in"] else None
+    name = st.text_input(
+        "Name",
+        editable["name"] if editable else "",
+        help=("Use lower-case letters, digits, _ and -"),
+    )
+    title = st.text_input("Title", editable["title"] if editable else "")
+    description = st.text_area(
+        "What it answers", editable["description"] if editable else "", height=80
+    )
     if not st.button("Save", type="primary", key="save_it"):
         return
     parameters = [
@@ -248,8 +271,8 @@ def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, A
     ]
     texts = {"title": title, "description": description}
     document = {"name": name, "sql": sql, "parameters": parameters, **texts}
-    if own and own["name"] == name:
-        document |= {"version": own["version"], "chart": own["chart"]}
+    if editable and editable["name"] == name:
+        document |= {"version": editable["version"], "chart": editable["chart"]}
         write = console.client.update_query
     else:
         write = console.client.create_query
@@ -262,19 +285,21 @@ def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, A
 
 @st.dialog("Delete the query?")
 def _delete(console: Console, name: str) -> None:
-    st.markdown(f"**{plain(name)}** is gone for everybody then; no history is lost.")
+    st.markdown(
+        f"The query **{plain(name)}** will be deleted for all users. The history is not affected."
+    )
     if st.button("Delete", type="primary", key="delete_it"):
-        gone = console.carry_out(
+        deleted = console.carry_out(
             "delete_query",
             lambda key: console.client.delete_query(name, idempotency_key=key),
             f"{name} deleted",
         )
-        if gone is not None:
+        if deleted is not None:
             st.rerun()
 
 
 def _insert(key: str) -> None:
-    """Append the name that was chosen to the query, and empty the choice."""
+    """Append the selected table or column name to the query, and clear the selection."""
     name = st.session_state[key]
     if name:
         st.session_state[TEXT] = f"{st.session_state.get(TEXT, '').rstrip()} {name}"
@@ -289,11 +314,11 @@ def _recent() -> None:
     recent = st.session_state.get("sql_recent", [])
     if recent:
         with card("Recent", key="recent"):
-            for place, text in enumerate(recent[:5]):
+            for index, text in enumerate(recent[:5]):
                 label = " ".join(text.split())[:40]
                 st.button(
                     plain(label),
-                    key=f"recent_{place}",
+                    key=f"recent_{index}",
                     on_click=_recall,
                     args=(text,),
                     type="tertiary",
@@ -318,21 +343,21 @@ def _schema(console: Console) -> None:
                     placeholder="Insert a name",
                     label_visibility="collapsed",
                 )
-                rows = {f"`{one['name']}`": _meaning(one) for one in table["columns"]}
-                told = f"The {counted(len(rows), 'column')} of {table['name']}"
-                st.table(rows, border="horizontal", alt=told)
+                rows = {f"`{column['name']}`": _meaning(column) for column in table["columns"]}
+                alt_text = f"The {counted(len(rows), 'column')} of {table['name']}"
+                st.table(rows, border="horizontal", alt=alt_text)
 
 
 def _meaning(column: dict[str, Any]) -> str:
-    """The column's type, its meaning and a few of its values, as text."""
+    """Return a column's type, description and a few sample values as Markdown."""
     samples = ", ".join(map(str, column.get("samples") or []))
-    said = plain(f"{column['description']}{': ' if samples else ''}{samples}")
-    return f":gray[{column['type'].lower()}] {said}"
+    description = plain(f"{column['description']}{': ' if samples else ''}{samples}")
+    return f":gray[{column['type'].lower()}] {description}"
 
 
 def _facts(console: Console) -> list[dict[str, Any]]:
-    """The tables with what stands in them, asked once a session."""
+    """Return the history's tables with their statistics, cached for the session."""
     if "sql_facts" not in st.session_state:
         st.session_state["sql_facts"] = console.client.sql_schema(facts=True)["tables"]
-    found: list[dict[str, Any]] = st.session_state["sql_facts"]
-    return found
+    tables: list[dict[str, Any]] = st.session_state["sql_facts"]
+    return tables

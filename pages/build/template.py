@@ -1,4 +1,4 @@
-"""One template: a form of its variables, the job that they make, and when it would run."""
+"""Console page for one template: a form for its variables and a preview of the job."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def render(console: Console) -> None:
         console.link("All templates", "marketplace")
         return
     draft = draft_of(f"template_{namespace}_{ref}", template)
-    origin = "built in" if template["built_in"] else f"own template of {template['namespace']}"
+    origin = "built in" if template["built_in"] else f"user-defined in {template['namespace']}"
     caption = f"{template['category']} · version {template['version']} · {origin}"
     with header(template["title"], caption):
         install = st.button(
@@ -48,11 +48,11 @@ def render(console: Console) -> None:
     left, right = st.columns([1, 1])
     form = Form(draft)
     with left:
-        place = _place(template, draft, form)
-        with card("Values", "∗ must be given", key="values"):
+        job_fields = _place(template, draft, form)
+        with card("Values", "∗ required", key="values"):
             form.ask(template["variables"])
         _more(console, template, ref, namespace)
-    request = {"values": form.values, **place}
+    request = {"values": form.values, **job_fields}
     with right:
         _preview(console, ref, namespace, request, form, pressed=install)
     draft.drawn()
@@ -61,8 +61,8 @@ def render(console: Console) -> None:
 
 
 def _place(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]:
-    """Which job it shall be; an own template stays in its namespace."""
-    own = template["namespace"]
+    """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
+    template_namespace = template["namespace"]
     with card("The job", key="place"):
         row = st.columns([2, 1])
         with row[0]:
@@ -74,19 +74,19 @@ def _place(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]
         with row[1]:
             namespace = st.text_input(
                 "Namespace",
-                own or "default",
-                disabled=own is not None,
+                template_namespace or "default",
+                disabled=template_namespace is not None,
                 **draft.field("namespace"),
             )
             form.place("job.namespace")
         enabled = st.toggle(
             "Enabled",
             True,
-            help="It fires from its next fire time on.",
+            help="An enabled job starts running at its next fire time.",
             **draft.field("enabled"),
         )
-    place = {"name": name.strip(), "enabled": enabled}
-    return {**place, "namespace": own or namespace.strip() or "default"}
+    job_fields = {"name": name.strip(), "enabled": enabled}
+    return {**job_fields, "namespace": template_namespace or namespace.strip() or "default"}
 
 
 def _preview(
@@ -98,40 +98,44 @@ def _preview(
     *,
     pressed: bool,
 ) -> None:
-    """The job that the values make, or what is still wrong with them."""
+    """Preview the job that the values produce, or show what is wrong with them."""
     with card("Preview", key="template_preview"):
         try:
-            shown = console.client.preview_template(ref, _asked(request, namespace))
+            preview = console.client.preview_template(ref, _asked(request, namespace))
         except ApiError as error:
-            faults = {one["field"]: _told(one) for one in error.details}
-            rest = form.say(faults, missing=pressed)
-            missing = len(faults) - len(rest)
+            errors = {detail["field"]: _told(detail) for detail in error.details}
+            other_errors = form.say(errors, missing=pressed)
+            missing = len(errors) - len(other_errors)
             if missing:
                 noun = "value" if missing == 1 else "values"
                 st.markdown(f":material/edit: **{missing} {noun} to fill in**")
-                st.caption("The job and its next runs show here as soon as it is complete.")
-            for field, text in rest.items():
+                st.caption(
+                    "The job and its next runs appear here once all required values are filled in."
+                )
+            for field, text in other_errors.items():
                 st.error(plain(f"{field} {text}"), icon=":material/error:")
             if not error.details:
                 st.error(plain(error.message), icon=":material/error:")
             return
         except Unreachable:
-            st.caption("The node does not answer.")
+            st.caption("The node is not responding.")
             return
-        job = shown["job"]
-        if shown["name_taken"]:
-            st.warning("There is a job of this name: choose another one.", icon=":material/badge:")
-        st.markdown(f"**{plain(shown['words'])}**")
-        table = pd.DataFrame(fire_times(shown["next"], job["timezone"], console.zone))
-        told = f"The next {counted(len(table), 'fire time')}"
-        st.dataframe(table, hide_index=True, key="template_next", alt=told)
+        job = preview["job"]
+        if preview["name_taken"]:
+            st.warning(
+                "A job with this name already exists. Choose another name.", icon=":material/badge:"
+            )
+        st.markdown(f"**{plain(preview['words'])}**")
+        table = pd.DataFrame(fire_times(preview["next"], job["timezone"], console.zone))
+        alt_text = f"The next {counted(len(table), 'fire time')}"
+        st.dataframe(table, hide_index=True, key="template_next", alt=alt_text)
         _request(job)
     with st.expander("The whole job"):
         st.code(json.dumps(job, indent=2), language="json")
 
 
 def _request(job: dict[str, Any]) -> None:
-    """What would be sent, as a person reads HTTP."""
+    """Show the request that the job would send, formatted as HTTP."""
     webhook = job.get("webhook")
     if not webhook:
         st.code(write_yaml(job["dispatch"]), language="yaml", wrap_lines=True)
@@ -139,7 +143,7 @@ def _request(job: dict[str, Any]) -> None:
     lines = [f"{webhook['method']} {webhook['url']}"]
     lines += [f"{name}: {value}" for name, value in webhook["headers"].items()]
     if webhook["auth"]:
-        lines.append(f"# signed in with {webhook['auth']['type']} credentials")
+        lines.append(f"# authenticated with {webhook['auth']['type']} credentials")
     st.code("\n".join(lines), language="http", wrap_lines=True)
     if webhook["body"]:
         body, language = _pretty(webhook["body"])
@@ -159,18 +163,18 @@ def _told(detail: dict[str, Any]) -> str:
 
 
 def _asked(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
-    """The request without an empty name: the template has one of its own."""
-    kept = {key: value for key, value in request.items() if value != ""}
-    return {**kept, "namespace": namespace or kept["namespace"]}
+    """Return the request without an empty name, so that the template's own name is used."""
+    body = {key: value for key, value in request.items() if value != ""}
+    return {**body, "namespace": namespace or body["namespace"]}
 
 
 def _install(
     console: Console, ref: str, namespace: str | None, request: dict[str, Any], draft: Draft
 ) -> None:
-    asked = _asked(request, namespace)
+    body = _asked(request, namespace)
     job = console.carry_out(
-        f"install_{ref}_{hash(str(asked))}",
-        lambda key: console.client.install_template(ref, asked, idempotency_key=key),
+        f"install_{ref}_{hash(str(body))}",
+        lambda key: console.client.install_template(ref, body, idempotency_key=key),
         "Job created",
     )
     if job is not None:
@@ -179,14 +183,14 @@ def _install(
 
 
 def _more(console: Console, template: dict[str, Any], ref: str, namespace: str | None) -> None:
-    """Where to read on, what the versions brought, and what was made from it."""
+    """Show a template's version history, documentation link, export and withdrawal."""
     with st.expander("Versions, export and documentation"):
-        for one in template["versions"]:
-            when = ""
-            if one["published_at"]:
-                at = clock(one["published_at"], console.zone)
-                when = f" :gray[{at} by {plain(one['published_by'])}]"
-            st.markdown(f"**{one['version']}**{when}  \n{plain(one['changes'])}")
+        for version in template["versions"]:
+            published = ""
+            if version["published_at"]:
+                published_at = clock(version["published_at"], console.zone)
+                published = f" :gray[{published_at} by {plain(version['published_by'])}]"
+            st.markdown(f"**{version['version']}**{published}  \n{plain(version['changes'])}")
         with st.container(horizontal=True):
             if template["documentation"]:
                 st.link_button(
@@ -208,7 +212,10 @@ def _more(console: Console, template: dict[str, Any], ref: str, namespace: str |
 @st.dialog("Withdraw this template?")
 def _confirm_withdraw(console: Console, template: dict[str, Any]) -> None:
     st.markdown(f"**{plain(template['title'])}** of {plain(template['namespace'])}")
-    st.caption("All its versions go. Jobs that were made from it stay, but are not upgraded.")
+    st.caption(
+        "All versions of the template will be deleted. Jobs created from it remain, but can "
+        "no longer be upgraded."
+    )
     if st.button("Withdraw", type="primary", key="really_withdraw"):
         ref = f"{template['category']}/{template['name']}"
         done = console.carry_out(

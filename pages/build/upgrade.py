@@ -1,4 +1,4 @@
-"""The upgrade of a job to a later version of its template: three sides, field by field."""
+"""Console page that upgrades a job to a newer template version with a three-way merge."""
 
 from __future__ import annotations
 
@@ -37,23 +37,27 @@ def render(console: Console) -> None:
     form = Form(draft)
     span = f"{first['template']} · {first['from_version']} → {first['to_version']}"
     with header(f"Upgrade {job['name']}", span):
-        place = st.empty()
+        button_slot = st.empty()
     _news(first)
     note = st.empty()
     if first["needs"]:
-        with card("Values that are needed", "secrets are not kept to be read", key="needs"):
-            for one in first["needs"]:
-                form.ask({one["name"]: one})
-                st.caption(plain(one["reason"]))
+        with card(
+            "Values that are needed",
+            "stored secrets cannot be read back, so enter them again",
+            key="needs",
+        ):
+            for variable in first["needs"]:
+                form.ask({variable["name"]: variable})
+                st.caption(plain(variable["reason"]))
     plan = console.client.upgrade_job(identity, form.values, dry_run=True) if form.values else first
     decided = _changes(plan)
     draft.drawn()
     open_ones = [name for name in plan["conflicts"] if name not in decided]
     waits = bool(plan["needs"] or open_ones)
     moves = plan["from_version"] != plan["to_version"] or bool(form.values)
-    if why := _why_not(plan, open_ones):
-        note.caption(f":material/info: {why}")
-    pressed = place.button(
+    if reason := _why_not(plan, open_ones):
+        note.caption(f":material/info: {reason}")
+    pressed = button_slot.button(
         "Upgrade",
         type="primary",
         icon=":material/upgrade:",
@@ -76,27 +80,35 @@ def render(console: Console) -> None:
 
 def _why_not(plan: dict[str, Any], open_ones: list[str]) -> str:
     if plan["needs"]:
-        return "The upgrade waits for the values below."
+        return "Fill in the values below to upgrade."
     names = ", ".join(f"`{name}`" for name in open_ones)
-    return f"Both you and the template changed {names}: choose a side." if open_ones else ""
+    return (
+        f"Both you and the template changed {names}. Choose which value to keep."
+        if open_ones
+        else ""
+    )
 
 
 def _news(plan: dict[str, Any]) -> None:
-    for one in plan["news"]:
-        if one["changes"]:
-            st.markdown(f":violet-badge[{one['version']}] &nbsp;{plain(one['changes'])}")
+    for release in plan["news"]:
+        if release["changes"]:
+            st.markdown(f":violet-badge[{release['version']}] &nbsp;{plain(release['changes'])}")
 
 
 def _changes(plan: dict[str, Any]) -> dict[str, str]:
-    """The fields that differ; conflicts first, each with the choice of a side."""
+    """Show the fields that differ, conflicts first, and return the side chosen for each."""
     if plan["needs"]:
         return {}
     if not plan["changes"]:
-        empty_state("Nothing differs", "The job is as this version makes it.", key="no_changes")
+        empty_state(
+            "Nothing differs",
+            "The job already matches this version of the template.",
+            key="no_changes",
+        )
         return {}
     decided: dict[str, str] = {}
     order = list(KINDS)
-    for change in sorted(plan["changes"], key=lambda one: order.index(one["kind"])):
+    for change in sorted(plan["changes"], key=lambda change: order.index(change["kind"])):
         field, kind = change["field"], change["kind"]
         with st.container(border=True, gap="xsmall", key=f"change_{field}"):
             st.markdown(f"`{field}` &nbsp;{KINDS[kind]}")

@@ -1,4 +1,4 @@
-"""Webhooks: bins that keep what is sent to them, and what can be done with it."""
+"""Console page for request bins, which capture incoming webhook requests for inspection."""
 
 from __future__ import annotations
 
@@ -33,41 +33,44 @@ SIGNED: Final = {True: "signed", False: "not signed", None: ""}
 
 
 def render(console: Console) -> None:
-    with header("Webhooks", f"requests as they came · {console.times}"):
+    with header("Webhooks", f"captured requests, exactly as received · {console.times}"):
         if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
             st.dialog("New bin")(new_bin)(console)
     bins = console.client.resources("bins")
     if not bins:
         empty_state(
-            "No bin keeps requests yet",
-            "A bin is an address that keeps whatever is sent there: to look at it, to learn why a "
-            "signature fails, to send it again, or to make a job of it.",
+            "No request bin yet",
+            "A request bin is a URL that stores every request sent to it. Use it to "
+            "inspect a request, find out why a signature fails, resend it, or turn it "
+            "into a job.",
             key="webhooks",
         )
         return
-    names = [f"{one['namespace']}/{one['name']}" for one in bins]
+    names = [f"{request_bin['namespace']}/{request_bin['name']}" for request_bin in bins]
     if st.session_state.get("bin") not in names:
         st.session_state["bin"] = names[0]
     with st.container(horizontal=True, vertical_alignment="bottom", key="webhooks_bin"):
         name = st.selectbox("Bin", names, key="bin", bind="query-params", width=280)
-        one = bins[names.index(name)]
-        may_send = console.may("capture:send", one["namespace"]) and one["capture_path"]
+        request_bin = bins[names.index(name)]
+        may_send = (
+            console.may("capture:send", request_bin["namespace"]) and request_bin["capture_path"]
+        )
         if may_send and st.button("Take a job's request", icon=":material/login:"):
             st.dialog("Take a job's request")(take_job)(console, name)
-        if console.may("bin:update", one["namespace"]):
+        if console.may("bin:update", request_bin["namespace"]):
             if st.button("Edit", icon=":material/edit:"):
                 console.go("resources", id=f"bin/{name}")
             with_care(console, name)
-    if one["capture_path"]:
-        st.code(console.client.url + one["capture_path"], language=None)
+    if request_bin["capture_path"]:
+        st.code(console.client.url + request_bin["capture_path"], language=None)
     latest = _captures(console, name)
     st.fragment(run_every=PACE, key="webhooks")(_look)(console, name, latest)
     if chosen := st.query_params.get(CHOSEN):
-        show_capture(console, one, chosen)
+        show_capture(console, request_bin, chosen)
 
 
 def with_care(console: Console, name: str) -> None:
-    """What cannot be taken back."""
+    """Show the irreversible actions on a request bin: emptying it and changing its URL."""
 
     def clear() -> None:
         if console.carry_out(
@@ -82,41 +85,50 @@ def with_care(console: Console, name: str) -> None:
         if console.carry_out(
             f"renew_{name}",
             lambda key: console.client.renew_bin(name, idempotency_key=key),
-            f"{name} has another address",
+            f"{name} has a new address",
         ):
             st.rerun()
 
-    confirmed("Empty", "clear_bin", "What came so far is thrown away.", clear, ":material/mop:")
-    effect = "Nothing is taken at the old address any more."
+    confirmed(
+        "Empty",
+        "clear_bin",
+        "All requests captured so far will be deleted.",
+        clear,
+        ":material/mop:",
+    )
+    effect = "The old address will stop accepting requests."
     confirmed("New address", "renew_bin", effect, renew, ":material/key:")
 
 
 def _captures(console: Console, name: str) -> str:
-    """Draw the list; the id of the latest."""
-    found = console.client.captures(name, SHOWN)
-    captures: list[dict[str, Any]] = found["captures"]
+    """Show a request bin's captured requests, and return the id of the latest."""
+    response = console.client.captures(name, SHOWN)
+    captures: list[dict[str, Any]] = response["captures"]
     with card("Captures", counted(len(captures), "request"), key="webhooks_captures"):
-        if found["missing"]:
-            st.caption(f"{', '.join(found['missing'])} did not answer, and may have more.")
+        if response["missing"]:
+            st.caption(
+                f"{', '.join(response['missing'])} did not respond, so some requests may be "
+                "missing."
+            )
         if not captures:
-            st.caption("Nothing came yet. Send something to the address above.")
+            st.caption("No requests yet. Send one to the address above.")
             return ""
         table = pd.DataFrame(
             {
-                "at": [clock(one["at"], console.zone) for one in captures],
-                "request": [one["method"] for one in captures],
-                "path": [one["path"] or "/" for one in captures],
-                "type": [one["content_type"] for one in captures],
-                "bytes": [one["size"] for one in captures],
-                "answered": [str(one["status"] or "dropped") for one in captures],
-                "from": [one["client"] for one in captures],
+                "at": [clock(capture["at"], console.zone) for capture in captures],
+                "request": [capture["method"] for capture in captures],
+                "path": [capture["path"] or "/" for capture in captures],
+                "type": [capture["content_type"] for capture in captures],
+                "bytes": [capture["size"] for capture in captures],
+                "answered": [str(capture["status"] or "dropped") for capture in captures],
+                "from": [capture["client"] for capture in captures],
             }
         )
-        if any(one["signed"] is not None for one in captures):
-            table["signature"] = [SIGNED[one["signed"]] for one in captures]
+        if any(capture["signed"] is not None for capture in captures):
+            table["signature"] = [SIGNED[capture["signed"]] for capture in captures]
         st.dataframe(
             table,
-            **choosing(CHOSEN, [one["id"] for one in captures], "captures_table"),
+            **choosing(CHOSEN, [capture["id"] for capture in captures], "captures_table"),
             hide_index=True,
             height=min(300, 36 * (len(captures) + 1)),
             alt=f"{counted(len(captures), 'request')}, the latest first",
@@ -125,8 +137,8 @@ def _captures(console: Console, name: str) -> str:
 
 
 def _look(console: Console, name: str, latest: str) -> None:
-    """Draw the page again once something came."""
-    with suppress(ApiError, Unreachable):  # the next look may find the node again
-        found = console.client.captures(name, 1)["captures"]
-        if found and found[0]["id"] != latest:
+    """Redraw the page when a new request has been captured."""
+    with suppress(ApiError, Unreachable):  # the node may be reachable at the next poll
+        captures = console.client.captures(name, 1)["captures"]
+        if captures and captures[0]["id"] != latest:
             st.rerun()

@@ -1,4 +1,4 @@
-"""Workflows: steps that follow each other, drawn and written; their runs, live on the graph."""
+"""Console page for editing workflows as a graph or as text, and for watching their runs."""
 
 from __future__ import annotations
 
@@ -45,41 +45,46 @@ def render(console: Console) -> None:
 
 def _list(console: Console) -> None:
     page = console.client.workflows(limit=SHOWN)
-    found, total = page["workflows"], page["total"]
-    with header("Workflows", "steps that follow each other"):
+    workflows, total = page["workflows"], page["total"]
+    with header("Workflows", "jobs with several steps that depend on each other"):
         if st.button("New", type="primary", icon=":material/add:"):
             console.go("workflow", new="1")
-    if not found:
-        text = "Draw one here, or write it and `chronosctl apply -f FILE`."
+    if not workflows:
+        text = "Draw a workflow here, or write it in a file and run `chronosctl apply -f FILE`."
         empty_state("No workflow yet", text, key="workflows")
         return
     table = pd.DataFrame(
         {
-            "name": [f"{one['namespace']}/{one['name']}" for one in found],
-            "steps": [len(one["nodes"]) for one in found],
-            "schedule": [one["schedule"] for one in found],
-            "last run": [one["last_status"] or "–" for one in found],
-            "next run": [clock(one["next_run"], console.zone_of(one)) for one in found],
+            "name": [f"{workflow['namespace']}/{workflow['name']}" for workflow in workflows],
+            "steps": [len(workflow["nodes"]) for workflow in workflows],
+            "schedule": [workflow["schedule"] for workflow in workflows],
+            "last run": [workflow["last_status"] or "–" for workflow in workflows],
+            "next run": [
+                clock(workflow["next_run"], console.zone_of(workflow)) for workflow in workflows
+            ],
         }
     )
-    ids = [one["id"] for one in found]
-    if total > len(found):
-        st.caption(f"The first {len(found):,} of {total:,}; search finds the others.")
+    ids = [workflow["id"] for workflow in workflows]
+    if total > len(workflows):
+        st.caption(
+            f"Showing the first {len(workflows):,} of {total:,} workflows. Use search to find the "
+            "others."
+        )
     table_to_open(console, table, "workflow", ids, key="workflows", alt="Workflows by name")
 
 
 @st.fragment(key="workflow_runs")
 def _runs(console: Console, workflow: dict[str, Any]) -> None:
-    """Its latest runs, those too that begin while somebody looks."""
+    """Show a workflow's latest runs, updating as new ones start."""
     identity = workflow["id"]
-    found = console.client.workflow_runs(identity, limit=RUNS_SHOWN)["runs"]
+    runs = console.client.workflow_runs(identity, limit=RUNS_SHOWN)["runs"]
     named = {"q": workflow["name"], "namespace": workflow["namespace"]}
     with card("Runs", console.times, key="workflow_runs"):
         redraw_on_changes("workflow_changes", pace_s=PACE_S, filters=named)
         started_by(console, workflow)
-        if not found:
+        if not runs:
             st.caption("It has not run yet.")
-        for one in found:
+        for run in runs:
             with st.container(horizontal=True, vertical_alignment="center", gap="small"):
-                began = clock(one["started_at"] or one["scheduled_time"], console.zone)
-                console.link(f"{began} {one['status']}", "workflow", id=identity, run=one["id"])
+                began = clock(run["started_at"] or run["scheduled_time"], console.zone)
+                console.link(f"{began} {run['status']}", "workflow", id=identity, run=run["id"])

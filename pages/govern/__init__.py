@@ -1,1 +1,1 @@
-"""Pages about who may do what, and what happened."""
+"""Console pages for access control, policies, auditing and compliance."""

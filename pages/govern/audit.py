@@ -1,4 +1,4 @@
-"""Who did what: search, what was changed, what proves it, and what may not be removed."""
+"""Console page for the audit log: search, changes, integrity proof and legal holds."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ PAGE = Page(
 )
 SHOWN: Final = 200
 EXPORTED: Final = 100_000
-"""So many lines a browser gets; `chronosctl audit export` has no bound."""
+"""Maximum number of lines in a browser export. `chronosctl audit export` has no limit."""
 PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
 OUTCOMES: Final = {"done": "true", "refused": "false"}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
@@ -46,29 +46,33 @@ _KIND: Final = re.compile(r"^([a-z_]+)//?")
 def render(console: Console) -> None:
     with header("Audit", f"who did what · {console.times}"):
         exporting = st.container(width="content")
-    wanted = _filters()
+    filters = _filters()
     with exporting:
-        _export(console, wanted)
-    found = console.client.audit(**wanted, limit=SHOWN)
+        _export(console, filters)
+    response = console.client.audit(**filters, limit=SHOWN)
     left, right = st.columns([3, 2])
     with left:
-        if found["records"]:
-            _records(console, found)
+        if response["records"]:
+            _records(console, response)
         else:
-            empty_state("Nothing found", "Nobody did such a thing in that time.", key="audit")
+            empty_state(
+                "Nothing found",
+                "No audit record matches these filters in this period.",
+                key="audit",
+            )
     with right:
-        if found["records"]:
-            ids = [one["id"] for one in found["records"]]
+        if response["records"]:
+            ids = [record["id"] for record in response["records"]]
             chosen = st.query_params.get("record", "")
-            _record(console, found["records"][ids.index(chosen) if chosen in ids else 0])
+            _record(console, response["records"][ids.index(chosen) if chosen in ids else 0])
         _proof(console)
         _holds(console)
 
 
 def _filters() -> dict[str, Any]:
-    """What the viewer asks for; the address keeps it."""
+    """Show the audit log filters, which are stored in the URL, and return their values."""
     with st.container(horizontal=True, vertical_alignment="bottom"):
-        given = {
+        filters = {
             "q": st.text_input("Words", key="audit_words", bind="query-params", width=150),
             "user_id": st.text_input("Who", key="audit_who", bind="query-params", width=140),
             "resource": st.text_input(
@@ -76,7 +80,10 @@ def _filters() -> dict[str, Any]:
                 key="audit_on",
                 bind="query-params",
                 width=180,
-                help="A job by its id or namespace/name, an execution, a secret.",
+                help=(
+                    "The resource that was affected: a job's id or namespace/name, a run, or "
+                    "a secret."
+                ),
             ),
             "namespace": st.text_input(
                 "Namespace", key="audit_namespace", bind="query-params", width=140
@@ -89,18 +96,18 @@ def _filters() -> dict[str, Any]:
             "Period", list(PERIODS), default="all", key="audit_period", bind="query-params"
         )
     if outcome:
-        given["success"] = OUTCOMES[outcome]
+        filters["success"] = OUTCOMES[outcome]
     if days := PERIODS.get(period or "all"):
         now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
-        given["start_time"] = (now - timedelta(days=days)).isoformat()
-    return {name: value for name, value in given.items() if value}
+        filters["start_time"] = (now - timedelta(days=days)).isoformat()
+    return {name: value for name, value in filters.items() if value}
 
 
-def _export(console: Console, wanted: dict[str, Any]) -> None:
+def _export(console: Console, filters: dict[str, Any]) -> None:
     with st.popover("Export", icon=":material/download:"):
         st.caption(
-            f"The oldest {EXPORTED:,} of these. `chronosctl audit export` has no bound, and "
-            "`--format proof` can be verified without the cluster."
+            f"Exports the oldest {EXPORTED:,} matching records. `chronosctl audit export` "
+            "has no limit, and its `--format proof` can be verified without the cluster."
         )
         for form, label, suffix in (
             ("csv", "CSV", "csv"),
@@ -109,7 +116,7 @@ def _export(console: Console, wanted: dict[str, Any]) -> None:
         ):
             st.download_button(
                 label,
-                partial(_written, console, form, wanted),
+                partial(_written, console, form, filters),
                 f"chronos-audit.{suffix}",
                 icon=":material/download:",
                 key=f"audit_{form}",
@@ -117,24 +124,24 @@ def _export(console: Console, wanted: dict[str, Any]) -> None:
             )
 
 
-def _written(console: Console, form: str, wanted: dict[str, Any]) -> bytes:
-    return b"".join(islice(console.client.audit_lines(form, **wanted), EXPORTED))
+def _written(console: Console, form: str, filters: dict[str, Any]) -> bytes:
+    return b"".join(islice(console.client.audit_lines(form, **filters), EXPORTED))
 
 
-def _records(console: Console, found: dict[str, Any]) -> None:
-    records = found["records"]
+def _records(console: Console, response: dict[str, Any]) -> None:
+    records = response["records"]
     table = pd.DataFrame(
         {
-            "at": [clock(one["timestamp"], console.zone) for one in records],
-            "who": [one["user_id"] or "unknown" for one in records],
-            "did": [one["action"].replace("_", " ") for one in records],
-            "on": [_about(one) for one in records],
-            "came of it": [_in_words(one) for one in records],
-            "from": [one["ip_address"] for one in records],
+            "at": [clock(record["timestamp"], console.zone) for record in records],
+            "who": [record["user_id"] or "unknown" for record in records],
+            "did": [record["action"].replace("_", " ") for record in records],
+            "on": [_about(record) for record in records],
+            "came of it": [_in_words(record) for record in records],
+            "from": [record["ip_address"] for record in records],
         }
     )
-    ids = [one["id"] for one in records]
-    total = counted(found["total"], "record")
+    ids = [record["id"] for record in records]
+    total = counted(response["total"], "record")
     st.dataframe(
         table,
         **choosing("record", ids, f"audit_{hash(''.join(ids))}"),
@@ -143,12 +150,12 @@ def _records(console: Console, found: dict[str, Any]) -> None:
         height="content" if len(records) < 15 else 620,
         alt=f"The latest {len(records)} of {total}",
     )
-    if found["total"] > len(records):
+    if response["total"] > len(records):
         st.caption(f"The latest {len(records)} of {total}")
 
 
 def _about(record: dict[str, Any]) -> str:
-    """What it was done to: a job by its name, other things behind their kind.
+    """Return an audit record's subject: a job's name, or another resource's kind and name.
 
     >>> _about({"resource_name": "", "resource": "policy//https"})
     'policy https'
@@ -164,24 +171,26 @@ def _in_words(record: dict[str, Any]) -> str:
     times = f" ({record['times']:,} times)" if record["times"] > 1 else ""
     if not record["success"]:
         return f"refused: {_why_not(record)}{times}"
-    fields = [one["field"] for one in record["changes"]]
+    fields = [change["field"] for change in record["changes"]]
     return (", ".join(fields[:4]) + (" …" if len(fields) > 4 else "") or "done") + times
 
 
 def _record(console: Console, record: dict[str, Any]) -> None:
-    what = plain(_about(record))
+    subject = plain(_about(record))
     with card(
         f"{plain(record['user_id'] or 'unknown')}: {record['action'].replace('_', ' ')}",
         clock(record["timestamp"], console.zone),
         key="record",
     ):
-        if what:
-            st.markdown(what)
+        if subject:
+            st.markdown(subject)
         if not record["success"]:
             st.markdown(f":red[refused] {plain(_why_not(record))}")
-        for one in record["changes"]:
-            st.markdown(f"**{plain(one['field'])}** :gray[{plain(one['of'])}]")
-            st.code(changed_lines(one["before"], one["after"]), language="diff", wrap_lines=True)
+        for change in record["changes"]:
+            st.markdown(f"**{plain(change['field'])}** :gray[{plain(change['of'])}]")
+            st.code(
+                changed_lines(change["before"], change["after"]), language="diff", wrap_lines=True
+            )
         if record["resource_name"]:
             console.link("Open the job", "job", id=record["resource"])
 
@@ -193,29 +202,32 @@ def _proof(console: Console) -> None:
         st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
         if head is not None:
             st.markdown(
-                f"{head['size']:,} signed at {clock(head['signed_at'], console.zone)} by the key "
+                f"{head['size']:,} records signed at "
+                f"{clock(head['signed_at'], console.zone)} by the key "
                 f"`{head['fingerprint']}`"
             )
-        st.caption("`chronosctl audit verify` names records that were changed, added or removed.")
+        st.caption(
+            "`chronosctl audit verify` lists any records that were changed, added or removed."
+        )
 
 
 def _holds(console: Console) -> None:
     try:
         holds = console.client.resources("holds")
-    except ApiError:  # who sees some namespaces sees no holds
+    except ApiError:  # users limited to some namespaces cannot list holds
         return
-    with card("Legal holds", "kept until they are lifted", key="holds"):
-        for one in holds:
-            kept = ", ".join([*one["namespaces"], *one["jobs"], *one["people"]])
+    with card("Legal holds", "data under a hold is retained until the hold is lifted", key="holds"):
+        for hold in holds:
+            scope = ", ".join([*hold["namespaces"], *hold["jobs"], *hold["people"]])
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.markdown(
-                    f"**{plain(one['name'])}** :gray[{plain(kept)}] {plain(one['reason'])}",
+                    f"**{plain(hold['name'])}** :gray[{plain(scope)}] {plain(hold['reason'])}",
                     width="stretch",
                 )
-                _lifting(console, one["name"])
-            st.markdown(_protection(one))
+                _lifting(console, hold["name"])
+            st.markdown(_protection(hold))
         with st.popover("Hold", icon=":material/gavel:"), st.form("hold", border=False):
-            given = {
+            document = {
                 "name": st.text_input("Name", placeholder="case-2027-04"),
                 "reason": st.text_input("Reason"),
                 "namespaces": _listed(st.text_input("Namespaces", placeholder="billing")),
@@ -223,8 +235,8 @@ def _holds(console: Console) -> None:
                 "people": _listed(st.text_input("People", placeholder="ann")),
             }
             if st.form_submit_button("Save", type="primary", icon=":material/check:"):
-                act = partial(console.client.save_resource, "holds", given)
-                name = f"hold_{sorted(given.items())}"
+                act = partial(console.client.save_resource, "holds", document)
+                name = f"hold_{sorted(document.items())}"
                 if console.carry_out(name, lambda key: act(idempotency_key=key), "Held"):
                     st.rerun()
 
@@ -243,7 +255,9 @@ def _lifting(console: Console, name: str) -> None:
         if done is not None:
             st.rerun()
 
-    effect = f"What **{plain(name)}** held goes by its age again."
+    effect = (
+        f"The data held by **{plain(name)}** will expire under the normal retention rules again."
+    )
     confirmed("Lift", f"hold_{name}", effect, lift, ":material/lock_open:")
 
 

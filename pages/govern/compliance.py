@@ -1,4 +1,4 @@
-"""Compliance: the status and evidence of each control of a framework, and attestations."""
+"""Console page for compliance: each control's status and evidence, and attestations."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ BADGES: Final = {
     "unknown": ":gray-badge[:material/question_mark: {}]",
     "passed": ":green-badge[:material/check: {}]",
 }
-"""By status, in the order in which controls are listed."""
+"""The badge for each control status, in the order in which controls are listed."""
 DEEDS: Final = {
     "access_review": "Access review",
     "restore": "Restore test",
@@ -41,12 +41,12 @@ def render(console: Console) -> None:
         "Compliance", "framework controls, checked against the current state of this cluster"
     ):
         pass
-    found = {one["framework"]: one for one in console.client.frameworks()}
+    frameworks = {framework["framework"]: framework for framework in console.client.frameworks()}
     chosen = st.segmented_control(
         "Framework",
-        list(found),
-        default="soc2" if "soc2" in found else next(iter(found)),
-        format_func=lambda name: found[name]["title"],
+        list(frameworks),
+        default="soc2" if "soc2" in frameworks else next(iter(frameworks)),
+        format_func=lambda name: frameworks[name]["title"],
         key="framework",
         bind="query-params",
         required=True,
@@ -77,7 +77,7 @@ def _controls(report: dict[str, Any]) -> None:
 
 
 def _attest(console: Console) -> None:
-    """Record an activity that Chronos cannot observe."""
+    """Show the form for attesting to an activity that Chronos cannot observe."""
     with (
         card("Attest", "record manual evidence", key="attest"),
         st.form("attestation", border=False),

@@ -1,4 +1,4 @@
-"""Namespaces: what each uses of its quotas; and semaphores, with who holds and awaits them."""
+"""Console page for namespace quota usage, and for semaphores with their holders and queues."""
 
 from __future__ import annotations
 
@@ -29,15 +29,13 @@ QUOTAS: Final = {
     "max_executions_per_minute": ("begun_this_minute", "Runs a minute"),
     "max_history_bytes": ("history_bytes", "History, MB"),
 }
-"""Each with what is counted for it, and its title."""
+"""For each quota, the usage field that is counted against it and its title."""
 MB: Final = 1_000_000
 
 
 def render(console: Console) -> None:
     namespaces = console.client.use_of_namespaces()
-    with header(
-        "Limits", "how much each namespace may use, and what only so many runs use at once"
-    ):
+    with header("Limits", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
     left, right = st.columns([3, 2])
     with left:
@@ -46,13 +44,14 @@ def render(console: Console) -> None:
         else:
             empty_state(
                 "No namespace yet",
-                "A job brings its namespace along. Describe one here to give it quotas.",
+                "A namespace is created with its first job. You can also define one here "
+                "to give it quotas.",
                 key="namespaces",
             )
         _semaphores(console, console.client.use_of_semaphores())
     with right:
         if console.may("namespace:update"):
-            _namespace_form(console, {one["name"]: one for one in namespaces})
+            _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
         if console.may("semaphore:create"):
             _semaphore_form(console)
 
@@ -61,39 +60,46 @@ def _table(namespaces: list[dict[str, Any]]) -> None:
     with card("In use", counted(len(namespaces), "namespace"), key="namespaces_used"):
         table = pd.DataFrame(
             {
-                "name": [one["name"] for one in namespaces],
-                "fullest": [_fullest(one) for one in namespaces],
+                "name": [namespace["name"] for namespace in namespaces],
+                "fullest": [_fullest(namespace) for namespace in namespaces],
                 **{
-                    title[0].lower() + title[1:]: [_used(one, quota) for one in namespaces]
+                    title[0].lower() + title[1:]: [
+                        _used(namespace, quota) for namespace in namespaces
+                    ]
                     for quota, (_, title) in QUOTAS.items()
                 },
-                "waiting": [one["waiting"] for one in namespaces],
-                "owner": [one["owner"] for one in namespaces],
-                "weight": [one["weight"] for one in namespaces],
+                "waiting": [namespace["waiting"] for namespace in namespaces],
+                "owner": [namespace["owner"] for namespace in namespaces],
+                "weight": [namespace["weight"] for namespace in namespaces],
             }
         )
-        said = [name for name in table if not (table[name].isna() | table[name].eq("")).all()]
+        filled_columns = [
+            name for name in table if not (table[name].isna() | table[name].eq("")).all()
+        ]
         st.dataframe(
-            table[said],
+            table[filled_columns],
             hide_index=True,
             key="namespaces_table",
-            alt=f"{counted(len(namespaces), 'namespace')} with what they use of their quotas",
+            alt=f"{counted(len(namespaces), 'namespace')} with their quota usage",
             column_config={
                 "fullest": st.column_config.ProgressColumn(
                     "fullest quota", format="percent", min_value=0.0, max_value=1.0
                 ),
                 "waiting": st.column_config.NumberColumn(
-                    help="Runs that wait for a quota or a semaphore."
+                    help="The number of runs that are waiting for a quota or a semaphore."
                 ),
                 "weight": st.column_config.NumberColumn(
-                    help="Its share of dispatch beside others, where there is no room for all."
+                    help=(
+                        "The namespace's share of dispatch capacity, relative to others, "
+                        "when there is not enough for all."
+                    )
                 ),
             },
         )
 
 
 def _fullest(namespace: dict[str, Any]) -> float | None:
-    """How much is used of the quota that is nearest to its end."""
+    """Return the used fraction of the namespace's quota that is closest to its limit."""
     shares = [
         (namespace[QUOTAS[name][0]] or 0) / most if most else 1.0
         for name, most in namespace["quotas"].items()
@@ -106,15 +112,15 @@ def _used(namespace: dict[str, Any], quota: str) -> str:
     unit = MB if quota == "max_history_bytes" else 1
     if used is None or (most is None and quota == "max_executions_per_minute"):
         return ""
-    shown = f"{round(used / unit):,}"
-    return shown if most is None else f"{shown} of {round(most / unit):,}"
+    used_text = f"{round(used / unit):,}"
+    return used_text if most is None else f"{used_text} of {round(most / unit):,}"
 
 
-def _namespace_form(console: Console, known: dict[str, dict[str, Any]]) -> None:
+def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> None:
     with card("Quotas", key="namespace_form"):
         chosen = st.selectbox(
             "Namespace",
-            list(known),
+            list(namespaces),
             None,
             key="namespace_chosen",
             accept_new_options=True,
@@ -123,7 +129,7 @@ def _namespace_form(console: Console, known: dict[str, dict[str, Any]]) -> None:
         if not chosen:
             return
         name = chosen.strip()
-        stored = _described(console, name) if known.get(name, {}).get("is_described") else {}
+        stored = _described(console, name) if namespaces.get(name, {}).get("is_described") else {}
         with st.form(f"namespace_{name}", border=False):
             title = st.text_input("Title", stored.get("title", ""))
             row = st.columns(2)
@@ -133,14 +139,17 @@ def _namespace_form(console: Console, known: dict[str, dict[str, Any]]) -> None:
                 0.01,
                 100.0,
                 float(stored.get("weight", 1.0)),
-                help="With 2 it gets twice the share of another while dispatch is short.",
+                help=(
+                    "When dispatch capacity is short, a namespace with weight 2 gets twice "
+                    "the share of one with weight 1."
+                ),
             )
             quotas = _quota_fields(stored.get("quotas", {}))
-            asked = st.form_submit_button("Save", type="primary", icon=":material/check:")
-        if asked:
-            said = {"name": name, "title": title, "owner": owner, "weight": weight}
-            _save(console, "namespaces", stored | said | {"quotas": quotas})
-        if stored and not known[name]["jobs"]:
+            submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
+        if submitted:
+            fields = {"name": name, "title": title, "owner": owner, "weight": weight}
+            _save(console, "namespaces", stored | fields | {"quotas": quotas})
+        if stored and not namespaces[name]["jobs"]:
             _deletion(console, "namespaces", name)
 
 
@@ -154,53 +163,58 @@ def _described(console: Console, name: str) -> dict[str, Any]:
 
 
 def _quota_fields(stored: dict[str, int]) -> dict[str, int]:
-    """The quotas as they are written; a field that is empty sets no bound."""
-    found = {}
+    """Show the quota inputs and return their values. An empty input means no limit."""
+    quotas = {}
     for column, (quota, (_, title)) in zip(st.columns(2) * 2, QUOTAS.items(), strict=True):
         unit = MB if quota == "max_history_bytes" else 1
         before = stored.get(quota)
-        shown = before if before is None or unit == 1 else max(1, before // unit)
+        displayed = before if before is None or unit == 1 else max(1, before // unit)
         most = column.number_input(
             title,
             0 if quota == "max_jobs" else 1,
             None,
-            shown,
+            displayed,
             step=1,
             placeholder="no bound",
             key=f"quota_{quota}",
         )
-        if most is not None:  # what was only rounded to be shown stays as it is
-            found[quota] = before if before is not None and most == shown else most * unit
-    return found
+        if most is not None:  # keep the exact value if it was only rounded for display
+            quotas[quota] = before if before is not None and most == displayed else most * unit
+    return quotas
 
 
-def _semaphores(console: Console, found: list[dict[str, Any]]) -> None:
-    with card("Semaphores", "what only so many runs use at once", key="semaphores"):
-        if not found:
+def _semaphores(console: Console, semaphores: list[dict[str, Any]]) -> None:
+    with card("Semaphores", "limits on how many runs use something at once", key="semaphores"):
+        if not semaphores:
             st.caption(
-                "Make one for a database or a licence, and name it in jobs: of their runs only as "
-                "many go on at once as it has permits."
+                "Create a semaphore for a shared resource such as a database or a "
+                "licence, and name it in the jobs that use it. Only as many of their "
+                "runs as it has permits can run at once."
             )
-        for one in found:
-            name = f"{one['namespace']}/{one['name']}"
+        for semaphore in semaphores:
+            name = f"{semaphore['namespace']}/{semaphore['name']}"
             with st.container(
                 horizontal=True, vertical_alignment="center", key=f"semaphore_{name}"
             ):
-                color = "orange" if one["taken"] >= one["permits"] else "green"
-                taken = f":{color}-badge[{one['taken']:,} of {one['permits']:,} taken]"
-                waiting = f" :gray-badge[{one['waiting']:,} waiting]" if one["waiting"] else ""
-                about = f" &nbsp; :gray[{plain(one['description'])}]"
+                color = "orange" if semaphore["taken"] >= semaphore["permits"] else "green"
+                taken = f":{color}-badge[{semaphore['taken']:,} of {semaphore['permits']:,} taken]"
+                waiting = (
+                    f" :gray-badge[{semaphore['waiting']:,} waiting]"
+                    if semaphore["waiting"]
+                    else ""
+                )
+                about = f" &nbsp; :gray[{plain(semaphore['description'])}]"
                 st.markdown(f"**{plain(name)}** {taken}{waiting}{about}", width="stretch")
-                if not one["taken"] and not one["waiting"]:
+                if not semaphore["taken"] and not semaphore["waiting"]:
                     _deletion(console, "semaphores", name)
-            _runs(console, name, one)
+            _runs(console, name, semaphore)
 
 
 def _runs(console: Console, name: str, semaphore: dict[str, Any]) -> None:
     runs = [
         (state, run)
-        for state, some in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
-        for run in some
+        for state, group in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
+        for run in group
     ]
     if not runs:
         return
@@ -214,8 +228,8 @@ def _runs(console: Console, name: str, semaphore: dict[str, Any]) -> None:
         }
     )
     ids = [run["execution_id"] for _, run in runs]
-    told = f"Who has {name}, and who waits for it"
-    table_to_open(console, table, "execution", ids, key=f"runs_{name}", alt=told)
+    alt_text = f"The runs that hold or wait for the semaphore {name}"
+    table_to_open(console, table, "execution", ids, key=f"runs_{name}", alt=alt_text)
 
 
 def _semaphore_form(console: Console) -> None:
@@ -226,10 +240,10 @@ def _semaphore_form(console: Console) -> None:
             namespace = row[1].text_input("Namespace", console.place_for("semaphore:create"))
             permits = row[2].number_input("Permits", 1, 100_000, 1, help="1 is a mutex.")
             about = st.text_input("What it is for", key="semaphore_about")
-            asked = st.form_submit_button("Save semaphore", icon=":material/check:")
-        if asked:
-            place = {"name": name, "namespace": namespace}
-            _save(console, "semaphores", place | {"permits": permits, "description": about})
+            submitted = st.form_submit_button("Save semaphore", icon=":material/check:")
+        if submitted:
+            identity = {"name": name, "namespace": namespace}
+            _save(console, "semaphores", identity | {"permits": permits, "description": about})
 
 
 def _save(console: Console, plural: str, document: dict[str, Any]) -> None:
@@ -252,5 +266,5 @@ def _deletion(console: Console, plural: str, name: str) -> None:
         if done is not None:
             st.rerun()
 
-    effect = f"**{plain(name)}** is forgotten; this is refused while a job needs it."
+    effect = f"**{plain(name)}** will be deleted. This is refused if a job still uses it."
     confirmed("Delete", f"{plural}_{name}", effect, delete, ":material/delete:")

@@ -1,4 +1,4 @@
-"""People and programs: who may do what, and where."""
+"""Console page for users, roles, API keys and the owners of resources."""
 
 from __future__ import annotations
 
@@ -30,7 +30,11 @@ OWNERS: Final = "Owners"
 
 def render(console: Console) -> None:
     is_admin = console.client.can_i("admin:users")["allowed"]
-    about = "who may do what, and where" if is_admin else "the keys of your programs"
+    about = (
+        "users, roles and their permissions in each namespace"
+        if is_admin
+        else "the API keys of your programs"
+    )
     with header("People", about):
         view = KEYS
         if is_admin:

@@ -1,4 +1,4 @@
-"""Policies: what jobs, runs and other things must be like, tried before they hold."""
+"""Console page for writing and previewing policies, and for managing policy exceptions."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PAGE = Page(
 TEXT: Final = "policy_text"
 CHOSEN: Final = "policy"
 SEEN: Final = "policy_seen"
-"""What a preview said, beside the text that it was of."""
+"""Session key of the latest preview result, stored with the text that was previewed."""
 NEW: Final = """id: my-policy
 name: What it is for
 type: job
@@ -43,32 +43,32 @@ _APART: Final = ("version", "created_at", "updated_at", "updated_by", "set_by", 
 _USUAL: Final = {"enabled": True, "severity": "error", "timezone": "UTC"}
 _ACTIONS: Final = {"deny": "red", "warn": "orange", "audit": "orange", "allow": "gray"}
 _ADVICE: Final = {
-    "never": "The rule **{rule}** can never hold.",
-    "always": "The rule **{rule}** always holds.",
+    "never": "The rule **{rule}** can never be satisfied.",
+    "always": "The rule **{rule}** is always satisfied.",
     "contradicts": "The rule **{rule}** contradicts **{other}**.",
 }
 
 
 def render(console: Console) -> None:
     policies = console.client.resources("policies")
-    library = {one["id"]: one for one in console.client.policy_library()}
-    known = {one["id"]: one for one in policies}
-    with header("Policies", "what jobs, runs and other things must be like"):
+    library = {policy["id"]: policy for policy in console.client.policy_library()}
+    by_id = {policy["id"]: policy for policy in policies}
+    with header("Policies", "rules that jobs, runs and other resources must follow"):
         pass
     if not policies:
         empty_state(
             "No policy yet",
-            "Everything is let pass. Choose one that comes with Chronos below, or write your own; "
-            "the preview says what it would do before it holds.",
+            "Without policies, everything is allowed. Choose a built-in policy below or "
+            "write your own, and preview its effect before you save it.",
             key="policies",
         )
     left, right = st.columns([3, 2])
     with left:
-        _editor(console, known, library)
+        _editor(console, by_id, library)
     with right:
         if policies:
             _table(policies)
-        _exceptions(console, list(known))
+        _exceptions(console, list(by_id))
 
 
 def _many(policies: list[dict[str, Any]]) -> str:
@@ -79,18 +79,20 @@ def _table(policies: list[dict[str, Any]]) -> None:
     with card("In force", _many(policies), key="policies"):
         table = pd.DataFrame(
             {
-                "policy": [one["name"] or one["id"] for one in policies],
-                "about": [one["type"] for one in policies],
-                "action": [[one["action"] if one["enabled"] else "off"] for one in policies],
-                "rules": [len(one["rules"]) for one in policies],
-                "by": [one["updated_by"] for one in policies],
+                "policy": [policy["name"] or policy["id"] for policy in policies],
+                "about": [policy["type"] for policy in policies],
+                "action": [
+                    [policy["action"] if policy["enabled"] else "off"] for policy in policies
+                ],
+                "rules": [len(policy["rules"]) for policy in policies],
+                "by": [policy["updated_by"] for policy in policies],
             }
         )
         st.dataframe(
             table,
             hide_index=True,
             key="policies_table",
-            alt=f"{_many(policies)}, what each is about and does",
+            alt=f"{_many(policies)}, with the type and action of each",
             column_config={
                 "action": st.column_config.MultiselectColumn(
                     options=[*_ACTIONS, "off"], color=[*_ACTIONS.values(), "gray"]
@@ -100,18 +102,21 @@ def _table(policies: list[dict[str, Any]]) -> None:
 
 
 def _editor(
-    console: Console, known: Mapping[str, dict[str, Any]], library: Mapping[str, dict[str, Any]]
+    console: Console, policies: Mapping[str, dict[str, Any]], library: Mapping[str, dict[str, Any]]
 ) -> None:
     choices = {"": NEW}
-    choices |= {f"cluster {name}": _text(one) for name, one in known.items()}
-    choices |= {f"library {name}": _text(one) for name, one in library.items() if name not in known}
+    choices |= {f"cluster {name}": _text(policy) for name, policy in policies.items()}
+    choices |= {
+        f"library {name}": _text(policy) for name, policy in library.items() if name not in policies
+    }
 
     def load() -> None:
         st.session_state[TEXT] = choices[st.session_state[CHOSEN]]
 
-    asked = f"cluster {st.query_params.get(CHOSEN, '')}"
-    if asked in choices and CHOSEN not in st.session_state:  # a link led here
-        st.session_state[CHOSEN] = asked
+    linked_choice = f"cluster {st.query_params.get(CHOSEN, '')}"
+    # the page was opened from a link to this policy
+    if linked_choice in choices and CHOSEN not in st.session_state:
+        st.session_state[CHOSEN] = linked_choice
         load()
     st.session_state.setdefault(TEXT, NEW)
 
@@ -124,51 +129,53 @@ def _editor(
             is_tried = st.button("Preview", icon=":material/visibility:", key="policy_preview")
             is_saved = st.button("Save", type="primary", icon=":material/check:", key="policy_save")
             name = chosen.removeprefix("cluster ")
-            if name in known and chosen != name:
+            if name in policies and chosen != name:
                 _removal(console, name)
         document = _document(text) if is_tried or is_saved else None
         if document is not None and is_saved:
             _save(console, document)
         if document is not None and is_tried:
-            found = console.attempt(lambda: console.client.preview_policy(document))
-            st.session_state[SEEN] = (text, found)
-        seen_of, found = st.session_state.get(SEEN, ("", None))
-        if found is not None and seen_of == text:
-            _found(found)
+            preview = console.attempt(lambda: console.client.preview_policy(document))
+            st.session_state[SEEN] = (text, preview)
+        seen_of, preview = st.session_state.get(SEEN, ("", None))
+        if preview is not None and seen_of == text:
+            _found(preview)
 
 
 def _label(choice: str) -> str:
-    where, _, name = choice.partition(" ")
-    return f"{name} (comes with Chronos)" if where == "library" else name or "new policy"
+    source, _, name = choice.partition(" ")
+    return f"{name} (comes with Chronos)" if source == "library" else name or "new policy"
 
 
 def _text(document: Mapping[str, Any]) -> str:
-    """A policy as one writes it: without what the cluster adds, and what says nothing."""
-    said = {
+    """Return a policy as YAML, without server-set fields, defaults and empty values."""
+    fields = {
         name: value
         for name, value in document.items()
         if name not in _APART and value != _USUAL.get(name) and (value or name == "enabled")
     }
-    return write_yaml(said)
+    return write_yaml(fields)
 
 
 def _document(text: str) -> dict[str, Any] | None:
     try:
-        found = parse(text, "the document")
+        documents = parse(text, "the document")
     except InvalidDocument as error:
-        st.error("\n\n".join(plain(str(one)) for one in error.problems), icon=":material/error:")
+        st.error(
+            "\n\n".join(plain(str(problem)) for problem in error.problems), icon=":material/error:"
+        )
         return None
-    if len(found) != 1 or not isinstance(found[0], dict):
-        st.error("Write one policy, as `key: value` lines.", icon=":material/error:")
+    if len(documents) != 1 or not isinstance(documents[0], dict):
+        st.error("Enter exactly one policy, as YAML `key: value` lines.", icon=":material/error:")
         return None
-    return found[0]
+    return documents[0]
 
 
 def _save(console: Console, document: dict[str, Any]) -> None:
     saved = console.carry_out(
         f"policy_{document}",
         lambda key: console.client.save_resource("policies", document, idempotency_key=key),
-        "Saved, and in force on every node",
+        "Policy saved. It now applies on every node.",
     )
     if saved is not None:
         st.rerun()
@@ -186,38 +193,42 @@ def _removal(console: Console, name: str) -> None:
             st.rerun()
 
     confirmed(
-        "Delete", "policy", f"**{plain(name)}** no longer holds.", delete, ":material/delete:"
+        "Delete",
+        "policy",
+        f"The policy **{plain(name)}** will be deleted and no longer enforced.",
+        delete,
+        ":material/delete:",
     )
 
 
-def _found(found: Mapping[str, Any]) -> None:
-    """What a policy would do, and what is odd about it."""
+def _found(preview: Mapping[str, Any]) -> None:
+    """Show a policy's preview: its effect, warnings about its rules, and violations."""
     icon, color = (
-        (":material/block:", "orange") if found["denied"] else (":material/check:", "green")
+        (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
     )
-    words = found["words"]
-    st.markdown(f":{color}-badge[{icon} {plain(words[:1].upper() + words[1:])}]")
-    for one in found["advice"]:
-        said = {name: plain(value) for name, value in one.items()}
-        st.warning(_ADVICE[one["says"]].format(**said), icon=":material/lightbulb:")
-    for one in found["unknown_fields"]:
-        told = f"Nothing has a field {one['field']}: {one['hint']}."
-        st.warning(plain(told), icon=":material/lightbulb:")
-    for one in found["tests"]:
-        st.error(plain(f"{one['field']} {one['reason']}"), icon=":material/error:")
-    broken = [(one, rule) for one in found["first"] for rule in one["violations"]]
+    summary = preview["words"]
+    st.markdown(f":{color}-badge[{icon} {plain(summary[:1].upper() + summary[1:])}]")
+    for item in preview["advice"]:
+        names = {name: plain(value) for name, value in item.items()}
+        st.warning(_ADVICE[item["says"]].format(**names), icon=":material/lightbulb:")
+    for item in preview["unknown_fields"]:
+        text = f"The field {item['field']} does not exist: {item['hint']}."
+        st.warning(plain(text), icon=":material/lightbulb:")
+    for item in preview["tests"]:
+        st.error(plain(f"{item['field']} {item['reason']}"), icon=":material/error:")
+    broken = [(resource, rule) for resource in preview["first"] for rule in resource["violations"]]
     if broken:
         table = pd.DataFrame(
             {
-                "name": [one["name"] for one, _ in broken],
+                "name": [resource["name"] for resource, _ in broken],
                 "rule": [rule["rule_name"] for _, rule in broken],
                 "field": [rule["field"] for _, rule in broken],
                 "says": [_short(rule["actual_value"]) for _, rule in broken],
-                "excepted until": [one["excepted_until"] or "" for one, _ in broken],
+                "excepted until": [resource["excepted_until"] or "" for resource, _ in broken],
             }
         )
-        told = f"The first {counted(len(found['first']), 'thing')} that break a rule"
-        st.dataframe(table, hide_index=True, key="policy_first", alt=told)
+        text = f"The first {counted(len(preview['first']), 'resource')} that violate a rule"
+        st.dataframe(table, hide_index=True, key="policy_first", alt=text)
 
 
 def _short(value: Any) -> str:
@@ -226,25 +237,29 @@ def _short(value: Any) -> str:
 
 def _exceptions(console: Console, policies: list[str]) -> None:
     try:
-        found = console.client.resources("exceptions")
+        exceptions = console.client.resources("exceptions")
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return
-    with card("Exceptions", "asked for by one person, approved by another", key="exceptions"):
-        if not found:
-            st.caption("None: each policy holds for all that it is about.")
-        for one in found:
-            name = f"{one['namespace']}/{one['name']}"
-            state = f"approved by {one['approved_by']}" if one["approved_by"] else "not approved"
-            about = ", ".join(one["about"][:5])
-            st.markdown(
-                f"**{plain(name)}** · {plain(one['policy'])} for {plain(about)} until "
-                f"{clock(one['until'], console.zone)} · {plain(state)}"
+    with card("Exceptions", "requested by one user, approved by another", key="exceptions"):
+        if not exceptions:
+            st.caption("No exceptions. Each policy applies to everything in its scope.")
+        for exception in exceptions:
+            name = f"{exception['namespace']}/{exception['name']}"
+            state = (
+                f"approved by {exception['approved_by']}"
+                if exception["approved_by"]
+                else "not approved"
             )
-            st.caption(plain(f"{one['reason']} ({one['owner']})"))
-            if not one["approved_by"]:
-                if console.person in filter(None, (one["owner"], one["updated_by"])):
-                    st.caption("Somebody else approves it.")
+            about = ", ".join(exception["about"][:5])
+            st.markdown(
+                f"**{plain(name)}** · {plain(exception['policy'])} for {plain(about)} until "
+                f"{clock(exception['until'], console.zone)} · {plain(state)}"
+            )
+            st.caption(plain(f"{exception['reason']} ({exception['owner']})"))
+            if not exception["approved_by"]:
+                if console.person in filter(None, (exception["owner"], exception["updated_by"])):
+                    st.caption("Another user must approve this exception.")
                 else:
                     _approval(console, name)
         if policies:
@@ -253,7 +268,7 @@ def _exceptions(console: Console, policies: list[str]) -> None:
 
 
 def _request(console: Console, policies: list[str]) -> None:
-    """A form for what a policy should let pass for a while."""
+    """Show the form for requesting a temporary exception from a policy."""
     with st.form("exception", border=False):
         row = st.columns(2)
         document = {
@@ -261,19 +276,19 @@ def _request(console: Console, policies: list[str]) -> None:
             "name": row[1].text_input("Called", placeholder="old-reports"),
             "namespace": row[0].text_input("Namespace", console.place_for("exception:create")),
             "about": row[1].text_input("Names", placeholder="report-*, export").split(","),
-            "owner": row[0].text_input("Owner", placeholder="who sees to its end"),
+            "owner": row[0].text_input("Owner", placeholder="who is responsible for ending it"),
         }
         until = row[1].date_input("Until", value=None)
         document["reason"] = st.text_input("Reason")
-        asked = st.form_submit_button("Ask", icon=":material/send:")
-    if not asked:
+        submitted = st.form_submit_button("Ask", icon=":material/send:")
+    if not submitted:
         return
     document["about"] = [name.strip() for name in document["about"] if name.strip()]
     document["until"] = f"{until}T00:00:00Z" if until else ""
     saved = console.carry_out(
         f"exception_{document}",
         lambda key: console.client.save_resource("exceptions", document, idempotency_key=key),
-        "Asked; somebody else approves it",
+        "Exception requested. Another user must approve it.",
     )
     if saved is not None:
         st.rerun()

@@ -1,4 +1,4 @@
-"""Run again with a change: what was sent as a form, and what differs before it runs."""
+"""Console page that reruns a run with a modified request, and previews the differences."""
 
 from __future__ import annotations
 
@@ -28,79 +28,81 @@ Json = Mapping[str, Any]
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
-        empty_state("No execution chosen", "Open one and press With a change.", key="again")
+        empty_state("No run chosen", "Open a run and press With a change.", key="again")
         return
     original = console.client.execution(identity)
     if not takes_change(original):
         empty_state(
-            "A report is not changed", "Edit its job, or run it again as it is.", key="again"
+            "A report run cannot be modified",
+            "Edit the report's job, or run it again unchanged.",
+            key="again",
         )
         return
     job = console.client.job(original["job_id"])
     protocol = _protocol(console, job)
     if is_call(original) is not (protocol is None):
-        text = "Run it again as the job is today, or edit the job."
-        empty_state("Its job does something else by now", text, key="again")
+        text = "Run it again with the job's current definition, or edit the job."
+        empty_state("The job now uses a different protocol than this run", text, key="again")
         return
-    with header(f"Run {job['name']} again", f"execution {identity}, with a change for one run"):
+    with header(f"Run {job['name']} again", f"run {identity}, with a one-time change"):
         if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
             console.go("execution", id=identity)
     left, right = st.columns([3, 2])
-    with left, card("What is sent", "the job itself stays as it is", key="again_form"):
+    with left, card("What is sent", "the job itself is not changed", key="again_form"):
         if protocol:
-            wanted = _options(console, identity, original, job, protocol)
+            requested = _options(console, identity, original, job, protocol)
         else:
-            wanted = _form(identity, original, job)
+            requested = _form(identity, original, job)
     usual = console.client.replay_execution(job["id"], identity, dry_run=True)["request"]
     usual = {**usual, "timeout": job["timeout"]}
-    change = _options_apart(wanted, usual, protocol) if protocol else _change(wanted, usual)
-    with right, card("What differs", "from what was sent then", key="again_differences"):
+    change = _options_apart(requested, usual, protocol) if protocol else _change(requested, usual)
+    with right, card("What differs", "from the original request", key="again_differences"):
         if change is None:
             return
         _preview_and_run(console, job["id"], identity, change)
 
 
 def _protocol(console: Console, job: Json) -> Json | None:
-    """The protocol of a job, as the node tells of it; None of one that calls a URL."""
+    """Return the node's description of a job's protocol, or None for an HTTP job."""
     kind = (job.get("dispatch") or {}).get("type")
-    known = console.client.protocols()["protocols"] if kind else ()
-    return next((one for one in known if one["name"] == kind), None)
+    protocols = console.client.protocols()["protocols"] if kind else ()
+    return next((protocol for protocol in protocols if protocol["name"] == kind), None)
 
 
 def _options(
     console: Console, identity: str, original: Json, job: Json, protocol: Json
 ) -> dict[str, Any]:
-    """The options of another protocol, filled with what the execution sent."""
+    """Show a form for a non-HTTP protocol's options, filled with what the run sent."""
     before = str((original["change"] or {}).get("timeout", job["timeout"]))
     timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
     typed = Typed(f"again_{identity}", _sent(original["request"], protocol))
-    wanted = options_form(console, protocol, typed, job["namespace"], PLACE)
-    return {**wanted, "timeout": timeout.strip()}
+    requested = options_form(console, protocol, typed, job["namespace"], PLACE)
+    return {**requested, "timeout": timeout.strip()}
 
 
 def _sent(request: Json, protocol: Json) -> dict[str, Any]:
-    """What a request says of the options of its protocol."""
-    said = {**request, **(request.get("options") or {})}
+    """Extract a protocol's options from a recorded request."""
+    options = {**request, **(request.get("options") or {})}
     fields = protocol["schema"]["properties"]
-    return {name: one for name, one in said.items() if name in fields and name not in PLACE}
+    return {name: value for name, value in options.items() if name in fields and name not in PLACE}
 
 
-def _options_apart(wanted: Json, usual: Json, protocol: Json) -> dict[str, Any]:
-    """The options that are wanted otherwise than the job has them."""
+def _options_apart(requested: Json, usual: Json, protocol: Json) -> dict[str, Any]:
+    """Return the requested options that differ from those of the job."""
     sent = {**_sent(usual, protocol), "timeout": usual["timeout"]}
-    found = {}
-    for name in dict.fromkeys([*wanted, *sent]):
+    changed = {}
+    for name in dict.fromkeys([*requested, *sent]):
         field = protocol["schema"]["properties"].get(name, {})
         default = field.get("default", EMPTY.get(field.get("type")))
-        one = wanted.get(name, default)
-        if one is not None and one != sent.get(name, default):
-            found[name] = one
-    own = {name: found.pop(name) for name in (*APART, "timeout") if name in found}
-    return own | ({"options": found} if found else {})
+        value = requested.get(name, default)
+        if value is not None and value != sent.get(name, default):
+            changed[name] = value
+    top_level = {name: changed.pop(name) for name in (*APART, "timeout") if name in changed}
+    return top_level | ({"options": changed} if changed else {})
 
 
 def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
-    """The fields, filled with what the execution sent; headers as the lines that were typed."""
+    """Show a form for an HTTP request, filled with what the run sent. Headers are raw text."""
     sent = original["request"] or {}
     before = str((original["change"] or {}).get("timeout", job["timeout"]))
     method = sent.get("method") or "GET"
@@ -118,7 +120,7 @@ def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
         height=110,
     )
     body = st.text_area("Body", sent.get("body", ""), key=f"again_body_{identity}", height=220)
-    st.caption("`***` stands for a stored secret and keeps it.")
+    st.caption("`***` is a redacted secret. Leave it unchanged to use the stored value.")
     return {
         "url": url.strip(),
         "method": chosen,
@@ -128,37 +130,40 @@ def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
     }
 
 
-def _change(wanted: Json, usual: Json) -> dict[str, Any] | None:
-    """What is wanted otherwise than the job does; None, and why, where a header is no line."""
+def _change(requested: Json, usual: Json) -> dict[str, Any] | None:
+    """Return the request fields that differ from the job's.
+
+    If a header line is malformed, show an error and return None.
+    """
     headers = {}
-    for line in filter(str.strip, str(wanted["headers"]).splitlines()):
+    for line in filter(str.strip, str(requested["headers"]).splitlines()):
         name, colon, value = line.partition(":")
         if not colon:
             st.error(f"**{plain(line)}** has no colon. Write `{EXAMPLE}`.", icon=":material/error:")
             return None
         headers[name.strip()] = value.strip()
-    asked = {**wanted, "headers": headers}
-    return {name: value for name, value in asked.items() if value != usual[name]}
+    request = {**requested, "headers": headers}
+    return {name: value for name, value in request.items() if value != usual[name]}
 
 
 def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[str, Any]) -> None:
-    wanted = change or None
+    override = change or None
     try:
-        preview = console.client.replay_execution(job_id, identity, change=wanted, dry_run=True)
+        preview = console.client.replay_execution(job_id, identity, change=override, dry_run=True)
     except ApiError as error:
         show_error(error)
         return
     if preview["differences"]:
         differences_table(preview["differences"])
     else:
-        st.caption("Nothing: the same request is sent again.")
+        st.caption("No differences: the same request is sent again.")
     label = "Run with this change" if preview["differences"] else "Run again"
     if st.button(label, type="primary", icon=":material/play_arrow:", key="again_run"):
         intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
         replay = console.carry_out(
             intention,
             lambda key: console.client.replay_execution(
-                job_id, identity, change=wanted, idempotency_key=key
+                job_id, identity, change=override, idempotency_key=key
             ),
             "Running again",
         )

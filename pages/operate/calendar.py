@@ -1,4 +1,4 @@
-"""Calendar: which days and which hours of the week are busy, fail, or are slow."""
+"""Console page with heatmaps of load, failures and duration by day and hour of the week."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ DAY: Final = "calendar_day"
 
 
 def render(console: Console) -> None:
-    today = datetime.now(UTC).astimezone(ZoneInfo(console.zone)).date()  # noqa: TID251  # the viewer's clock, for which year to show first
+    # the viewer's clock, only used to choose the initial year
+    today = datetime.now(UTC).astimezone(ZoneInfo(console.zone)).date()  # noqa: TID251
     with header("Calendar", "when things run, fail, and are slow"):
-        shown = st.segmented_control(
+        selected = st.segmented_control(
             "Show",
             list(MEASURES),
             default="Load",
@@ -35,7 +36,8 @@ def render(console: Console) -> None:
     filters = _filters(console, today)
     if not _is_zone(filters["zone"]):
         st.warning(
-            f"**{plain(filters['zone'])}** is no time zone. Write an IANA name: Europe/Berlin.",
+            f"**{plain(filters['zone'])}** is not a time zone. Enter an IANA name such as "
+            "Europe/Berlin.",
             icon=":material/schedule:",
         )
         return
@@ -43,12 +45,12 @@ def render(console: Console) -> None:
     if not year["days"]:
         empty_state(
             f"Nothing ran in {year['year']}",
-            "No run matches. Take another year, or fewer filters.",
+            "No run matches. Choose another year, or remove some filters.",
             key="calendar",
         )
         return
-    _year(console, year, shown or "Load")
-    _week(year, shown or "Load")
+    _year(console, year, selected or "Load")
+    _week(year, selected or "Load")
 
 
 def _filters(console: Console, today: date) -> dict[str, Any]:
@@ -65,7 +67,7 @@ def _filters(console: Console, today: date) -> dict[str, Any]:
             key="calendar_zone",
             bind="query-params",
             placeholder=console.zone,
-            help="On whose clock days and hours are; an IANA name",
+            help="The IANA time zone in which days and hours are counted",
             width=190,
         )
         job = job_choice(
@@ -82,8 +84,8 @@ def _filters(console: Console, today: date) -> dict[str, Any]:
     }
 
 
-def _name(shown: str) -> str:
-    return f"{shown}, 95th percentile," if MEASURES[shown].endswith("_ms") else shown
+def _name(label: str) -> str:
+    return f"{label}, 95th percentile," if MEASURES[label].endswith("_ms") else label
 
 
 def _is_zone(name: str) -> bool:
@@ -94,11 +96,11 @@ def _is_zone(name: str) -> bool:
     return True
 
 
-def _year(console: Console, year: dict[str, Any], shown: str) -> None:
-    measure, title = MEASURES[shown], f"{_name(shown)} by day"
+def _year(console: Console, year: dict[str, Any], label: str) -> None:
+    measure, title = MEASURES[label], f"{_name(label)} by day"
     counts = f"{year['runs']:,} runs · {year['failed']:,} failed in {year['year']}, {year['zone']}"
     most = strongest(year["days"], measure)
-    with card(title, f"{counts} · at most {most} a day · click a day to look", key="year"):
+    with card(title, f"{counts} · at most {most} a day · click a day for details", key="year"):
         event = st.echarts_chart(
             year_map(year, measure),
             key=f"calendar_chart_{year['year']}_{measure}",
@@ -114,9 +116,9 @@ def _year(console: Console, year: dict[str, Any], shown: str) -> None:
 
 
 def _day(console: Console, year: dict[str, Any]) -> None:
-    """The chosen day, by click or by hand, and the ways into it."""
+    """Show the day that was clicked or entered, with links to its timeline and runs."""
     first, last = date(year["year"], 1, 1), date(year["year"], 12, 31)
-    if (held := st.session_state.get(DAY)) and not first <= held <= last:
+    if (selected_day := st.session_state.get(DAY)) and not first <= selected_day <= last:
         del st.session_state[DAY]
     with st.container(horizontal=True, vertical_alignment="center"):
         day = st.date_input(
@@ -131,11 +133,11 @@ def _day(console: Console, year: dict[str, Any]) -> None:
             width=150,
         )
         if day is None:
-            st.caption("Choose a day here or in the map.")
+            st.caption("Choose a day here or in the heatmap.")
             return
-        found = next((row for row in year["days"] if row["date"] == day.isoformat()), None)
-        said = f"{found['runs']:,} runs, {found['failed']:,} failed" if found else "nothing ran"
-        st.markdown(f"**{day:%A, %-d %B}** · {said}")
+        stats = next((row for row in year["days"] if row["date"] == day.isoformat()), None)
+        summary = f"{stats['runs']:,} runs, {stats['failed']:,} failed" if stats else "nothing ran"
+        st.markdown(f"**{day:%A, %-d %B}** · {summary}")
         since, until = _bounds(day, year["zone"])
         console.link("Timeline of that day", "timeline", timeline_from=since, timeline_to=until)
         console.link(
@@ -144,16 +146,17 @@ def _day(console: Console, year: dict[str, Any]) -> None:
 
 
 def _bounds(day: date, zone: str) -> tuple[str, str]:
-    """Where a day of a zone begins and ends, as RFC 3339 in UTC."""
+    """Return the start and end of a day in a time zone, as RFC 3339 times in UTC."""
     midnights = (
-        datetime.combine(one, time(), ZoneInfo(zone)) for one in (day, day + timedelta(days=1))
+        datetime.combine(boundary_day, time(), ZoneInfo(zone))
+        for boundary_day in (day, day + timedelta(days=1))
     )
-    since, until = (at.astimezone(UTC).isoformat() for at in midnights)
+    since, until = (midnight.astimezone(UTC).isoformat() for midnight in midnights)
     return since, until
 
 
-def _week(year: dict[str, Any], shown: str) -> None:
-    measure, title = MEASURES[shown], f"{_name(shown)} by hour of the week"
+def _week(year: dict[str, Any], label: str) -> None:
+    measure, title = MEASURES[label], f"{_name(label)} by hour of the week"
     most = strongest(year["hours"], measure)
     caption = f"all weeks of {year['year']} together, {year['zone']} · at most {most} an hour"
     with card(title, caption, key="week"):

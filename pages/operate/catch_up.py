@@ -1,4 +1,4 @@
-"""Catch-up: what was missed while nobody led, and past fire times that are run now."""
+"""Console page for fire times missed while there was no leader, and for backfills."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    with header("Catch-up", f"what was missed, and past fire times run now · {console.times}"):
+    with header("Catch-up", f"missed fire times and backfills · {console.times}"):
         pass
     left, right = st.columns([2, 1])
     with left:
@@ -42,15 +42,15 @@ def render(console: Console) -> None:
 
 
 def _missed(console: Console) -> None:
-    found = console.client.missed()
-    rows = found["missed"]
-    told = "due while no leader could run them, and not caught up"
-    with card("Missed in the last 7 days", told, key="missed"):
+    response = console.client.missed()
+    rows = response["missed"]
+    caption = "fire times that were due while no leader could run them, and were not caught up"
+    with card("Missed in the last 7 days", caption, key="missed"):
         if not rows:
-            st.caption("None: every fire time ran in time or was caught up.")
+            st.caption("None. Every fire time ran on time or was caught up.")
             return
-        more = " and more" if found["more"] else ""
-        st.markdown(f"**{counted(found['fires'], 'fire time')}**{more}")
+        more = " and more" if response["more"] else ""
+        st.markdown(f"**{counted(response['fires'], 'fire time')}**{more}")
         table = pd.DataFrame(
             {
                 "job": [f"{row['namespace']}/{row['job_name']}" for row in rows],
@@ -74,7 +74,7 @@ def _missed(console: Console) -> None:
 
 
 def _why(reason: str) -> str:
-    """What the other columns do not say.
+    """Return a skip reason without the part that the table's other columns already show.
 
     >>> _why("missed: 3 fire times while no leader could decide (missed_run_policy ignore)")
     'no leader could decide (missed_run_policy ignore)'
@@ -83,7 +83,7 @@ def _why(reason: str) -> str:
 
 
 def _fill_in(console: Console, row: dict[str, Any]) -> None:
-    """What was clicked stands in the form, until something else is typed there."""
+    """Copy a selected row into the backfill form once, so that the user can still edit it."""
     if st.session_state.get("missed_chosen") != row["execution_id"]:
         st.session_state["missed_chosen"] = row["execution_id"]
         st.session_state["backfill_job"] = f"{row['namespace']}/{row['job_name']}"
@@ -96,7 +96,8 @@ def _backfills(console: Console) -> None:
         if not rows:
             empty_state(
                 "No backfill yet",
-                "Run past fire times of a job: what was skipped, what failed, or all of a stretch.",
+                "A backfill runs a job's past fire times in a period: the skipped ones, "
+                "the failed ones, or all of them.",
                 key="backfills",
             )
             return
@@ -161,7 +162,7 @@ def _form(console: Console) -> None:
         parallel = st.number_input("At once", 1, 100, 1, key="backfill_parallel")
         note = st.text_input("Note", key="backfill_note", max_chars=200)
         if not ref or not since or until is None:
-            st.caption("Name a job and a moment to see what would run.")
+            st.caption("Choose a job and a start time to preview what would run.")
             return
         request = {"from": since, "which": which, "parallel": parallel, "note": note}
         request |= {"until": until} if until else {}

@@ -1,4 +1,4 @@
-"""Dead letters: runs that failed for good, by target, and sending them again at a pace."""
+"""Console page for dead letters (permanently failed runs) and for redriving them."""
 
 from __future__ import annotations
 
@@ -29,24 +29,34 @@ STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    with header("Dead letters", f"failed for good, and not run again since · {console.times}"):
+    with header(
+        "Dead letters", f"runs that failed permanently and have not been rerun · {console.times}"
+    ):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
     filters = _filters(console)
     if filters is None:
         return
-    found = console.client.dead_letters(**filters, limit=SHOWN)
-    if found["total"]:
-        asked = filters["target"] and found["targets"][0]["target"]  # by the name that it has
-        filters |= {"target": _target(console, found) or asked, "since": found["since"]}
-        _runs(console, found, filters)
+    response = console.client.dead_letters(**filters, limit=SHOWN)
+    if response["total"]:
+        # use the target's canonical name
+        filter_target = filters["target"] and response["targets"][0]["target"]
+        filters |= {
+            "target": _target(console, response) or filter_target,
+            "since": response["since"],
+        }
+        _runs(console, response, filters)
     else:
-        empty_state("Nothing failed for good", "Or it was run again since.", key="dead_letters")
+        empty_state(
+            "No dead letters",
+            "No run has failed permanently, or all such runs have been rerun.",
+            key="dead_letters",
+        )
     _redrives(console)
 
 
 def _filters(console: Console) -> dict[str, Any] | None:
-    """What the lists are asked for; None where a moment is none."""
+    """Show the dead letter filters and return their values, or None if a time is invalid."""
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_dead"):
         namespace = st.text_input("Namespace", key="dead_namespace", bind="query-params", width=150)
         target = st.text_input(
@@ -66,11 +76,11 @@ def _filters(console: Console) -> dict[str, Any] | None:
     }
 
 
-def _target(console: Console, found: Mapping[str, Any]) -> str:
-    """How many each target has; the one that was chosen, if any was."""
-    rows = found["targets"]
-    more = ", and more" if found["more"] else ""
-    with card("By target", f"{counted(found['total'], 'run')}{more}", key="dead_targets"):
+def _target(console: Console, response: Mapping[str, Any]) -> str:
+    """Show the number of dead letters per target, and return the selected target or ""."""
+    rows = response["targets"]
+    more = ", and more" if response["more"] else ""
+    with card("By target", f"{counted(response['total'], 'run')}{more}", key="dead_targets"):
         table = pd.DataFrame(
             {
                 "target": [row["target"] for row in rows],
@@ -90,14 +100,14 @@ def _target(console: Console, found: Mapping[str, Any]) -> str:
             row_height=36,
             alt=f"{counted(len(rows), 'target')}, the one with the most failed runs first",
         )
-    chosen = [place for place in event["selection"]["rows"] if place < len(rows)]
+    chosen = [index for index in event["selection"]["rows"] if index < len(rows)]
     return rows[chosen[0]]["target"] if chosen else ""
 
 
-def _runs(console: Console, found: Mapping[str, Any], filters: Mapping[str, Any]) -> None:
+def _runs(console: Console, response: Mapping[str, Any], filters: Mapping[str, Any]) -> None:
     target = filters["target"]
-    rows = [row for row in found["dead_letters"] if target in ("", row["target"])]
-    with card("Runs", "the newest first; choose some, or send all again", key="dead_runs"):
+    rows = [row for row in response["dead_letters"] if target in ("", row["target"])]
+    with card("Runs", "newest first; select some runs, or resend all of them", key="dead_runs"):
         table = pd.DataFrame(
             {
                 "job": [f"{row['namespace']}/{row['job_name']}" for row in rows],
@@ -115,9 +125,9 @@ def _runs(console: Console, found: Mapping[str, Any], filters: Mapping[str, Any]
             on_select="rerun",
             selection_mode="multi-row",
             row_height=36,
-            alt=f"{counted(len(rows), 'run')} that failed for good",
+            alt=f"{counted(len(rows), 'run')} that failed permanently",
         )
-        chosen = [rows[place] for place in event["selection"]["rows"] if place < len(rows)]
+        chosen = [rows[index] for index in event["selection"]["rows"] if index < len(rows)]
         if len(chosen) == 1 and st.button("Open", icon=":material/receipt_long:"):
             console.go("execution", id=chosen[0]["execution_id"])
         if console.may("execution:replay"):
@@ -125,7 +135,7 @@ def _runs(console: Console, found: Mapping[str, Any], filters: Mapping[str, Any]
 
 
 def _request(chosen: Sequence[Mapping[str, Any]], filters: Mapping[str, Any]) -> dict[str, Any]:
-    """What is sent again: the chosen runs, else all that is listed."""
+    """Return the redrive request for the selected runs, or else for all that match the filters."""
     if chosen:
         return {"executions": [row["execution_id"] for row in chosen]}
     return {name: value for name, value in filters.items() if value not in (None, "")}
@@ -142,7 +152,8 @@ def _form(console: Console, chosen: Mapping[str, Any]) -> None:
         show_failure(error)
         return
     st.caption(
-        f"Each is sent as its job is now, the oldest first. In all it takes {preview['lasts']}."
+        "The runs are resent oldest first, using each job's current definition. This "
+        f"takes {preview['lasts']} in total."
     )
     label = f"Send {counted(preview['total'], 'run')} again"
     if st.button(label, type="primary", icon=":material/replay:", key="dead_start"):

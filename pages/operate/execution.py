@@ -1,4 +1,4 @@
-"""One execution: its attempts, their steps, what was asked and what was answered."""
+"""Console page for one run: its attempts, their steps, the request and the responses."""
 
 from __future__ import annotations
 
@@ -26,15 +26,20 @@ OPEN = ("running", "pending")
 FAILED = ("failed", "unknown")
 SHOWN_MAX = 16 * 1024
 EFFECTS = {
-    "failure": "Injected by the experiment **{}**. This run says nothing about its target.",
-    "delay": "Affected by the experiment **{}**. The outcome is real, but the duration is not.",
+    "failure": (
+        "Injected by the chaos experiment **{}**. This failure does not reflect the target's "
+        "health."
+    ),
+    "delay": (
+        "Affected by the chaos experiment **{}**. The outcome is real, but the duration is not."
+    ),
 }
 
 
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
-        empty_state("No execution chosen", "Open one from the Executions page.", key="execution")
+        empty_state("No run chosen", "Open one from the Executions page.", key="execution")
         return
     execution = console.client.execution(identity)
     with header(execution["job_name"] or execution["job_id"], f"execution {identity}"):
@@ -55,8 +60,8 @@ def render(console: Console) -> None:
         st.warning(f"Attempts are missing: {plain(missing)}", icon=":material/warehouse:")
     if (label := imported_under(execution)) is not None:
         st.caption(
-            f":material/upload_file: Imported under the label {plain(label)}: it ended elsewhere, "
-            "so its attempts and its request are not known here."
+            f":material/upload_file: Imported under the label {plain(label)}. This run "
+            "happened in another system, so its attempts and request are not available."
         )
     elif execution.get("request"):
         with card("Request", "secrets hidden", key="request"):
@@ -66,14 +71,14 @@ def render(console: Console) -> None:
 
 @st.fragment(run_every="1s")
 def _watch(console: Console, execution: dict[str, Any]) -> None:
-    """How far an open execution is; the page is drawn again once it has moved on."""
+    """Show an open run's progress, and redraw the page when its status changes."""
     try:
         now = console.client.execution(execution["id"])
-    except Unreachable:  # the next tick asks again
+    except Unreachable:  # try again at the next refresh
         return
     if now["status"] != execution["status"]:
         st.rerun()
-    if progress := now.get("progress"):  # a node of an earlier release has none
+    if progress := now.get("progress"):  # nodes of earlier releases do not report progress
         ends = console.time_of(execution, progress["ends_at"])
         with card("Progress", f"ends about {ends}" if progress["ends_at"] else "", key="progress"):
             st.progress(progress["share"], plain(progress_words(progress)))
@@ -81,16 +86,16 @@ def _watch(console: Console, execution: dict[str, Any]) -> None:
 
 @st.fragment(run_every="1s")
 def _output(console: Console, identity: str) -> None:
-    """What a command has written by now."""
+    """Show the output that a running command has written so far."""
     try:
         written = console.client.execution_output(identity)
-    except (ApiError, Unreachable):  # the next tick asks again
+    except (ApiError, Unreachable):  # try again at the next refresh
         return
     with card("Output so far", written["node_id"], key="output"):
         if written["text"]:
             st.code(written["text"][-SHOWN_MAX:], language=None, wrap_lines=True)
         else:
-            st.caption("Nothing yet. It is seen live on the node that runs it.")
+            st.caption("No output yet. Live output is available on the node that runs the command.")
 
 
 def _actions(console: Console, execution: dict[str, Any]) -> None:
@@ -104,21 +109,22 @@ def _actions(console: Console, execution: dict[str, Any]) -> None:
     if st.button("Replay", icon=":material/slow_motion_video:", key="open_replay"):
         step = 0 if execution["status"] in ("success", *OPEN) else _failing_step(console, identity)
         console.go("replay", id=identity, **({"step": str(step)} if step else {}))
-    if trace := execution.get("trace_url"):  # a node of an earlier release has none
+    if trace := execution.get("trace_url"):  # nodes of earlier releases do not report traces
         st.link_button("Trace", trace, icon=":material/account_tree:")
-    place = execution["namespace"]
+    namespace = execution["namespace"]
     if execution["status"] in OPEN:
-        if not console.may("execution:cancel", place):
+        if not console.may("execution:cancel", namespace):
             return
         confirmed(
             "Cancel",
             identity,
-            "The run ends as cancelled. What its target has done by now stays done.",
+            "The run will end as cancelled. Anything that its target has already done is "
+            "not undone.",
             partial(_cancel, console, identity),
             ":material/stop_circle:",
         )
         return
-    if not console.may("execution:replay", place):
+    if not console.may("execution:replay", namespace):
         return
     if takes_change(execution) and st.button(
         "With a change", icon=":material/edit:", key="again_changed"
@@ -132,7 +138,7 @@ def _actions(console: Console, execution: dict[str, Any]) -> None:
 def _confirm_again(console: Console, execution: dict[str, Any]) -> None:
     identity = execution["id"]
     st.markdown(f"**{plain(execution['job_name'] or execution['job_id'])}**")
-    st.caption("Its job runs once more, now, as the job is today.")
+    st.caption("The job runs once more now, using its current definition.")
     if st.button("Run", type="primary", icon=":material/replay:", key="really_again"):
         replay = console.carry_out(
             f"replay_{identity}",
@@ -146,7 +152,7 @@ def _confirm_again(console: Console, execution: dict[str, Any]) -> None:
 
 
 def _failing_step(console: Console, identity: str) -> int:
-    """Where the replay of a run that failed begins."""
+    """Return the step at which the replay of a failed run should start."""
     return console.attempt(lambda: failing_step(console.client, identity)) or 0
 
 
@@ -172,7 +178,7 @@ def _facts(console: Console, execution: dict[str, Any]) -> None:
             "Trigger": execution["trigger"],
             "Node": execution["node_id"] or "–",
         }
-        st.table(facts, border="horizontal", alt="How the execution went")
+        st.table(facts, border="horizontal", alt="The outcome of the run")
         link_reason(console, execution["reason"] or "")
         if execution["status"] in FAILED and imported_under(execution) is None:
             console.link("What would mend it", "job", id=execution["job_id"], job_tab="Repairs")
@@ -183,39 +189,39 @@ def _why(console: Console, execution: dict[str, Any]) -> str:
 
 
 def _relatives(console: Console, execution: dict[str, Any]) -> None:
-    """What it replays and what replays it, and what it did otherwise than the original."""
+    """Show a run's parent workflow, its original and its replays, with any differences."""
     identity, original = execution["id"], execution["replay_of"]
     if step := execution.get("step_of"):
-        with card("Step", "of a workflow's run", key="step_of"):
+        with card("Step", "of a workflow run", key="step_of"):
             console.link(
                 f"{plain(step['step'])} of {step['run_id']}", "execution", id=step["run_id"]
             )
     if original:
-        with card("Replay", "of an earlier execution", key="replay_of"):
+        with card("Replay", "of an earlier run", key="replay_of"):
             if execution["differences"]:
                 differences_table(execution["differences"])
             elif execution["change"] is None:
-                st.caption("The job ran again as it was.")
+                st.caption("The job ran again without changes.")
             with st.container(horizontal=True):
                 console.link("The original", "execution", id=original)
                 console.link("Compare the two", "replay", id=original, other=identity)
     if execution["replays"]:
         with card("Ran again as", key="replays"), st.container(horizontal=True):
-            for one in execution["replays"]:
-                when = console.time_of(execution, one["scheduled_time"])
-                console.link(f"{one['status']} · {when}", "execution", id=one["id"])
+            for replay in execution["replays"]:
+                scheduled = console.time_of(execution, replay["scheduled_time"])
+                console.link(f"{replay['status']} · {scheduled}", "execution", id=replay["id"])
 
 
 def imported_under(execution: dict[str, Any]) -> str | None:
-    """The label of the import that brought an execution; None for one that ran here."""
+    """Return the label under which a run was imported, or None if it ran in this cluster."""
     kind, colon, label = execution["node_id"].partition(":")
     return label if colon and kind == "import" else None
 
 
 def _known(attempt: dict[str, Any], zone: str, *, is_http: bool) -> list[str]:
-    """An attempt in a line: outcome, what was answered, node, when it began."""
-    answered = answer_words(attempt, is_http=is_http)
-    parts = [attempt["outcome"] or "running", injected(attempt), answered, attempt["node_id"]]
+    """Return the parts of an attempt's one-line summary: outcome, response, node and start."""
+    response = answer_words(attempt, is_http=is_http)
+    parts = [attempt["outcome"] or "running", injected(attempt), response, attempt["node_id"]]
     return [plain(part) for part in parts if part] + [clock(attempt["started_at"], zone)]
 
 

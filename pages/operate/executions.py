@@ -1,4 +1,4 @@
-"""Executions: what ran, newest first, by status, namespace and job."""
+"""Console page that lists runs, newest first, filtered by status, namespace and job."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ def render(console: Console) -> None:
     filters = _filters(console)
     if filters is None:
         return
-    asked = str(filters)
-    if st.session_state.get("executions_filters") != asked:
-        st.session_state["executions_filters"] = asked
+    filter_key = str(filters)
+    if st.session_state.get("executions_filters") != filter_key:
+        st.session_state["executions_filters"] = filter_key
         st.session_state["executions_cursors"] = [None]
     cursors = st.session_state["executions_cursors"]
     page = console.client.executions(**filters, limit=PAGE_SIZE, cursor=cursors[-1])
     rows = page["executions"]
     if not rows:
-        empty_state("No executions here", "Nothing that matches has run yet.", key="executions")
+        empty_state("No runs found", "No run matches these filters yet.", key="executions")
         return
     table = pd.DataFrame(
         {
@@ -60,7 +60,7 @@ def render(console: Console) -> None:
             table,
             "execution",
             [row["id"] for row in rows],
-            key=f"executions_table_{hash(asked)}_{cursors[-1]}",
+            key=f"executions_table_{hash(filter_key)}_{cursors[-1]}",
             height="stretch",
             alt=f"{counted(len(rows), 'execution')} of {page['total']:,}",
             column_config={
@@ -75,7 +75,7 @@ def render(console: Console) -> None:
 
 
 def _filters(console: Console) -> dict[str, Any] | None:
-    """What the list is asked for; None, and why, where a moment is none."""
+    """Show the run filters and return their values, or None if a time is invalid."""
     with st.container(
         horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_executions"
     ):

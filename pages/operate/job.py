@@ -1,4 +1,4 @@
-"""One job: what it did, how long it took, when it comes next, and what it was before."""
+"""Console page for one job: its runs, statistics, next fire times and versions."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from app.console.widgets.why import why
 
 PAGE = Page("Job", ":material/work:", 11, "Operate", hidden=True)
 NOBODY: Final = "anonymous"
-"""Whoever changes something on a node without logins."""
+"""The name recorded for changes made on a node without authentication."""
 PACE_S: Final = 4.0
 STATUSES = ["success", "failed", "running", "pending", "skipped", "cancelled", "unknown"]
 COLORS = ["green", "red", "blue", "gray", "violet", "gray", "orange"]
@@ -49,9 +49,9 @@ def render(console: Console) -> None:
         return
     job = console.client.job(identity)
     state = "enabled" if job["enabled"] else "disabled"
-    words = console.client.job_next(job["id"], count=1)["words"]
+    schedule_text = console.client.job_next(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
-    caption = f"{words} · {job['schedule']}{dialect} · in {job['namespace']} · {state}"
+    caption = f"{schedule_text} · {job['schedule']}{dialect} · in {job['namespace']} · {state}"
     with header(job["name"], caption):
         _actions(console, job)
     if job["description"]:
@@ -74,55 +74,59 @@ def _is_heartbeat(job: dict[str, Any]) -> bool:
 
 
 def _last_change(console: Console, job: dict[str, Any]) -> None:
-    """Who changed it last, where that has a name; and the way to all that was done to it."""
+    """Show who last changed the job, unless anonymous, with a link to its audit records."""
     if not console.person and job["updated_by"] == NOBODY:
         return
-    said = (
+    label = (
         f"Changed by {plain(job['updated_by'])}, {clock(job['updated_at'], console.zone_of(job))}"
     )
     if console.may("admin:audit", job["namespace"]):
-        console.link(said, "audit", audit_on=job["id"])
+        console.link(label, "audit", audit_on=job["id"])
     else:
-        st.caption(said)
+        st.caption(label)
 
 
 @st.fragment(key="job_facts")
 def _facts(console: Console, job: dict[str, Any]) -> None:
-    """What is known of it; its history follows the job while somebody looks at it."""
+    """Show a job's metrics and tabs. The history tab updates while it is open."""
     canary_card(console, job)
     _numbers(console, job)
     tabs = st.tabs(list(TABS), key="job_tab", bind="query-params")
     for tab, draw in zip(tabs, TABS.values(), strict=True):
-        if tab.open:  # what nobody looks at is neither asked for nor drawn
+        if tab.open:  # only fetch and draw the open tab
             with tab:
                 draw(console, job)
 
 
 def _actions(console: Console, job: dict[str, Any]) -> None:
-    """What can be done with it, as far as whoever looks may."""
-    ref, place = job["id"], job["namespace"]
-    if console.may("job:update", place) and st.button("Edit", icon=":material/edit:", shortcut="E"):
+    """Show the job's action buttons that the user has permission for."""
+    ref, namespace = job["id"], job["namespace"]
+    if console.may("job:update", namespace) and st.button(
+        "Edit", icon=":material/edit:", shortcut="E"
+    ):
         is_workflow = (job.get("dispatch") or {}).get("type") == "workflow"
         console.go("workflow" if is_workflow else "editor", id=ref)
     if job["enabled"]:
-        if console.may("job:disable", place) and st.button("Disable", icon=":material/toggle_off:"):
+        if console.may("job:disable", namespace) and st.button(
+            "Disable", icon=":material/toggle_off:"
+        ):
             _switch(console, "disable", ref, console.client.disable_job)
-    elif console.may("job:enable", place) and st.button("Enable", icon=":material/toggle_on:"):
+    elif console.may("job:enable", namespace) and st.button("Enable", icon=":material/toggle_on:"):
         _switch(console, "enable", ref, console.client.enable_job)
-    if not job.get("paused") and console.may("pause:create", place):
+    if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
-    if console.may("job:delete", place) and st.button("Delete", icon=":material/delete:"):
+    if console.may("job:delete", namespace) and st.button("Delete", icon=":material/delete:"):
         _confirm_delete(console, job)
     if (
         not _is_heartbeat(job)
-        and console.may("job:trigger", place)
+        and console.may("job:trigger", namespace)
         and st.button("Run now", type="primary", icon=":material/play_arrow:", shortcut="X")
     ):
         _confirm_run(console, job)
 
 
 def _switch(console: Console, verb: str, ref: str, act: Callable[..., Any]) -> None:
-    """Enable or disable; a refusal stays on the page."""
+    """Enable or disable a job. If that is refused, the error stays on the page."""
     done = console.carry_out(
         f"{verb}_{ref}", lambda key: act(ref, idempotency_key=key), f"Job {verb}d"
     )
@@ -133,7 +137,7 @@ def _switch(console: Console, verb: str, ref: str, act: Callable[..., Any]) -> N
 @st.dialog("Run this job now?")
 def _confirm_run(console: Console, job: dict[str, Any]) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    st.caption("It runs once, now; its schedule stays as it is.")
+    st.caption("The job runs once now. Its schedule is not affected.")
     if st.button("Run", type="primary", icon=":material/play_arrow:", key="really_run"):
         started = console.carry_out(
             f"run_{job['id']}",
@@ -147,7 +151,7 @@ def _confirm_run(console: Console, job: dict[str, Any]) -> None:
 @st.dialog("Delete this job?")
 def _confirm_delete(console: Console, job: dict[str, Any]) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    st.caption("It stops firing and what runs is cancelled. Its history stays.")
+    st.caption("The job stops firing and its open runs are cancelled. Its history is retained.")
     if st.button("Delete", type="primary", key="really_delete"):
         deleted = console.carry_out(
             f"delete_{job['id']}",
@@ -174,7 +178,7 @@ def _history(console: Console, job: dict[str, Any]) -> None:
     )
     rows = console.client.job_executions(job["id"], limit=50)["executions"]
     if not rows:
-        coming = f" It will at {clock(job['next_run'], zone)}." if job["next_run"] else ""
+        coming = f" Its first run is at {clock(job['next_run'], zone)}." if job["next_run"] else ""
         st.caption(f"It has not run yet.{coming}")
         return
     table = pd.DataFrame(
@@ -197,7 +201,7 @@ def _history(console: Console, job: dict[str, Any]) -> None:
         [row["id"] for row in rows],
         key=f"job_history_{job['id']}",
         height="content",
-        alt=f"The latest {counted(len(rows), 'execution')} of {job['name']}",
+        alt=f"The latest {counted(len(rows), 'run')} of {job['name']}",
         column_config={
             "status": st.column_config.MultiselectColumn(options=STATUSES, color=COLORS)
         },
@@ -205,14 +209,14 @@ def _history(console: Console, job: dict[str, Any]) -> None:
 
 
 def _statistics(console: Console, job: dict[str, Any]) -> None:
-    """What all its scheduled runs came to; the latest of them, and the hours of its week."""
-    found = console.client.job_statistics(job["id"])
-    if not found["runs"]:
+    """Show statistics of a job's scheduled runs: totals, latest runs and a weekly heatmap."""
+    stats = console.client.job_statistics(job["id"])
+    if not stats["runs"]:
         st.caption("No scheduled run has ended yet.")
         return
-    st.markdown(_in_words(found))
+    st.markdown(_in_words(stats))
     zone, times = console.zone_of(job), console.times_of(job)
-    with card("Latest runs", f"{found['drift_words']} · {times}", key="job_latest"):
+    with card("Latest runs", f"{stats['drift_words']} · {times}", key="job_latest"):
         series = console.client.job_stats(job["id"], "31d")["series"]
         if timed := [run for run in series if run["duration_ms"] is not None]:
             explore_runs(
@@ -223,13 +227,13 @@ def _statistics(console: Console, job: dict[str, Any]) -> None:
                 alt=descriptions.durations(timed, zone),
             )
         else:
-            st.caption("None ended in the last 31 days.")
+            st.caption("No run has ended in the last 31 days.")
     with card(
         "Hours of its week",
-        f"all scheduled runs, on the clock of {job['timezone']}",
+        f"all scheduled runs, in the time zone {job['timezone']}",
         key="job_week",
     ):
-        shown = st.segmented_control(
+        selected = st.segmented_control(
             "Show",
             list(WEEK_MEASURES),
             default="Duration",
@@ -238,56 +242,58 @@ def _statistics(console: Console, job: dict[str, Any]) -> None:
             label_visibility="collapsed",
             required=True,
         )
-        measure = WEEK_MEASURES[shown or "Duration"]
-        st.caption(f"The strongest colour is {strongest(found['week'], measure)}.")
+        measure = WEEK_MEASURES[selected or "Duration"]
+        st.caption(f"The strongest colour represents {strongest(stats['week'], measure)}.")
         st.echarts_chart(
-            profile_map(found["week"], measure),
+            profile_map(stats["week"], measure),
             key=f"job_week_{job['id']}",
             height=230,
-            alt=f"{shown} by hour of the week of {job['name']}, on the clock of "
-            f"{job['timezone']}: at most {strongest(found['week'], measure)}",
+            alt=(
+                f"{selected} by hour of the week of {job['name']}, in the time zone "
+                f"{job['timezone']}: at most {strongest(stats['week'], measure)}"
+            ),
         )
-    if len(found["failure_rates"]) > 1:
-        said = f"of the twenty runs up to each · {times}"
-        with card("Failure rate", said, key="job_failure_rate"):
+    if len(stats["failure_rates"]) > 1:
+        caption = f"over a rolling window of twenty runs · {times}"
+        with card("Failure rate", caption, key="job_failure_rate"):
             explore(
-                figures.failure_rates(found["failure_rates"], zone),
+                figures.failure_rates(stats["failure_rates"], zone),
                 key="job_rates",
-                alt=descriptions.failure_rates(found["failure_rates"], zone),
+                alt=descriptions.failure_rates(stats["failure_rates"], zone),
             )
 
 
 def _runs(series: list[dict[str, Any]], zone: str, ids: list[str]) -> pd.DataFrame:
-    """Chosen runs as a table."""
-    known = {run["execution_id"]: run for run in series}
+    """Return a table of the runs that were selected in the chart."""
+    by_id = {run["execution_id"]: run for run in series}
     return pd.DataFrame(
         {
-            "scheduled": [clock(known[one]["scheduled_time"], zone) for one in ids],
-            "took": [milliseconds(known[one]["duration_ms"]) for one in ids],
-            "status": [known[one]["status"] for one in ids],
+            "scheduled": [clock(by_id[run_id]["scheduled_time"], zone) for run_id in ids],
+            "took": [milliseconds(by_id[run_id]["duration_ms"]) for run_id in ids],
+            "status": [by_id[run_id]["status"] for run_id in ids],
         }
     )
 
 
-def _in_words(found: dict[str, Any]) -> str:
-    took = found["duration_ms"]
-    said = [f"**{found['runs']:,}** scheduled runs, **{percent(found['failure_rate'])}** failed"]
+def _in_words(stats: dict[str, Any]) -> str:
+    took = stats["duration_ms"]
+    parts = [f"**{stats['runs']:,}** scheduled runs, **{percent(stats['failure_rate'])}** failed"]
     if took["count"]:
-        said.append(
+        parts.append(
             f"mean **{milliseconds(took['mean'])}**, half within {milliseconds(took['p50'])}, "
             f"99 % within {milliseconds(took['p99'])}, longest {milliseconds(took['max'])}"
         )
-    return " · ".join(said)
+    return " · ".join(parts)
 
 
 def _coming(console: Console, job: dict[str, Any]) -> None:
     coming = console.client.job_next(job["id"])
     st.markdown(f"**{coming['words']}**")
     if not job["enabled"]:
-        st.caption("The job is disabled: it would run at these times.")
+        st.caption("The job is disabled. If it were enabled, it would run at these times.")
     table = pd.DataFrame(fire_times(coming["next"], job["timezone"], console.zone))
-    told = f"The next {counted(len(table), 'fire time')} of {job['name']}"
-    st.dataframe(table, hide_index=True, key="job_next", alt=told)
+    alt_text = f"The next {counted(len(table), 'fire time')} of {job['name']}"
+    st.dataframe(table, hide_index=True, key="job_next", alt=alt_text)
     if coming["clock_change"]:
         st.caption(f":material/schedule: {coming['clock_change']['words']}")
 
@@ -308,9 +314,9 @@ def _versions(console: Console, job: dict[str, Any]) -> None:
 
 
 def _told(config: dict[str, Any]) -> list[str]:
-    """A version's document without what every version changes."""
-    kept = {key: value for key, value in config.items() if key not in UNTOLD}
-    return json.dumps(kept, indent=2).splitlines()
+    """Return a job version's JSON lines, without the fields that change in every version."""
+    fields = {key: value for key, value in config.items() if key not in UNTOLD}
+    return json.dumps(fields, indent=2).splitlines()
 
 
 def _definition(_: Console, job: dict[str, Any]) -> None:

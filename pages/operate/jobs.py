@@ -1,4 +1,4 @@
-"""Jobs: find them, see how they do, act on several at once."""
+"""Console page for searching jobs, checking their health and acting on several at once."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ def render(console: Console) -> None:
         ):
             console.go("editor")
     filters, sort = _filters()
-    asked = f"{filters}|{sort}"
-    if st.session_state.get("jobs_asked") != asked:
-        st.session_state["jobs_asked"] = asked
+    filter_key = f"{filters}|{sort}"
+    if st.session_state.get("jobs_asked") != filter_key:
+        st.session_state["jobs_asked"] = filter_key
         st.session_state["jobs_cursors"] = [None]
     cursors: list[Any] = st.session_state["jobs_cursors"]
     try:
@@ -59,40 +59,40 @@ def render(console: Console) -> None:
     toolbar = st.container(
         horizontal=True, vertical_alignment="center", wrap=False, key="jobs_toolbar"
     )
-    # The key holds the very rows: when others add or delete jobs meanwhile, a position that was
-    # ticked would mean another job, so that the selection is dropped instead.
+    # The key depends on the exact rows. If another user adds or deletes jobs, a ticked position
+    # would refer to a different job, so the selection is reset instead.
     rows = "".join(job["id"] for job in page["jobs"])
     chosen = _table(console, page["jobs"], f"jobs_table_{hash(rows)}")
     with toolbar:
         if chosen and page["total"] > len(chosen):
-            chosen = _all_that_match(console, filters, page["total"], asked) or chosen
+            chosen = _all_that_match(console, filters, page["total"], filter_key) or chosen
         _actions(console, chosen)
     _paging(page, cursors)
 
 
 def _all_that_match(
-    console: Console, filters: dict[str, Any], total: int, asked: str
+    console: Console, filters: dict[str, Any], total: int, filter_key: str
 ) -> list[dict[str, Any]]:
-    """The jobs of all pages, where that is wanted; at most as many as can be changed at once."""
+    """Offer to select the matching jobs on all pages, up to the limit for bulk changes."""
     most = min(total, CHOSEN_MAX)
-    if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(asked)}"):
+    if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
         return []
-    found: list[dict[str, Any]] = console.client.jobs(**filters, limit=most)["jobs"]
-    return found
+    jobs: list[dict[str, Any]] = console.client.jobs(**filters, limit=most)["jobs"]
+    return jobs
 
 
 def _offer_to_clear_demo(console: Console) -> None:
-    """The way to be rid of the demo's jobs, while there are some."""
+    """Show a button that deletes the demo jobs, if there are any."""
     count = console.client.jobs(tag=DEMO_TAG, limit=1)["total"]
     if count and st.button("Clear the demo", icon=":material/delete_sweep:"):
         st.dialog("Clear the demo workspace?")(clear_demo)(console, count)
 
 
 def clear_demo(console: Console, count: int) -> None:
-    """Delete the demo's jobs, after a second thought."""
+    """Ask for confirmation, and then delete the demo jobs."""
     jobs = "job" if count == 1 else "jobs"
-    st.markdown(f"**{count}** {jobs} with the tag `{DEMO_TAG}`, and no others.")
-    st.caption("They stop firing and what runs is cancelled. Their history stays.")
+    st.markdown(f"This deletes **{count}** {jobs} with the tag `{DEMO_TAG}`, and no others.")
+    st.caption("The jobs stop firing and their open runs are cancelled. Their history is retained.")
     if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
         return
     cleared = console.carry_out(
@@ -104,7 +104,7 @@ def clear_demo(console: Console, count: int) -> None:
 
 
 def _filters() -> tuple[dict[str, Any], str]:
-    """What the list is asked for: the filters of `GET /api/v1/jobs`, and its order."""
+    """Show the job filters, and return the `GET /api/v1/jobs` parameters and sort order."""
     with st.container(horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_jobs"):
         search = st.text_input(
             "Search",
@@ -145,7 +145,7 @@ def _filters() -> tuple[dict[str, Any], str]:
 
 
 def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[str, Any]]:
-    """The chosen jobs. Selection is by position, so it is resolved against these very rows."""
+    """Show the job table and return the selected jobs, matched by position in these rows."""
     table = pd.DataFrame(
         {
             "job": [job["name"] for job in jobs],
@@ -177,7 +177,11 @@ def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[
                     options=STATUSES, color=COLORS, width=80
                 ),
                 "last runs": st.column_config.ImageColumn(
-                    width=125, help="The last 20: as high as they took, failures in red"
+                    width=125,
+                    help=(
+                        "The last 20 runs. A bar's height is the run's duration, and "
+                        "failures are red."
+                    ),
                 ),
                 "on": st.column_config.CheckboxColumn(width=40),
                 "schedule": st.column_config.TextColumn(width=250),
@@ -190,7 +194,7 @@ def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[
 
 
 def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
-    """How its latest run ended, and when it was due; an imported one where it has no other."""
+    """Return the status and scheduled time of a job's latest run, or of an imported one."""
     if job["last_run"] or not job.get("recent_runs"):
         return job["last_status"] or "none", job["last_run"]
     latest = job["recent_runs"][-1]
@@ -198,21 +202,21 @@ def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
 
 
 def _in_words(job: dict[str, Any]) -> str:
-    """Its schedule; its zone has a column of its own."""
-    words: str = job.get("words") or job["schedule"]
-    return words.replace(f", {job['timezone']}", "", 1)
+    """Return a job's schedule description without the time zone, which has its own column."""
+    description: str = job.get("words") or job["schedule"]
+    return description.replace(f", {job['timezone']}", "", 1)
 
 
 def _actions(console: Console, chosen: list[dict[str, Any]]) -> None:
     none = not chosen
-    offered = [one for one in ACTIONS if console.may(one.needs)]
+    offered = [action for action in ACTIONS if console.may(action.needs)]
     st.markdown(f"**{len(chosen):,}** selected", width="content")
     if st.button("Open", icon=":material/open_in_new:", shortcut="O", disabled=len(chosen) != 1):
         console.go("job", id=chosen[0]["id"])
     for action in offered:
         if st.button(action.label, icon=action.icon, disabled=none, key=f"bulk_{action.do}"):
-            if none:  # the list changed between the choice and the click
-                console.flash("The list has changed: choose again", ":material/info:")
+            if none:  # the list changed between the selection and the click
+                console.flash("The list has changed. Select the jobs again.", ":material/info:")
                 st.rerun()
             ask(console, action, chosen)
     if not offered:

@@ -1,4 +1,4 @@
-"""Live: events as they happen, newest first."""
+"""Console page that shows cluster events as they happen, newest first."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ KINDS: Final = {
     "jobs": "job_created,job_updated,job_enabled,job_disabled,job_deleted",
     "cluster": "leader,node",
 }
-"""What a person chooses among, and the kinds of event that it means."""
+"""The event filter options, each with the event kinds that it selects."""
 STATUSES: Final = ["success", "failed", "running", "pending", "skipped", "cancelled", "unknown"]
 COLORS: Final = ["green", "red", "blue", "gray", "violet", "gray", "orange"]
 FEED, TABLE = "live_feed", "live_table"
@@ -46,7 +46,7 @@ FEED, TABLE = "live_feed", "live_table"
 
 @dataclass(slots=True)
 class Feed:
-    """What this tab has heard: the newest events first, and the place that it has read to."""
+    """The events that this browser tab has received, newest first, and its stream position."""
 
     filters: dict[str, Any]
     newest: str | None = None
@@ -54,7 +54,7 @@ class Feed:
     events: list[dict[str, Any]] = field(default_factory=list)
 
     def hear(self, page: dict[str, Any]) -> None:
-        """Take the events that followed."""
+        """Add a page of newer events to the feed."""
         self.missed = self.missed or page["missed"]
         self.newest = page["newest"]
         self.events = (page["events"] + self.events)[:SHOWN]
@@ -106,11 +106,12 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
             return
     if feed.missed:
         st.warning(
-            "Some events were too many to be shown here. The history has all of them.",
+            "Events arrived too quickly for all of them to be shown here. The history "
+            "has all of them.",
             icon=":material/more_horiz:",
         )
     if not feed.events:
-        empty_state("Nothing yet", "What happens is shown here as it happens.", key="live")
+        empty_state("Nothing yet", "Events appear here as they happen.", key="live")
         return
     _table(console, feed)
     state = "paused" if paused else "as they happen"
@@ -118,7 +119,7 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
 
 
 def _open(console: Console, feed: Feed) -> None:
-    """Go to what was chosen, among the rows that were on the page when it was."""
+    """Open the run, job or node of the selected event, as the rows were when it was selected."""
     chosen = st.session_state.get(TABLE)
     rows = chosen["selection"]["rows"] if chosen else []
     if not rows or rows[0] >= len(feed.events):

@@ -1,4 +1,4 @@
-"""Notifications: what is wrong, who was told, who answered; and who is told what from now on."""
+"""Console page for incidents, notification channels, alert rules and on-call schedules."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ ADDRESSES: Final = """
 
 def render(console: Console) -> None:
     channels = console.client.resources("channels")
-    with header("Notifications", f"who was told what · {console.times}"):
+    with header("Notifications", f"incidents and their notifications · {console.times}"):
         pass
     left, right = st.columns([3, 2])
     with left:
@@ -65,43 +65,47 @@ def render(console: Console) -> None:
             _incidents(console)
         else:
             empty_state(
-                "Nobody is told yet",
-                "Add a channel: from then on it hears of failed, missed and overdue runs, and when "
-                "they are well again.",
+                "No notification channel yet",
+                "Add a channel to be notified about failed, missed and overdue runs, and "
+                "when they recover.",
                 key="notifications",
             )
     with right:
         _channels(console, channels)
         if channels:
             rotas = console.client.resources("rotas")
-            names = [one["name"] for one in channels]
-            _rules(console, [*names, *(f"@{one['name']}" for one in rotas)])
+            names = [channel["name"] for channel in channels]
+            _rules(console, [*names, *(f"@{schedule['name']}" for schedule in rotas)])
             _rotas(console, rotas)
     redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
 
 
 def _incidents(console: Console) -> None:
-    found = console.client.incidents(limit=200)["incidents"]
-    if not found:
-        empty_state("Nothing was wrong", "What goes wrong appears here by itself.", key="incidents")
+    incidents = console.client.incidents(limit=200)["incidents"]
+    if not incidents:
+        empty_state(
+            "No incidents",
+            "Incidents appear here automatically when something goes wrong.",
+            key="incidents",
+        )
         return
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in found],
-            "what": [one["title"] for one in found],
-            "since": [clock(one["opened_at"], console.zone) for one in found],
-            "told": [_told(one) for one in found],
-            "by": [one["by"] for one in found],
+            "state": [[incident["state"]] for incident in incidents],
+            "what": [incident["title"] for incident in incidents],
+            "since": [clock(incident["opened_at"], console.zone) for incident in incidents],
+            "told": [_told(incident) for incident in incidents],
+            "by": [incident["by"] for incident in incidents],
         }
     )
-    identities = [one["id"] for one in found]
-    with card("Incidents", "choose one to see who was told", key="incidents"):
+    identities = [incident["id"] for incident in incidents]
+    with card("Incidents", "select one to see who was notified", key="incidents"):
         st.dataframe(
             table,
             **choosing(CHOSEN, identities, f"incidents_{hash(''.join(identities))}"),
             hide_index=True,
             row_height=36,
-            alt=f"{counted(len(found), 'incident')}, the latest first",
+            alt=f"{counted(len(incidents), 'incident')}, the latest first",
             column_config={
                 "state": st.column_config.MultiselectColumn(
                     options=list(STATES), color=list(STATES.values())
@@ -115,12 +119,12 @@ def _incidents(console: Console) -> None:
 
 
 def _told(incident: dict[str, Any]) -> str:
-    told = dict.fromkeys(
-        one["channel"].partition("/")[2]
-        for one in incident["messages"]
-        if one["state"] == "delivered"
+    channels = dict.fromkeys(
+        message["channel"].partition("/")[2]
+        for message in incident["messages"]
+        if message["state"] == "delivered"
     )
-    return ", ".join(told) or "nobody"
+    return ", ".join(channels) or "nobody"
 
 
 def _incident(console: Console, incident: dict[str, Any]) -> None:
@@ -140,18 +144,19 @@ def _incident(console: Console, incident: dict[str, Any]) -> None:
         if sent := incident["messages"]:
             table = pd.DataFrame(
                 {
-                    "channel": [one["channel"] for one in sent],
-                    "news": [one["event"] for one in sent],
-                    "state": [one["state"] for one in sent],
+                    "channel": [message["channel"] for message in sent],
+                    "news": [message["event"] for message in sent],
+                    "state": [message["state"] for message in sent],
                     "at": [
-                        clock(one["delivered_at"] or one["made_at"], console.zone) for one in sent
+                        clock(message["delivered_at"] or message["made_at"], console.zone)
+                        for message in sent
                     ],
-                    "attempts": [one["attempts"] for one in sent],
-                    "why not": [one["error"] for one in sent],
+                    "attempts": [message["attempts"] for message in sent],
+                    "why not": [message["error"] for message in sent],
                 }
             )
-            told = f"{counted(len(sent), 'message')} of this incident"
-            st.dataframe(table, hide_index=True, key="incident_messages", alt=told)
+            alt_text = f"{counted(len(sent), 'message')} of this incident"
+            st.dataframe(table, hide_index=True, key="incident_messages", alt=alt_text)
 
 
 def _answers(console: Console, incident: dict[str, Any]) -> None:
@@ -159,10 +164,14 @@ def _answers(console: Console, incident: dict[str, Any]) -> None:
         if incident["state"] != "resolved":
             note = st.text_input("Note", key=f"note_{incident['id']}", placeholder="Why", width=240)
             if incident["state"] == "open" and st.button(
-                "Acknowledge", icon=":material/visibility:", help="Nobody else is called."
+                "Acknowledge",
+                icon=":material/visibility:",
+                help=("Stop notifying further people about this incident."),
             ):
                 _answer(console, incident, "acknowledge", note)
-            if st.button("Resolve", icon=":material/check_circle:", help="It is over."):
+            if st.button(
+                "Resolve", icon=":material/check_circle:", help=("Mark this incident as resolved.")
+            ):
                 _answer(console, incident, "resolve", note)
         if incident["execution_id"] and st.button("The run", icon=":material/receipt_long:"):
             console.go("execution", id=incident["execution_id"])
@@ -177,8 +186,8 @@ def _answer(console: Console, incident: dict[str, Any], action: str, note: str) 
 
 def _channels(console: Console, channels: list[dict[str, Any]]) -> None:
     with card("Channels", counted(len(channels), "channel"), key="channels"):
-        for one in channels:
-            _channel(console, one)
+        for channel in channels:
+            _channel(console, channel)
         with st.form("channel", clear_on_submit=True, border=False):
             name = st.text_input("Name", placeholder="ops")
             address = st.text_input(
@@ -202,50 +211,59 @@ def _channel(console: Console, channel: dict[str, Any]) -> None:
         )
         is_asked = st.button("Test", key=f"test_{ref}", icon=":material/send:")
         if is_asked and console.attempt(partial(console.client.test_channel, ref)) is not None:
-            st.toast(f"{plain(ref)} took a message", icon=":material/check:")
+            st.toast(f"{plain(ref)} accepted the test message", icon=":material/check:")
         _edit(console, "channel", channel)
 
 
-def _edit(console: Console, kind: str, one: dict[str, Any]) -> None:
-    key = f"{kind}/{one['namespace']}/{one['name']}"
+def _edit(console: Console, kind: str, resource: dict[str, Any]) -> None:
+    key = f"{kind}/{resource['namespace']}/{resource['name']}"
     if st.button("Edit", key=f"edit_{key}", icon=":material/edit:"):
         console.go("resources", id=key)
 
 
 def _rules(console: Console, receivers: list[str]) -> None:
     rules = console.client.resources("rules")
-    with card("Rules", "who is told what", key="rules"):
-        if all((one["namespace"], one["name"]) != ("default", "default") for one in rules):
-            st.caption("Channels hear of all jobs; a rule named `default` takes its place.")
-        for one in rules:
+    with card("Rules", "which alerts go to which channels", key="rules"):
+        if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
+            st.caption(
+                "By default, channels are notified about all jobs. A rule named `default` "
+                "replaces this behaviour."
+            )
+        for rule in rules:
             with st.container(horizontal=True, vertical_alignment="center"):
-                st.markdown(f"**{plain(one['name'])}** :gray[{plain(_said(one))}]", width="stretch")
-                _edit(console, "rule", one)
+                st.markdown(
+                    f"**{plain(rule['name'])}** :gray[{plain(_said(rule))}]", width="stretch"
+                )
+                _edit(console, "rule", rule)
         with st.popover("Add a rule", icon=":material/add:"), st.form("rule", border=False):
             _rule_form(console, receivers)
 
 
 def _rotas(console: Console, rotas: list[dict[str, Any]]) -> None:
-    with card("On call", "channels in turn; a rule names them as one", key="rotas"):
-        for one in rotas:
-            turns = f"{', '.join(one['channels'])}, {one['turn']} each"
+    with card(
+        "On call", "channels that take turns; a rule refers to the schedule by name", key="rotas"
+    ):
+        for schedule in rotas:
+            turns = f"{', '.join(schedule['channels'])}, {schedule['turn']} each"
             with st.container(horizontal=True, vertical_alignment="center"):
-                st.markdown(f"**@{plain(one['name'])}** :gray[{plain(turns)}]", width="stretch")
-                _edit(console, "rota", one)
+                st.markdown(
+                    f"**@{plain(schedule['name'])}** :gray[{plain(turns)}]", width="stretch"
+                )
+                _edit(console, "rota", schedule)
         if st.button("Add a rota", icon=":material/add:"):
             console.go("resources", new="rota")
 
 
 def _said(rule: dict[str, Any]) -> str:
     about = ", ".join([*rule["jobs"], *rule["tags"]]) or "all jobs"
-    by = f", done by {rule['done_by']}" if rule["done_by"] else ""
+    deadline = f", done by {rule['done_by']}" if rule["done_by"] else ""
     to = ", ".join(rule["channels"]) or "all channels"
     reminder = f", reminder every {rule['remind_every']}" if rule.get("remind_every") else ""
-    return f"{about}{by}: {to}{reminder}" + ("" if rule["enabled"] else " (off)")
+    return f"{about}{deadline}: {to}{reminder}" + ("" if rule["enabled"] else " (off)")
 
 
 def _rule_form(console: Console, receivers: list[str]) -> None:
-    given: dict[str, Any] = {
+    document: dict[str, Any] = {
         "name": st.text_input("Name", placeholder="backup-by-three"),
         "on": st.multiselect("Of what", list(KINDS), ["failed", "not_done"], KINDS.__getitem__),
         "jobs": _listed(st.text_input("Jobs", placeholder="backup, etl/*")),
@@ -254,7 +272,7 @@ def _rule_form(console: Console, receivers: list[str]) -> None:
         "probability": st.number_input(
             "Probably late from, %",
             *(1.0, 100.0, 50.0, 5.0),
-            help="For batches that will probably not be done by then.",
+            help="Alert when a batch is at least this likely to miss the Done by time.",
         ),
         "longer_than": st.text_input("Longer than", placeholder="30m"),
         "objective": st.number_input("Must go well, % of 30 days' runs", 0.0, 99.999, 0.0, 0.1),
@@ -263,9 +281,9 @@ def _rule_form(console: Console, receivers: list[str]) -> None:
     }
     hint = "Repeats the notification until the incident is acknowledged or resolved."
     if interval := st.text_input("Remind every", placeholder="4h", help=hint):
-        given["remind_every"] = interval
+        document["remind_every"] = interval
     if st.form_submit_button("Save", type="primary", icon=":material/check:"):
-        save_resource(console, "rules", given, "Rule saved")
+        save_resource(console, "rules", document, "Rule saved")
 
 
 def _listed(text: str) -> list[str]:

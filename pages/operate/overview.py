@@ -1,4 +1,4 @@
-"""Overview: what is the health of my system? Failures and the near future at a glance."""
+"""Console overview page: the cluster's health, recent failures and upcoming runs."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ SPANS: Final = {
 LANES_MAX: Final = 14
 UNUSUAL_MAX: Final = 3
 ROWS_MAX: Final = 5
-"""Of a card beside the charts."""
+"""Maximum number of rows in a card beside the charts."""
 PACE_S = 5.0
 
 
 def render(console: Console) -> None:
     status = console.client.cluster_status()
     if not status["jobs_total"]:
-        with header("Welcome", "no jobs yet: three ways to begin"):
+        with header("Welcome", "no jobs yet: three ways to get started"):
             pass
         first_job(console)
         return
@@ -58,7 +58,8 @@ def render(console: Console) -> None:
 @st.fragment(run_every="30s", key="overview_live")
 def _live(console: Console, window: str) -> None:
     redraw_on_changes("overview_changes", pace_s=PACE_S)
-    now = datetime.now(UTC)  # noqa: TID251  # the viewer's clock, for "2 min ago"; nothing is decided by it
+    # the viewer's clock, only used for display, as in "2 min ago"
+    now = datetime.now(UTC)  # noqa: TID251
     try:
         data = console.client.overview(window, timeline=False)
         board = console.client.timeline(
@@ -74,8 +75,8 @@ def _live(console: Console, window: str) -> None:
         _executions(console, board, window)
         with card("Throughput", "runs by outcome", key="throughput"):
             options = charts.throughput(data["series"], console.zone)
-            told = descriptions.throughput(data["series"], window)
-            st.echarts_chart(options, key="overview_throughput", height=220, alt=told)
+            alt_text = descriptions.throughput(data["series"], window)
+            st.echarts_chart(options, key="overview_throughput", height=220, alt=alt_text)
     with right:
         _attention(console, data, now)
         _unusual(console)
@@ -84,10 +85,10 @@ def _live(console: Console, window: str) -> None:
 
 
 def _executions(console: Console, board: dict[str, Any], window: str) -> None:
-    """What ran, a lane a job; a bar that stands for many runs leads to the timeline."""
+    """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
-    shown = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
-    with card("Executions", f"{shown}last {window} · click a bar to open it", key="timeline"):
+    lanes_note = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
+    with card("Executions", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
         if not lanes:
             st.caption("Nothing ran in this window.")
             return
@@ -112,7 +113,7 @@ def _executions(console: Console, board: dict[str, Any], window: str) -> None:
 
 
 def _cards(console: Console, data: dict[str, Any], window: str) -> None:
-    """The five numbers, each with the way to what is behind it."""
+    """Show the five key metrics, each with a link to its details."""
     series = charts.since_first(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
     row = st.columns(5)
@@ -193,24 +194,24 @@ def _attention(console: Console, data: dict[str, Any], now: datetime) -> None:
 
 
 def _unusual(console: Console) -> None:
-    """What got slower, or fails at one hour: the latest open findings."""
-    found = console.client.findings(state="open", limit=UNUSUAL_MAX)
-    if not found["findings"]:
+    """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
+    response = console.client.findings(state="open", limit=UNUSUAL_MAX)
+    if not response["findings"]:
         return
-    more = found["total"] - len(found["findings"])
+    more = response["total"] - len(response["findings"])
     with card("Unusual", f"{more:,} more" if more else "", key="unusual"):
-        for one in found["findings"]:
+        for anomaly in response["findings"]:
             with st.container(horizontal=True, vertical_alignment="center", wrap=False):
                 st.markdown(
-                    f"**{plain(one['job_name'])}**  \n:gray[{plain(one['evidence'])}]",
+                    f"**{plain(anomaly['job_name'])}**  \n:gray[{plain(anomaly['evidence'])}]",
                     width="stretch",
                 )
-                if st.button("Look", key=f"unusual_{one['id']}", type="tertiary"):
-                    console.go("anomalies", finding=one["id"])
+                if st.button("Look", key=f"unusual_{anomaly['id']}", type="tertiary"):
+                    console.go("anomalies", finding=anomaly["id"])
 
 
 def _questions(console: Console) -> None:
-    """What people come with, each a click from its answer."""
+    """Show links that answer the most common questions."""
     with st.container(horizontal=True, key="filters_questions"):
         console.link("What did not run, and why?", "executions", executions_status="skipped")
         console.link("What got slower, since when?", "anomalies")
@@ -220,8 +221,8 @@ def _questions(console: Console) -> None:
 def _up_next(data: dict[str, Any], now: datetime) -> None:
     with card("Up next", key="up_next"):
         if not data["up_next"]:
-            st.caption("No enabled job has a coming fire time.")
+            st.caption("No enabled job has an upcoming fire time.")
             return
         rows = {row["job_name"]: ago(row["next_run"], now) for row in data["up_next"][:ROWS_MAX]}
-        told = f"The next {counted(len(rows), 'job')} to run, and in how long"
-        st.table(rows, border="horizontal", alt=told)
+        alt_text = f"The next {counted(len(rows), 'job')} to run, and the time until each starts"
+        st.table(rows, border="horizontal", alt=alt_text)

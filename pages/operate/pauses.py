@@ -1,4 +1,4 @@
-"""Pauses: what does not run for now, since when, until when, why, and who said so."""
+"""Console page for viewing, creating and ending pauses of jobs."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 def render(console: Console) -> None:
     with header("Pauses", f"what is paused, and why · {console.times}"):
         past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    found = console.client.pauses(past=past)["pauses"]
+    pauses = console.client.pauses(past=past)["pauses"]
     left, right = st.columns([2, 1])
     with left:
-        if not found:
+        if not pauses:
             empty_state(
                 "Nothing is paused",
-                "Pause a job, a tag or a namespace here: its fire times are then "
+                "Pause a job, a tag or a namespace here. Its fire times are then "
                 "skipped, with your note as the reason.",
                 key="pauses",
             )
         else:
-            _table(console, found)
-            for pause in found:
+            _table(console, pauses)
+            for pause in pauses:
                 if pause["state"] != "over":
                     _ending(console, pause)
     if console.may("pause:create"):
@@ -51,19 +51,19 @@ def render(console: Console) -> None:
             _form(console)
 
 
-def _table(console: Console, found: list[dict[str, Any]]) -> None:
+def _table(console: Console, pauses: list[dict[str, Any]]) -> None:
     states = list(COLORS)
     table = pd.DataFrame(
         {
-            "state": [[pause["state"]] for pause in found],
-            "what": [scope_words(pause) for pause in found],
-            "from": [clock(pause["from"], console.zone) for pause in found],
+            "state": [[pause["state"]] for pause in pauses],
+            "what": [scope_words(pause) for pause in pauses],
+            "from": [clock(pause["from"], console.zone) for pause in pauses],
             "until": [
                 clock(pause["until"], console.zone) if pause["until"] else OPEN_END
-                for pause in found
+                for pause in pauses
             ],
-            "by": [pause["by"] for pause in found],
-            "note": [pause["note"] for pause in found],
+            "by": [pause["by"] for pause in pauses],
+            "note": [pause["note"] for pause in pauses],
         }
     )
     st.dataframe(
@@ -71,7 +71,7 @@ def _table(console: Console, found: list[dict[str, Any]]) -> None:
         hide_index=True,
         key="pauses_table",
         row_height=36,
-        alt=f"{counted(len(found), 'pause')}, the latest first",
+        alt=f"{counted(len(pauses), 'pause')}, the latest first",
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=states, color=[COLORS[state] for state in states]
@@ -81,12 +81,14 @@ def _table(console: Console, found: list[dict[str, Any]]) -> None:
 
 
 def _ending(console: Console, pause: dict[str, Any]) -> None:
-    what = plain(scope_words(pause))
+    scope = plain(scope_words(pause))
     verb = "Resume" if pause["state"] == "active" else "Cancel"
 
-    effect = f"**{what}** runs again from now on. Fire times that passed stay skipped."
+    effect = (
+        f"**{scope}** runs again from now on. Fire times that were already skipped are not made up."
+    )
     confirmed(
-        f"{verb} {what}",
+        f"{verb} {scope}",
         f"resume_{pause['id']}",
         effect,
         lambda: carry_out_end(console, pause),
@@ -108,7 +110,7 @@ def _form(console: Console) -> None:
 
 
 def _which(console: Console, kind: str) -> str:
-    """The scope that is chosen; empty while it is not."""
+    """Ask which job, tag or namespace to pause. Return the scope, or "" until one is chosen."""
     if kind == "all":
         return kind
     if kind == "job":

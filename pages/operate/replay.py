@@ -1,4 +1,4 @@
-"""Step through what was recorded of an execution, forth and back, or beside another one."""
+"""Console page for stepping through a recorded run, or comparing it with another run."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def render(console: Console) -> None:
     facts = walk.facts()
     player = Player(walk)
     pace = player.pace
-    # How often a fragment runs is fixed where it is made: here, again when the pace changed.
+    # A fragment's interval is fixed when it is created, so it is recreated when the pace changes.
     every = pace.every_s if pace is not None else None
     st.fragment(run_every=every, key="replay_walk")(_walk)(player, pace)
     if identity:
@@ -39,62 +39,62 @@ def render(console: Console) -> None:
 
 
 def _walk(player: Player, drawn: Pace | None) -> None:
-    """All that a move changes, drawn again without the rest of the page."""
+    """Redraw the parts of the page that a step changes, without redrawing the rest."""
     if player.pace == drawn:
         player.tick()
     if player.pace != drawn:
         st.rerun()
     try:
-        place = player.look()
+        position = player.look()
     except ApiError as error:
         show_error(error)
         _offer_without(player.walk, error)
     except Unreachable as error:
         unreachable(error)
     else:
-        _drawn(player, place)
+        _drawn(player, position)
     player.walk.standing.drawn()
 
 
 def _offer_without(walk: Walk, error: ApiError) -> None:
-    """A link may name breakpoints that mean nothing here, or too many: the way on without them."""
+    """Offer to continue without the URL's breakpoints or watches if they are invalid here."""
     fields = [str(detail.get("field", "")) for detail in error.details]
-    for what in IN_URL:
-        if any(field.startswith(what) for field in fields):
+    for setting in IN_URL:
+        if any(field.startswith(setting) for field in fields):
             st.button(
-                f"Go on without its {what}",
+                f"Go on without its {setting}",
                 icon=":material/close:",
-                key=f"replay_without_{what}",
+                key=f"replay_without_{setting}",
                 on_click=walk.keep,
-                args=(what, ()),
+                args=(setting, ()),
             )
 
 
-def _drawn(player: Player, place: Mapping[str, Any]) -> None:
-    walk, facts = player.walk, place["execution"]
+def _drawn(player: Player, position: Mapping[str, Any]) -> None:
+    walk, facts = player.walk, position["execution"]
     of_file = isinstance(walk.source, OfFile)
-    origin = f"from a file · execution {facts['id']}" if of_file else f"execution {facts['id']}"
-    with header(f"Replay of {facts['job_name'] or facts['job_id'] or 'an execution'}", origin):
+    origin = f"from a file · run {facts['id']}" if of_file else f"execution {facts['id']}"
+    with header(f"Replay of {facts['job_name'] or facts['job_id'] or 'a run'}", origin):
         if not of_file:
             _leave_and_take(walk, facts)
     walk.show_refusal()
-    if place["total"]:
-        controls(player, place)
-        strip(walk, place)
-        panes(walk, place)
+    if position["total"]:
+        controls(player, position)
+        strip(walk, position)
+        panes(walk, position)
     else:
         empty_state(
             "No steps were recorded",
-            "It was skipped, ended before its first attempt, or its attempt was lost.",
+            "The run was skipped, ended before its first attempt, or its attempt was lost.",
             key="steps",
         )
 
 
 def _of_file(console: Console) -> Walk | None:
-    """A session that was exported, here or elsewhere."""
-    with header("Replay", "step through what was recorded of an execution"):
+    """Let the user upload a replay session that was exported from any cluster."""
+    with header("Replay", "step through the recorded steps of a run"):
         console.link("Executions", "executions")
-    with card("Open an exported session", "or open an execution and press Replay", key="file"):
+    with card("Open an exported session", "or open a run and press Replay", key="file"):
         file = st.file_uploader(
             "Session", type="json", key="replay_file", label_visibility="collapsed"
         )
@@ -107,7 +107,7 @@ def _of_file(console: Console) -> Walk | None:
 
 
 def _opened(walk: Walk, source: OfFile, file: UploadedFile) -> bool:
-    """Send the session to the node, which judges it, and take over what stops and watches."""
+    """Have the node validate an uploaded session, and load its breakpoints and watches."""
     try:
         session = source.session()
         with st.spinner("Reading the session"):
@@ -118,18 +118,21 @@ def _opened(walk: Walk, source: OfFile, file: UploadedFile) -> bool:
     except InvalidDocument as error:
         show_faults(error)
         return False
-    for what in ("breakpoints", "watches"):
-        walk.keep(what, session.get(what, []))
+    for setting in ("breakpoints", "watches"):
+        walk.keep(setting, session.get(setting, []))
     return True
 
 
 def _leave_and_take(walk: Walk, facts: Mapping[str, Any]) -> None:
-    """Back to the execution, and the session as a file."""
+    """Show the buttons that return to the run, rerun it and export the session."""
     console = walk.console
     if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
         console.go("execution", id=walk.name)
     if facts.get("completed_at") and st.button(
-        "With a change", icon=":material/edit:", key="again_changed", help="Run it again otherwise."
+        "With a change",
+        icon=":material/edit:",
+        key="again_changed",
+        help=("Run it again with a modified request."),
     ):
         console.go("again", id=walk.name)
     for form, mime, icon in (
@@ -144,12 +147,12 @@ def _leave_and_take(walk: Walk, facts: Mapping[str, Any]) -> None:
             icon=icon,
             on_click="ignore",
             key=f"export_{form}",
-            help=f"The session as one {form.upper()} file, secrets hidden.",
+            help=f"Download the session as one {form.upper()} file, with secrets redacted.",
         )
 
 
 def _exported(walk: Walk, form: str, cursor: int) -> Callable[[], bytes]:
-    """Asks for the file when it is wanted, not before."""
+    """Return a function that only requests the export file when it is downloaded."""
     breakpoints, watches = list(walk.kept("breakpoints")), list(walk.kept("watches"))
     return lambda: walk.console.client.export_replay(
         walk.name, form, cursor=cursor, breakpoints=breakpoints, watches=watches

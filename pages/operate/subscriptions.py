@@ -1,4 +1,4 @@
-"""Subscriptions: programs to which events are delivered, and what could not be delivered."""
+"""Console page for event subscriptions and the events that could not be delivered."""
 
 from __future__ import annotations
 
@@ -31,31 +31,37 @@ SHOWN: Final = 100
 
 
 def render(console: Console) -> None:
-    with header("Subscriptions", f"programs that are sent events · {console.times}"):
+    with header("Subscriptions", f"deliver events to other programs · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         if console.may("subscription:create"):
             console.link("New subscription", "resources", kind="Subscriptions")
-    found = console.client.resources("subscriptions")
-    if not found:
+    subscriptions = console.client.resources("subscriptions")
+    if not subscriptions:
         empty_state(
-            "No program is sent events yet",
-            "A subscription has events delivered: how runs end, or what other programs send.",
+            "No subscription yet",
+            "A subscription delivers events to a program, such as the results of runs or "
+            "events that other programs publish.",
             key="subscriptions",
         )
         return
-    states = {one["subscription"]: one for one in console.client.subscription_states()}
-    names = [f"{one['namespace']}/{one['name']}" for one in found]
-    known = [states.get(name, {}) for name in names]
+    states = {status["subscription"]: status for status in console.client.subscription_states()}
+    names = [
+        f"{subscription['namespace']}/{subscription['name']}" for subscription in subscriptions
+    ]
+    statuses = [states.get(name, {}) for name in names]
     columns = {
-        "state": [one.get("state", "") for one in known],
+        "state": [status.get("state", "") for status in statuses],
         "subscription": names,
-        "events": [", ".join(one["event_types"]) for one in found],
-        "to": [one["url"] or f"{one['connection']}: {one['topic']}" for one in found],
-        "an event waits since": [
-            clock(one.get("waits_since"), console.zone) if one else "" for one in known
+        "events": [", ".join(subscription["event_types"]) for subscription in subscriptions],
+        "to": [
+            subscription["url"] or f"{subscription['connection']}: {subscription['topic']}"
+            for subscription in subscriptions
         ],
-        "why": [one.get("fault", "") for one in known],
+        "an event waits since": [
+            clock(status.get("waits_since"), console.zone) if status else "" for status in statuses
+        ],
+        "why": [status.get("fault", "") for status in statuses],
     }
     chosen = chosen_of("subscription", columns, STATES, "subscriptions with events and targets")
     try:
@@ -67,11 +73,15 @@ def render(console: Console) -> None:
 def _undelivered(console: Console, name: str) -> None:
     status = console.client.subscription(name, SHOWN)
     lost = status["undelivered"]
-    with card(f"Not delivered to {plain(name)}", "refused too often", key="undelivered"):
+    with card(
+        f"Not delivered to {plain(name)}",
+        "abandoned after too many failed attempts",
+        key="undelivered",
+    ):
         if lost:
             _table(console, lost)
         else:
-            st.caption("Every event was taken.")
+            st.caption("All events were delivered.")
         if console.may("subscription:update"):
             _resend(console, name, status)
 
@@ -79,12 +89,12 @@ def _undelivered(console: Console, name: str) -> None:
 def _table(console: Console, lost: list[dict[str, Any]]) -> None:
     table = pd.DataFrame(
         {
-            "at": [clock(one["at"], console.zone) for one in lost],
-            "type": [one["type"] for one in lost],
-            "id": [one["id"] for one in lost],
-            "attempts": [one["attempts"] for one in lost],
-            "why": [one["error"] for one in lost],
-            "data": [json.dumps(one["event"].get("data"))[:200] for one in lost],
+            "at": [clock(event["at"], console.zone) for event in lost],
+            "type": [event["type"] for event in lost],
+            "id": [event["id"] for event in lost],
+            "attempts": [event["attempts"] for event in lost],
+            "why": [event["error"] for event in lost],
+            "data": [json.dumps(event["event"].get("data"))[:200] for event in lost],
         }
     )
     st.dataframe(
@@ -92,7 +102,7 @@ def _table(console: Console, lost: list[dict[str, Any]]) -> None:
         hide_index=True,
         key="undelivered_table",
         row_height=36,
-        alt=f"{counted(len(lost), 'event')} that were not taken, the latest first",
+        alt=f"{counted(len(lost), 'event')} that could not be delivered, the latest first",
     )
 
 
@@ -101,17 +111,17 @@ def _resend(console: Console, name: str, status: Mapping[str, Any]) -> None:
         done = console.carry_out(
             f"resend_{name}_{since}",
             lambda key: console.client.resend_events(name, since, idempotency_key=key),
-            "They are being sent again",
+            "The events are being sent again",
         )
         if done is not None:
             st.rerun()
 
     if status["again"]:
-        st.caption("What was given up is being sent again.")
+        st.caption("The undelivered events are being sent again.")
     with st.container(horizontal=True, vertical_alignment="bottom", key="resend"):
         if status["undelivered"] and st.button("Send these again", icon=":material/replay:"):
             send("")
         since = moment_field("All events since", console.zone, placeholder="1h ago", key="since")
         if since:
-            effect = f"{plain(name)} is sent every event since then once more."
+            effect = f"Every event since that time will be sent to {plain(name)} again."
             confirmed("Send them again", "resend", effect, lambda: send(since))

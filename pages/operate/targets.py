@@ -1,4 +1,4 @@
-"""Targets: what jobs call, how it does, which runs wait for it, and whether it is called at all."""
+"""Console page for job targets: their health, waiting runs and circuit breakers."""
 
 from __future__ import annotations
 
@@ -29,52 +29,52 @@ def render(console: Console) -> None:
     with header("Targets", f"what jobs called in the last 15 minutes · {console.times}"):
         if console.may("target:create"):
             console.link("Limits", "resources", kind="Targets")
-    found = console.client.use_of_targets()
-    if not found:
+    targets = console.client.use_of_targets()
+    if not targets:
         empty_state(
-            "Nothing was called lately",
-            "Once a job runs, its target stands here: how often it answers, and how soon.",
+            "No target was called recently",
+            "Once a job runs, its target appears here with its error rate and latency.",
             key="targets",
         )
         return
-    for one in found:
-        if one["reason"] or one["by"]:
-            _notice(console, one)
-    _table(found)
+    for target in targets:
+        if target["reason"] or target["by"]:
+            _notice(console, target)
+    _table(targets)
     left, right = st.columns([3, 2])
     with left:
-        names = [one["target"] for one in found]
+        names = [target["target"] for target in targets]
         chosen = st.selectbox("Target", names, key="target", bind="query-params")
-        _jobs(console, next(one for one in found if one["target"] == chosen))
+        _jobs(console, next(target for target in targets if target["target"] == chosen))
         console.link("Its dead letters", "dead_letters", dead_target=chosen)
     if console.may("target:update"):
         with right:
             _switch(console, chosen)
 
 
-def _notice(console: Console, one: dict[str, Any]) -> None:
-    """Why a target is not called as usual."""
-    by = f" by {plain(one['by'])}" if one["by"] else ""
-    until = f" until {clock(one['until'], console.zone)}" if one["until"] else ""
-    since = f"since {clock(one['since'], console.zone)}"
-    reason = f": {plain(one['reason'])}" if one["reason"] else ""
-    badge = f":{COLORS[one['state']]}-badge[{one['state']}{by}]"
-    waiting = f" · {counted(one['waiting'], 'run')} waiting" if one["waiting"] else ""
-    st.markdown(f"{badge} **{plain(one['target'])}** {since}{until}{reason}{waiting}")
+def _notice(console: Console, target: dict[str, Any]) -> None:
+    """Show why a target's circuit breaker is open or was set manually."""
+    by = f" by {plain(target['by'])}" if target["by"] else ""
+    until = f" until {clock(target['until'], console.zone)}" if target["until"] else ""
+    since = f"since {clock(target['since'], console.zone)}"
+    reason = f": {plain(target['reason'])}" if target["reason"] else ""
+    badge = f":{COLORS[target['state']]}-badge[{target['state']}{by}]"
+    waiting = f" · {counted(target['waiting'], 'run')} waiting" if target["waiting"] else ""
+    st.markdown(f"{badge} **{plain(target['target'])}** {since}{until}{reason}{waiting}")
 
 
-def _table(found: list[dict[str, Any]]) -> None:
+def _table(targets: list[dict[str, Any]]) -> None:
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in found],
-            "target": [one["target"] for one in found],
-            "calls": [one["calls"] for one in found],
-            "failed": [one["error_rate"] for one in found],
-            "p50, ms": [one["p50_ms"] for one in found],
-            "p99, ms": [one["p99_ms"] for one in found],
-            "running": [one["running"] for one in found],
-            "waiting": [one["waiting"] for one in found],
-            "jobs": [one["jobs_total"] for one in found],
+            "state": [[target["state"]] for target in targets],
+            "target": [target["target"] for target in targets],
+            "calls": [target["calls"] for target in targets],
+            "failed": [target["error_rate"] for target in targets],
+            "p50, ms": [target["p50_ms"] for target in targets],
+            "p99, ms": [target["p99_ms"] for target in targets],
+            "running": [target["running"] for target in targets],
+            "waiting": [target["waiting"] for target in targets],
+            "jobs": [target["jobs_total"] for target in targets],
         }
     )
     st.dataframe(
@@ -82,32 +82,35 @@ def _table(found: list[dict[str, Any]]) -> None:
         hide_index=True,
         key="targets_table",
         row_height=36,
-        alt=f"{counted(len(found), 'target')} with their calls, errors and times",
+        alt=f"{counted(len(targets), 'target')} with their calls, errors and latencies",
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=list(COLORS), color=list(COLORS.values())
             ),
             "failed": st.column_config.NumberColumn(format="percent"),
-            "waiting": st.column_config.NumberColumn(help="Runs that wait until it takes them."),
+            "waiting": st.column_config.NumberColumn(
+                help=("The number of runs that are waiting for the target to accept requests.")
+            ),
         },
     )
 
 
-def _jobs(console: Console, one: dict[str, Any]) -> None:
-    with card("Jobs that call it", counted(one["jobs_total"], "job"), key="target_jobs"):
-        if not one["jobs"]:
-            st.caption("None of them ran lately.")
-        for name in one["jobs"]:
+def _jobs(console: Console, target: dict[str, Any]) -> None:
+    with card("Jobs that call it", counted(target["jobs_total"], "job"), key="target_jobs"):
+        if not target["jobs"]:
+            st.caption("None of its jobs ran recently.")
+        for name in target["jobs"]:
             console.link(name, "job", id=name)
-        if more := one["jobs_total"] - len(one["jobs"]):
+        if more := target["jobs_total"] - len(target["jobs"]):
             st.caption(f"And {counted(more, 'other')}.")
 
 
 def _switch(console: Console, target: str) -> None:
     with card("Open or close it", key="target_switch"):
         st.caption(
-            "While a target is open, runs wait for it, and go once it is closed. Closed by hand, "
-            "it is called whatever comes of it. Afterwards Chronos decides again."
+            "While a target's circuit breaker is open, runs wait, and they start once it "
+            "closes. If you close it manually, the target is called even if it fails. "
+            "After the chosen time, Chronos controls the breaker again."
         )
         length = st.pills("For", LENGTHS, default="1h", key="target_for")
         reason = st.text_input("Reason", max_chars=200, key="target_reason")

@@ -1,4 +1,4 @@
-"""Timeline: what ran when, what overlapped, what came late, and what is planned."""
+"""Console page with a timeline of past, overlapping, late and planned runs."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ WINDOWS: Final = {
 }
 STATUSES: Final = ["failed", "unknown", "running", "pending", "skipped", "success", "planned"]
 AHEAD: Final = 6
-"""A window that follows now shows a sixth of its length of what is to come."""
+"""A window that follows the current time also shows a sixth of its length into the future."""
 SPAN_MIN: Final = timedelta(seconds=5)
 SPAN_MAX: Final = timedelta(days=366)
 FROM, TO = "timeline_from", "timeline_to"
@@ -58,7 +58,7 @@ def render(console: Console) -> None:
 
 
 def _chosen() -> Window | None:
-    """The window that the URL names; None follows now."""
+    """Return the time window in the URL, or None to follow the current time."""
     try:
         since, until = (moment(st.query_params.get(name)) for name in (FROM, TO))
     except ValueError:
@@ -75,7 +75,7 @@ def _follow_now() -> None:
 
 
 def _look_at(since: datetime, until: datetime) -> None:
-    """Show another window; what is too short or too long is brought within bounds."""
+    """Switch to another time window, clamped to the minimum and maximum length."""
     middle, span = since + (until - since) / 2, min(max(until - since, SPAN_MIN), SPAN_MAX)
     for name, at in ((FROM, middle - span / 2), (TO, middle + span / 2)):
         st.query_params[name] = at.astimezone(UTC).isoformat(timespec="seconds")
@@ -93,12 +93,12 @@ def _filters() -> dict[str, Any]:
         tag = st.text_input(
             "Tag", key="timeline_tag", bind="query-params", placeholder="team:data", width=150
         )
-        by = st.text_input(
+        group_by = st.text_input(
             "Lanes by",
             "job",
             key="timeline_by",
             bind="query-params",
-            help="job, namespace, or tag:team for the values of a tag",
+            help="Group the lanes by job, by namespace, or by a tag's values, as in tag:team",
             width=130,
         )
         status = st.pills(
@@ -112,7 +112,7 @@ def _filters() -> dict[str, Any]:
         "q": search or None,
         "namespace": namespace or None,
         "tag": [part.strip() for part in tag.split(",") if part.strip()] or None,
-        "by": by or None,
+        "by": group_by or None,
         "status": ",".join(status) or None,
     }
 
@@ -120,7 +120,7 @@ def _filters() -> dict[str, Any]:
 def _board(
     console: Console, chosen: Window | None, length: timedelta, filters: dict[str, Any]
 ) -> None:
-    now = datetime.now(UTC)  # noqa: TID251  # the viewer's clock, to place a window; nothing is decided by it
+    now = datetime.now(UTC)  # noqa: TID251  # the viewer's clock, only used to position the window
     since, until = chosen or (now - length, now + length / AHEAD)
     _moves(since, until, follow=chosen is None)
     try:
@@ -131,16 +131,16 @@ def _board(
     if not board["lanes"]:
         empty_state(
             "Nothing in this window",
-            "No run and no coming fire matches. Take a longer window, or fewer filters.",
+            "No run or upcoming fire time matches. Choose a longer window, or remove some filters.",
             key="timeline",
         )
         return
     lanes, total = len(board["lanes"]), board["lanes_total"]
-    shown = f"{lanes} of {total} lanes, those with failures first" if total > lanes else ""
+    lanes_note = f"{lanes} of {total} lanes, those with failures first" if total > lanes else ""
     span = stretch(board["since"], board["until"], console.zone)
     with card(
         span,
-        " · ".join(filter(None, [shown, "click a bar to open it, drag to zoom in"])),
+        " · ".join(filter(None, [lanes_note, "click a bar to open it, drag to zoom in"])),
         key="timeline",
     ):
         event = st.vega_lite_chart(
@@ -151,15 +151,16 @@ def _board(
             alt=descriptions.board(board, span),
         )
         st.caption(
-            "A thin line leads from the fire time to a late start; a ring is a planned fire. "
-            "A bar with several colours stands for many runs: a click looks closer."
+            "A thin line connects the fire time to a late start, and a ring marks a "
+            "planned fire time. A bar with several colours represents many runs: click "
+            "it to zoom in."
         )
     _follow(console, board, event["selection"])
     _table(console, board)
 
 
 def _moves(since: datetime, until: datetime, *, follow: bool) -> None:
-    """Pan and zoom by button and key."""
+    """Show the buttons, with keyboard shortcuts, that pan and zoom the timeline."""
     span = until - since
     with st.container(
         horizontal=True, vertical_alignment="center", gap="xsmall", key="filters_window"
@@ -174,13 +175,13 @@ def _moves(since: datetime, until: datetime, *, follow: bool) -> None:
             _look_at(since - span / 2, until + span / 2)
         if st.button("Now", icon=":material/my_location:", shortcut="T", disabled=follow):
             _follow_now()
-            st.rerun()  # the whole page: only then does it follow again
+            st.rerun()  # rerun the whole page, or it would not resume following the current time
         if follow:
             st.caption("follows now")
 
 
 def _follow(console: Console, board: dict[str, Any], selection: Any) -> None:
-    """Go where a click or a drag points."""
+    """Open the run or job that was clicked, or zoom in on the range that was dragged."""
     frame = frame_of(board, console.zone)
     if stretch := (selection.get("zoom") or {}).get("begin"):
         _look_at(frame.at(stretch[0]), frame.at(stretch[-1]))
@@ -199,7 +200,7 @@ def _follow(console: Console, board: dict[str, Any], selection: Any) -> None:
 
 
 def _table(console: Console, board: dict[str, Any]) -> None:
-    """The same as rows, for whoever cannot point."""
+    """Show the timeline's bars as a table, for users who cannot use a pointer."""
     rows = [
         (lane["label"], mark)
         for lane in board["lanes"]
@@ -208,7 +209,7 @@ def _table(console: Console, board: dict[str, Any]) -> None:
     ]
     with st.expander(f"As a table · {len(rows)} bars", icon=":material/table_rows:"):
         if not rows:
-            st.caption("Only planned fires are in this window.")
+            st.caption("This window only contains planned fire times.")
             return
         _rows(console, rows)
 

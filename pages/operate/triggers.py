@@ -1,4 +1,4 @@
-"""Triggers: which events start which jobs, and what became of the latest ones."""
+"""Console page for event triggers: which events start which jobs, and the latest events."""
 
 from __future__ import annotations
 
@@ -44,30 +44,30 @@ PACE_S: Final = 5.0
 
 
 def render(console: Console) -> None:
-    with header("Triggers", f"jobs that start when something happens · {console.times}"):
+    with header("Triggers", f"start jobs when events arrive · {console.times}"):
         if console.may("trigger:create"):
             if st.button("Read messages", icon=":material/move_to_inbox:"):
                 st.dialog("Start a job by messages")(read_messages)(console)
             console.link("New trigger", "resources", new="trigger")
-    found = console.client.resources("triggers")
-    if not found:
+    triggers = console.client.resources("triggers")
+    if not triggers:
         empty_state(
-            "No event starts a job yet",
-            "A trigger says which events start which job: those sent to /api/v1/events, webhooks, "
-            "files, or the messages of a server such as Kafka.",
+            "No trigger yet",
+            "A trigger starts a job when a matching event arrives. Events can come from "
+            "/api/v1/events, webhooks, files, or a message broker such as Kafka.",
             key="triggers",
         )
         return
-    if any(one["connection"] or one["silence"] for one in found):
+    if any(trigger["connection"] or trigger["silence"] for trigger in triggers):
         _sources(console)
-    names = [f"{one['namespace']}/{one['name']}" for one in found]
+    names = [f"{trigger['namespace']}/{trigger['name']}" for trigger in triggers]
     table = pd.DataFrame(
         {
             "trigger": names,
-            "job": [one["job"] for one in found],
-            "events": [_source(one) for one in found],
-            "filter": [one["filter"] for one in found],
-            "starts": [_gathers(one) for one in found],
+            "job": [trigger["job"] for trigger in triggers],
+            "events": [_source(trigger) for trigger in triggers],
+            "filter": [trigger["filter"] for trigger in triggers],
+            "starts": [_gathers(trigger) for trigger in triggers],
         }
     )
     st.dataframe(
@@ -75,12 +75,12 @@ def render(console: Console) -> None:
         **choosing(CHOSEN, names, "triggers_table"),
         hide_index=True,
         row_height=36,
-        alt=f"{counted(len(found), 'trigger')} with their jobs and filters",
+        alt=f"{counted(len(triggers), 'trigger')} with their jobs and filters",
     )
     chosen = st.query_params.get(CHOSEN, names[0])
-    for name, one in zip(names, found, strict=True):
-        if name == chosen and one.get("unwatched"):
-            unwatched(one)
+    for name, trigger in zip(names, triggers, strict=True):
+        if name == chosen and trigger.get("unwatched"):
+            unwatched(trigger)
     try:
         _events(console, chosen)
     except ApiError as error:
@@ -90,67 +90,74 @@ def render(console: Console) -> None:
 
 @st.fragment(run_every=PACE_S, key="trigger_sources")
 def _sources(console: Console) -> None:
-    """What is wrong with the servers that triggers read, and how much waits there."""
+    """Show errors of the brokers that triggers read from, and their unread message counts."""
     try:
-        found = console.client.trigger_sources()
-    except ApiError as error:  # no leader, and so nobody who reads them
+        sources = console.client.trigger_sources()
+    except ApiError as error:  # there is no leader, so no node is reading the sources
         show_error(error)
         return
-    for one in found:
-        trigger = plain(one["trigger"])
-        if one["fault"]:
-            reason = f"**{trigger}** cannot read its source: {plain(one['fault'])}"
-            st.error(f"{reason}. It is tried again and again.", icon=":material/error:")
-        if one["silent"]:
+    for source in sources:
+        trigger = plain(source["trigger"])
+        if source["fault"]:
+            reason = f"**{trigger}** cannot read its source: {plain(source['fault'])}"
+            st.error(f"{reason}. Chronos keeps retrying.", icon=":material/error:")
+        if source["silent"]:
             st.warning(
-                f"No event came to **{trigger}** for {one['silent']}.", icon=":material/hearing:"
+                f"**{trigger}** has received no event for {source['silent']}.",
+                icon=":material/hearing:",
             )
     waiting = [
-        f"{plain(one['trigger'])}: {counted(one['lag'], 'message')}" for one in found if one["lag"]
+        f"{plain(source['trigger'])}: {counted(source['lag'], 'message')}"
+        for source in sources
+        if source["lag"]
     ]
     if waiting:
-        st.caption(f"Not read yet: {', '.join(waiting)}")
+        st.caption(f"Unread messages: {', '.join(waiting)}")
 
 
-def _source(one: dict[str, Any]) -> str:
-    """Where its events come from, and of which types they are."""
-    types = ", ".join(one["event_types"])
-    read = f"{one['topic']} of {one['connection']}" if one["connection"] else ""
-    own = one["files"] or read or (f"webhook of {one['webhook']}" if one["webhook"] else "")
-    return ": ".join(filter(None, [own, types])) or "all"
+def _source(trigger: dict[str, Any]) -> str:
+    """Describe a trigger's event source and event types."""
+    types = ", ".join(trigger["event_types"])
+    read = f"{trigger['topic']} of {trigger['connection']}" if trigger["connection"] else ""
+    source = (
+        trigger["files"]
+        or read
+        or (f"webhook of {trigger['webhook']}" if trigger["webhook"] else "")
+    )
+    return ": ".join(filter(None, [source, types])) or "all"
 
 
-def _gathers(one: dict[str, Any]) -> str:
-    """When a trigger starts its job, in a few words."""
-    if not one["enabled"]:
+def _gathers(trigger: dict[str, Any]) -> str:
+    """Briefly describe when a trigger starts its job."""
+    if not trigger["enabled"]:
         return "never: it is off"
-    words = [
-        f"after {counted(len(one['sequence']), 'step')}" if one["sequence"] else "",
-        f"{one['debounce']} after the last" if one["debounce"] else "",
-        f"with {one['batch']} events" if one["batch"] else "",
-        f"within {one['within']}" if one["within"] else "",
-        f"every {one['throttle']} at most" if one["throttle"] else "",
-        f"by {one['key']}" if one["key"] else "",
-        f"from {one['between']}" if one["between"] else "",
+    parts = [
+        f"after {counted(len(trigger['sequence']), 'step')}" if trigger["sequence"] else "",
+        f"{trigger['debounce']} after the last" if trigger["debounce"] else "",
+        f"with {trigger['batch']} events" if trigger["batch"] else "",
+        f"within {trigger['within']}" if trigger["within"] else "",
+        f"every {trigger['throttle']} at most" if trigger["throttle"] else "",
+        f"by {trigger['key']}" if trigger["key"] else "",
+        f"from {trigger['between']}" if trigger["between"] else "",
     ]
-    return ", ".join(filter(None, words)) or "at each event"
+    return ", ".join(filter(None, parts)) or "at each event"
 
 
 def _events(console: Console, name: str) -> None:
-    found = console.client.trigger_events(name, 100)
+    events = console.client.trigger_events(name, 100)
     with card(f"Latest events of {plain(name)}", "and what each started", key="trigger_events"):
-        if not found:
-            st.caption("None came that it listens to.")
+        if not events:
+            st.caption("No matching event has arrived yet.")
             return
         table = pd.DataFrame(
             {
-                "state": [[one["state"]] for one in found],
-                "at": [clock(one["at"], console.zone) for one in found],
-                "type": [one["type"] for one in found],
-                "id": [one["id"] for one in found],
-                "key": [one["key"] for one in found],
-                "why not": [one["reason"] for one in found],
-                "data": [json.dumps(one["event"].get("data"))[:200] for one in found],
+                "state": [[event["state"]] for event in events],
+                "at": [clock(event["at"], console.zone) for event in events],
+                "type": [event["type"] for event in events],
+                "id": [event["id"] for event in events],
+                "key": [event["key"] for event in events],
+                "why not": [event["reason"] for event in events],
+                "data": [json.dumps(event["event"].get("data"))[:200] for event in events],
             }
         )
         st.dataframe(
@@ -158,13 +165,13 @@ def _events(console: Console, name: str) -> None:
             hide_index=True,
             key="trigger_events_table",
             row_height=36,
-            alt=f"{counted(len(found), 'event')}, the latest first",
+            alt=f"{counted(len(events), 'event')}, the latest first",
             column_config={
                 "state": st.column_config.MultiselectColumn(
                     options=list(STATES), color=list(STATES.values())
                 )
             },
         )
-        run = next((one["execution_id"] for one in found if one["execution_id"]), "")
+        run = next((event["execution_id"] for event in events if event["execution_id"]), "")
         if run:
             console.link("The latest run", "execution", id=run)

@@ -1,4 +1,4 @@
-"""Backups: from when to when the cluster can be restored, and how."""
+"""Console page for backups: the period that each can restore, and the command to do so."""
 
 from __future__ import annotations
 
@@ -27,52 +27,55 @@ STATES: Final = {"kept": "green", "new": "blue", "failing": "red", "off": "gray"
 
 
 def render(console: Console) -> None:
-    with header("Backups", f"copies of the cluster, made while it runs · {console.times}"):
+    with header("Backups", f"online backups of the cluster · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New backup", "resources", kind="Backups")
-    found = console.client.backup_states()
-    if not found:
+    backups = console.client.backup_states()
+    if not backups:
         empty_state(
-            "The cluster keeps no copies of itself yet",
-            "It can copy itself to a bucket or a folder, and be restored as of any moment.",
+            "No backup yet",
+            "The cluster can back itself up to a bucket or a directory, and be restored "
+            "to any point in time.",
             key="backups",
         )
         return
     columns = {
-        "state": [one["state"] for one in found],
-        "backup": [one["backup"] for one in found],
-        "from": [clock(one["since"], console.zone) for one in found],
-        "to": [clock(one["through"], console.zone) for one in found],
-        "compared": [clock(one["checked_at"], console.zone) for one in found],
-        "size": [f"{one['size_bytes'] / 1e6:,.1f} MB" for one in found],
-        "why": [one["fault"] for one in found],
+        "state": [backup["state"] for backup in backups],
+        "backup": [backup["backup"] for backup in backups],
+        "from": [clock(backup["since"], console.zone) for backup in backups],
+        "to": [clock(backup["through"], console.zone) for backup in backups],
+        "compared": [clock(backup["checked_at"], console.zone) for backup in backups],
+        "size": [f"{backup['size_bytes'] / 1e6:,.1f} MB" for backup in backups],
+        "why": [backup["fault"] for backup in backups],
     }
-    chosen = chosen_of("backup", columns, STATES, "backups with the time that each has")
-    _one(console, next(one for one in found if one["backup"] == chosen))
+    chosen = chosen_of("backup", columns, STATES, "backups with the period that each covers")
+    _one(console, next(backup for backup in backups if backup["backup"] == chosen))
 
 
-def _one(console: Console, one: Mapping[str, Any]) -> None:
-    name = one["backup"]
+def _one(console: Console, backup: Mapping[str, Any]) -> None:
+    name = backup["backup"]
     with card(plain(name), "", key="backup"):
-        if one["fault"]:
-            st.markdown(f":red[{plain(one['fault'])}]")
-        if one["since"]:
-            st.caption("The cluster can be put back as of any moment in between, on a new machine:")
-            st.code(_command(console.client.resource("backups", name), one["through"]), "bash")
-        elif one["state"] == "new":
-            st.caption("The first copy is being made.")
+        if backup["fault"]:
+            st.markdown(f":red[{plain(backup['fault'])}]")
+        if backup["since"]:
+            st.caption(
+                "To restore the cluster to any point in this period, run this on a new machine:"
+            )
+            st.code(_command(console.client.resource("backups", name), backup["through"]), "bash")
+        elif backup["state"] == "new":
+            st.caption("The first backup is in progress.")
         if st.button("Back up now", icon=":material/backup:", key="backup_now"):
             done = console.carry_out(
                 f"backup_{name}",
                 lambda key: console.client.run_backup(name, idempotency_key=key),
-                "The state is being copied, and compared",
+                "The state is being backed up and verified",
             )
             if done is not None:
                 st.rerun()
 
 
 def _command(backup: Mapping[str, Any], at: str) -> str:
-    """What restores it."""
+    """Return the shell command that restores a backup to the time `at`."""
     source = f"s3://{backup['place']}" if backup["connection"] else backup["place"]
     return f"chronos restore {shlex.quote(source)} --at {at} --data-dir /var/lib/chronos"

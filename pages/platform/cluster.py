@@ -1,4 +1,4 @@
-"""Cluster: who leads, how far everybody is, whether the history keeps up, and the workers."""
+"""Console page for the cluster: its leader, replication lag, history status and workers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ HANDOVER_LOOK_S = 0.25
 
 def render(console: Console) -> None:
     status = console.client.cluster_status()
-    with header("Cluster", "nodes, log and history of this group"):
+    with header("Cluster", "the cluster's nodes, Raft log and history"):
         if status.get("held") and st.button("Release", icon=":material/play_arrow:"):
             st.dialog("Release this node?")(release)(console)
         if len(status["nodes"]) > 1:
@@ -34,22 +34,25 @@ def render(console: Console) -> None:
 
 
 def release(console: Console) -> None:
-    """Ask how a held node goes on, and let it."""
+    """Ask how a standby node should handle overdue runs, and then release it."""
     from_now = st.radio(
         "Runs that came due meanwhile",
         [True, False],
         format_func=lambda skip: "Skip them, and cancel open runs" if skip else MADE_UP_FOR,
         key="release_from_now",
     )
-    st.caption("From then on this node calls the targets of its jobs, beside any other that does.")
+    st.caption(
+        "After its release, this node calls the targets of its jobs, even if another cluster "
+        "calls them too."
+    )
     if st.button("Release", type="primary", icon=":material/play_arrow:"):
         write = functools.partial(console.client.release, from_now=from_now)
-        if console.attempt(write, "This node runs jobs") is not None:
+        if console.attempt(write, "This node now runs jobs") is not None:
             st.rerun()
 
 
 def _offer_handover(console: Console, status: dict[str, Any]) -> None:
-    """The way to another leader, as long as there are a leader and somebody to take over."""
+    """Show the leadership handover button, enabled if there is a leader and a successor."""
     leader = status["leader"]
     successors = [
         node["node_id"]
@@ -66,22 +69,24 @@ def _offer_handover(console: Console, status: dict[str, Any]) -> None:
 
 
 def hand_over(console: Console, leader: str, successors: list[str]) -> None:
-    """Ask, and see whether it came to be: a successor that lags is refused without a word."""
+    """Request a leadership handover and verify it, because a lagging successor fails silently."""
     to = st.selectbox("To", [MOST_CURRENT, *successors], key="handover_to")
     st.caption(
-        f"The other node schedules instead of {plain(leader)}, and skips no fire time. "
-        "Calls that are under way now are made a second time, with the same Idempotency-Key."
+        f"The new leader takes over scheduling from {plain(leader)} without skipping any "
+        "fire time. Requests that are in progress are sent a second time, with the same "
+        "Idempotency-Key."
     )
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
         return
-    wanted = None if to == MOST_CURRENT else to
-    if console.attempt(lambda: console.client.transfer(wanted)) is None:
+    successor = None if to == MOST_CURRENT else to
+    if console.attempt(lambda: console.client.transfer(successor)) is None:
         return
     with st.spinner("Handing over"):
         newest = _leader_after(console, leader)
     if newest == leader:
         st.warning(
-            f"{plain(leader)} still leads: the other node may lack the newest entries. Try again.",
+            f"{plain(leader)} is still the leader. The other node may not have the newest "
+            "log entries yet. Try again.",
             icon=":material/info:",
         )
         return
@@ -90,7 +95,7 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
 
 
 def _leader_after(console: Console, former: str) -> str:
-    """Who leads as soon as it is another than `former`; `former` if it stays so."""
+    """Poll until the leader is no longer `former` and return it, or `former` on a timeout."""
     for _ in range(HANDOVER_LOOKS):
         with contextlib.suppress(Unreachable):
             leader = console.client.cluster_status()["leader"]
@@ -110,26 +115,26 @@ def _live(console: Console) -> None:
     history = status["history"]
     for alarm in status.get("alarms", []):
         st.error(f"**{plain(status['node_id'])}**: {plain(alarm)}", icon=":material/error:")
-    for fault in status.get("planning_faults", []):
+    for failure in status.get("planning_faults", []):
         st.error(
-            f"A job cannot be planned, and is tried again each minute: `{fault['job_id']}`, "
-            f"{plain(fault['error'])}. The others go on.",
+            f"The job `{failure['job_id']}` cannot be scheduled, and is retried every "
+            f"minute: {plain(failure['error'])}. Other jobs are not affected.",
             icon=":material/error:",
         )
     for step in status.get("clock_steps", [])[-1:]:
         st.warning(
-            f"The time was set by {step['seconds']:+g} s while this node led, at "
-            f"{clock(step['at'], console.zone)}. What it leaps over is treated as missed; what it "
-            "repeats is not run again.",
+            f"The clock was adjusted by {step['seconds']:+g} s while this node was the "
+            f"leader, at {clock(step['at'], console.zone)}. Fire times that it jumped "
+            "over are treated as missed, and those that it repeats are not run again.",
             icon=":material/schedule:",
         )
     dispatch = status.get("dispatch", {})
     if dispatch.get("queued"):
         st.warning(
-            f"{counted(dispatch['queued'], 'attempt')} of this node wait for a place, one of "
-            f"them for {dispatch['longest_wait_s']:g} s; {dispatch['in_flight']} of at most "
-            f"{dispatch['in_flight_max']} are at their targets. Nothing is lost: the soonest fire "
-            "time goes first.",
+            f"{counted(dispatch['queued'], 'attempt')} on this node waiting for a "
+            f"dispatch slot, the longest for {dispatch['longest_wait_s']:g} s; "
+            f"{dispatch['in_flight']} of at most {dispatch['in_flight_max']} are in "
+            "flight. Nothing is lost: the earliest fire time goes first.",
             icon=":material/hourglass_top:",
         )
     row = st.columns(4)
@@ -156,12 +161,14 @@ def _live(console: Console) -> None:
     if history.get("oldest"):
         st.caption(
             f"Runs since {clock(history['oldest'], console.zone)}, "
-            f"{history['bytes'] / 1e6:,.0f} MB. Kept: {plain(', '.join(history['retention']))}."
+            f"{history['bytes'] / 1e6:,.0f} MB. Retention: "
+            f"{plain(', '.join(history['retention']))}."
         )
     if history["fault"]:
         st.error(
-            f"**This node's history is not being written.** {plain(history['fault'])}  \n"
-            "Jobs run on, and nothing is lost: it is written once the disk takes it again.",
+            f"**This node's history is not being written.** {plain(history['fault'])}  "
+            "\nJobs keep running, and nothing is lost: the history catches up once the "
+            "disk accepts writes again.",
             icon=":material/database_off:",
         )
     with card("Nodes", "as this node sees them", key="nodes"):
@@ -195,37 +202,39 @@ def _live(console: Console) -> None:
     _workers(console)
     if len(status["nodes"]) == 1:
         st.markdown(
-            "One node: there is nobody to hand leadership over to, and no failover. "
-            "`chronos cluster` starts three on this machine."
+            "This cluster has one node, so there is no failover and no other node to "
+            "hand leadership over to. `chronos cluster` starts three nodes on this "
+            "machine."
         )
 
 
 def _workers(console: Console) -> None:
-    """The machines that run commands, where there are any or one is missing."""
+    """Show the workers, and warn about runs for which no matching worker is available."""
     if not console.may("job:read"):
         return
     try:
-        found = console.client.workers()
-    except (ApiError, Unreachable):  # a node of an earlier release, or one that just went
+        response = console.client.workers()
+    except (ApiError, Unreachable):  # the node is from an earlier release, or has just gone down
         return
-    for one in found["missing"]:
+    for unserved in response["missing"]:
         st.warning(
-            f"{counted(one['runs'], 'run')} waiting since {clock(one['since'], console.zone)} "
-            f"for a worker with {plain(one['labels'])}, and none is there.",
+            f"{counted(unserved['runs'], 'run')} waiting since "
+            f"{clock(unserved['since'], console.zone)} for a worker with "
+            f"{plain(unserved['labels'])}, but no such worker is available.",
             icon=":material/dns:",
         )
-    workers = found["workers"]
+    workers = response["workers"]
     if not workers:
         return
     with card("Workers", "machines that run commands", key="workers"):
         table = pd.DataFrame(
             {
-                "worker": [one["name"] for one in workers],
-                "state": [[one["state"]] for one in workers],
-                "labels": [[f"{k}={v}" for k, v in one["labels"].items()] for one in workers],
-                "running": [f"{one['running']} of {one['places']}" for one in workers],
-                "last heard": [clock(one["last_heard"], console.zone) for one in workers],
-                "version": [one["version"] for one in workers],
+                "worker": [worker["name"] for worker in workers],
+                "state": [[worker["state"]] for worker in workers],
+                "labels": [[f"{k}={v}" for k, v in worker["labels"].items()] for worker in workers],
+                "running": [f"{worker['running']} of {worker['places']}" for worker in workers],
+                "last heard": [clock(worker["last_heard"], console.zone) for worker in workers],
+                "version": [worker["version"] for worker in workers],
             }
         )
         st.dataframe(
@@ -245,6 +254,6 @@ def _workers(console: Console) -> None:
 
 
 def _offset(node: dict[str, Any]) -> str:
-    """How far a node's clock is ahead of the cluster's time."""
+    """Format how far a node's clock is ahead of the cluster's time."""
     offset_us = node.get("clock_offset_us")
     return "–" if offset_us is None else f"{offset_us / 1e6:+z.3f} s"

@@ -1,4 +1,4 @@
-"""Conflicts: edits that were made at once in several regions, side by side."""
+"""Console page that compares and resolves concurrent edits from different regions."""
 
 from __future__ import annotations
 
@@ -29,88 +29,95 @@ SHOWN: Final = 200
 
 
 def render(console: Console) -> None:
-    found = console.client.region_conflicts(limit=SHOWN)
-    with header("Conflicts", f"edits made at once in several regions · {console.times}"):
+    response = console.client.region_conflicts(limit=SHOWN)
+    with header("Conflicts", f"concurrent edits in different regions · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
-    _faults(found["faults"])
-    conflicts = found["conflicts"]
+    _faults(response["faults"])
+    conflicts = response["conflicts"]
     if not conflicts:
         empty_state(
-            "No edit was overruled",
-            "Of edits that two regions made without hearing each other, one holds. The other is "
-            "kept here, and can be taken after all.",
+            "No conflicts",
+            "If two regions edit the same resource concurrently, one edit wins. The "
+            "other is listed here, and you can still apply it.",
             key="conflicts",
         )
         return
     columns = {
-        "state": [one["state"] for one in conflicts],
-        "conflict": [one["conflict"] for one in conflicts],
-        "edited": [clock(one["edited_at"], console.zone) for one in conflicts],
-        "in": [one["region"] for one in conflicts],
-        "differs in": [", ".join(field["field"] for field in one["fields"]) for one in conflicts],
+        "state": [conflict["state"] for conflict in conflicts],
+        "conflict": [conflict["conflict"] for conflict in conflicts],
+        "edited": [clock(conflict["edited_at"], console.zone) for conflict in conflicts],
+        "in": [conflict["region"] for conflict in conflicts],
+        "differs in": [
+            ", ".join(field["field"] for field in conflict["fields"]) for conflict in conflicts
+        ],
     }
-    chosen = chosen_of("conflict", columns, STATES, "edits that others overruled")
-    _one(console, next(one for one in conflicts if one["conflict"] == chosen))
+    chosen = chosen_of("conflict", columns, STATES, "edits that were overwritten by another region")
+    _one(console, next(conflict for conflict in conflicts if conflict["conflict"] == chosen))
 
 
-def _faults(faults: Mapping[str, str]) -> None:
-    if faults:
-        with st.expander(f"{counted(len(faults), 'thing')} not the same in all regions"):
+def _faults(errors: Mapping[str, str]) -> None:
+    if errors:
+        with st.expander(f"{counted(len(errors), 'resource')} out of sync between regions"):
             st.dataframe(
-                pd.DataFrame({"thing": [*faults], "because": [*faults.values()]}),
+                pd.DataFrame({"thing": [*errors], "because": [*errors.values()]}),
                 hide_index=True,
-                alt="What is not the same in all regions, and why",
+                alt="The resources that are out of sync between regions, and why",
             )
 
 
-def _one(console: Console, one: Mapping[str, Any]) -> None:
-    kind, namespace, name = one["thing"].split("/", 2)
-    place = f"{namespace}/{name}" if namespace else name
-    edit = f"edit in {one['region']}"
-    with card(plain(f"{kind} {place}"), "", key="conflict"):
-        if one["edit"] is None or one["present"] is None:
-            st.markdown(f"The {plain(edit)} {_fate(one['edit'])} it. Now it {_state(one)}.")
-        elif not one["fields"]:
-            st.markdown("Both are the same by now.")
+def _one(console: Console, conflict: Mapping[str, Any]) -> None:
+    kind, namespace, name = conflict["thing"].split("/", 2)
+    ref = f"{namespace}/{name}" if namespace else name
+    edit = f"edit in {conflict['region']}"
+    with card(plain(f"{kind} {ref}"), "", key="conflict"):
+        if conflict["edit"] is None or conflict["present"] is None:
+            st.markdown(
+                f"The {plain(edit)} {_fate(conflict['edit'])} it. Now it {_state(conflict)}."
+            )
+        elif not conflict["fields"]:
+            st.markdown("Both versions are now identical.")
         else:
             rows = {
-                "as it is": [_value(field["present"]) for field in one["fields"]],
-                edit: [_value(field["edit"]) for field in one["fields"]],
+                "as it is": [_value(field["present"]) for field in conflict["fields"]],
+                edit: [_value(field["edit"]) for field in conflict["fields"]],
             }
             st.dataframe(
-                pd.DataFrame(rows, index=[field["field"] for field in one["fields"]]),
-                alt=f"The fields of {place} that differ, as it is and as the edit had it",
+                pd.DataFrame(rows, index=[field["field"] for field in conflict["fields"]]),
+                alt=(
+                    f"The fields of {ref} that differ, with their current values and those "
+                    "of the overwritten edit"
+                ),
             )
         keep, take, _ = st.columns([1, 1, 2])
         with keep:
-            _button(console, one, "Keep as it is", "present")
+            _button(console, conflict, "Keep as it is", "present")
         with take:
-            _button(console, one, f"Take the {edit}", "edit")
+            _button(console, conflict, f"Take the {edit}", "edit")
 
 
 def _fate(edit: Any) -> str:
     return "deleted" if edit is None else "kept"
 
 
-def _state(one: Mapping[str, Any]) -> str:
-    return "is deleted" if one["present"] is None else "is there"
+def _state(conflict: Mapping[str, Any]) -> str:
+    return "is deleted" if conflict["present"] is None else "is there"
 
 
-def _button(console: Console, one: Mapping[str, Any], label: str, take: str) -> None:
-    name = one["conflict"]
+def _button(console: Console, conflict: Mapping[str, Any], label: str, take: str) -> None:
+    name = conflict["conflict"]
     if not st.button(plain(label), key=f"{take}_{name}", width="stretch"):
         return
     act = partial(console.client.decide_conflict, name, take)
     done = console.carry_out(
-        f"{take}_{name}", lambda key: act(idempotency_key=key), "It holds in all regions"
+        f"{take}_{name}", lambda key: act(idempotency_key=key), "Conflict resolved for all regions"
     )
     if done is not None:
         st.rerun()
 
 
 def _value(value: Any) -> str:
-    """A field in words."""
+    """Format a field's value for display."""
     if value is None:
         return ""
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)

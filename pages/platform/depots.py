@@ -1,4 +1,4 @@
-"""Depots: which days of old attempts are in a bucket or a folder."""
+"""Console page for cold storage: which days of old attempts are in a bucket or directory."""
 
 from __future__ import annotations
 
@@ -25,36 +25,40 @@ STATES: Final = {"kept": "green", "empty": "blue", "failing": "red", "off": "gra
 
 
 def render(console: Console) -> None:
-    with header("Depots", "where the attempts of old runs are · days are UTC"):
+    with header("Depots", "cold storage for the attempts of old runs · days are in UTC"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New depot", "resources", kind="Depots")
-    found = console.client.depot_states()
-    if not found:
+    depots = console.client.depot_states()
+    if not depots:
         empty_state(
             "All attempts are on the nodes' own disks",
-            "Old ones can move to a bucket or a folder, and are read from there.",
+            "Old attempts can be moved to cold storage in a bucket or a directory, where "
+            "they can still be queried.",
             key="depots",
         )
         return
     columns = {
-        "state": [one["state"] for one in found],
-        "depot": [one["depot"] for one in found],
-        "from": [one["first_day"] or "" for one in found],
-        "to": [one["last_day"] or "" for one in found],
-        "attempts": [f"{one['attempts']:,}" for one in found],
-        "size": [f"{one['size_bytes'] / 1e6:,.1f} MB" for one in found],
-        "why": [one["fault"] for one in found],
+        "state": [depot["state"] for depot in depots],
+        "depot": [depot["depot"] for depot in depots],
+        "from": [depot["first_day"] or "" for depot in depots],
+        "to": [depot["last_day"] or "" for depot in depots],
+        "attempts": [f"{depot['attempts']:,}" for depot in depots],
+        "size": [f"{depot['size_bytes'] / 1e6:,.1f} MB" for depot in depots],
+        "why": [depot["fault"] for depot in depots],
     }
-    chosen = chosen_of("depot", columns, STATES, "depots with the days that each has")
-    one = next(one for one in found if one["depot"] == chosen)
+    chosen = chosen_of(
+        "depot", columns, STATES, "cold storage locations with the days that each holds"
+    )
+    depot = next(depot for depot in depots if depot["depot"] == chosen)
     with card(plain(chosen), "", key="depot"):
-        if one["fault"]:
-            st.markdown(f":red[{plain(one['fault'])}]")
-        if one["last_day"]:
-            st.caption("SQL reads them from there, by day:")
-            day = f"d = DATE '{one['last_day']}'"
-            question = f"SELECT outcome, count(*) FROM attempts WHERE {day} GROUP BY ALL"  # noqa: S608  # people copy it
+        if depot["fault"]:
+            st.markdown(f":red[{plain(depot['fault'])}]")
+        if depot["last_day"]:
+            st.caption("You can query these attempts with SQL, filtering by day:")
+            day = f"d = DATE '{depot['last_day']}'"
+            # only displayed, for users to copy
+            question = f"SELECT outcome, count(*) FROM attempts WHERE {day} GROUP BY ALL"  # noqa: S608
             st.code(question, "sql")
         else:
-            st.caption("Nothing is old enough yet.")
+            st.caption("No attempts are old enough to be moved yet.")

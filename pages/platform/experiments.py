@@ -1,4 +1,4 @@
-"""Experiments: faults on purpose, and whether jobs did well all the same."""
+"""Console page for chaos experiments, which inject faults to test how jobs cope."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ STATES: Final = {
     "broken": "red",
     "off": "gray",
 }
-NODES: Final = {"follower": "one node that does not lead", "leader": "the leader"}
+NODES: Final = {"follower": "one follower node", "leader": "the leader"}
 SHOWN: Final = 5
 PACE: Final = "2s"
 MEASURES: Final[dict[str, Any]] = {
@@ -50,31 +50,34 @@ MEASURES: Final[dict[str, Any]] = {
 
 
 def render(console: Console) -> None:
-    found = console.client.experiment_states()
-    with header("Experiments", f"faults on purpose, and what held · {console.times}"):
-        if any(one["state"] in ON for one in found) and console.may("experiment:run"):
+    experiments = console.client.experiment_states()
+    with header(
+        "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
+    ):
+        if any(status["state"] in ON for status in experiments) and console.may("experiment:run"):
             _button(console, "", "Stop all", console.client.stop_experiment)
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New experiment", "resources", kind="Experiments")
-    if not found:
+    if not experiments:
         empty_state(
-            "Nobody has tried yet what jobs do when something breaks",
-            "An experiment breaks targets or nodes for a while, and ends by itself.",
+            "No chaos experiment yet",
+            "A chaos experiment injects faults into targets or nodes for a limited time, "
+            "to test how your jobs cope. It ends automatically.",
             key="experiments",
         )
         return
     columns = {
-        "state": [one["state"] for one in found],
-        "experiment": [one["experiment"] for one in found],
-        "begun": [clock(one["begun_at"], console.zone) for one in found],
-        "runs": [one["during"]["runs"] for one in found],
-        "failed": [one["during"]["failed"] for one in found],
-        "skipped": [one["during"].get("skipped") for one in found],
-        "last": [one["notes"][-1]["text"] if one["notes"] else "" for one in found],
+        "state": [status["state"] for status in experiments],
+        "experiment": [status["experiment"] for status in experiments],
+        "begun": [clock(status["begun_at"], console.zone) for status in experiments],
+        "runs": [status["during"]["runs"] for status in experiments],
+        "failed": [status["during"]["failed"] for status in experiments],
+        "skipped": [status["during"].get("skipped") for status in experiments],
+        "last": [status["notes"][-1]["text"] if status["notes"] else "" for status in experiments],
     }
-    chosen = chosen_of("experiment", columns, STATES, "experiments with how they went")
-    runs = any(one["experiment"] == chosen and one["state"] in ON for one in found)
+    chosen = chosen_of("experiment", columns, STATES, "chaos experiments with their results")
+    runs = any(status["experiment"] == chosen and status["state"] in ON for status in experiments)
     with card(plain(chosen), "", key="experiment"):
         st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
             console, chosen, runs
@@ -84,20 +87,20 @@ def render(console: Console) -> None:
 
 
 def _report(console: Console, name: str, runs: bool) -> None:
-    """The verdict, and how it came to it; live while it runs."""
+    """Show a chaos experiment's verdict and measurements, updating while it runs."""
     try:
-        one = console.client.experiment_status(name)
+        status = console.client.experiment_status(name)
         over_time = console.client.experiment_timeline(name)
-    except Unreachable as error:  # its node may be the one that is disturbed
+    except Unreachable as error:  # the experiment may be disrupting this very node
         unreachable(error)
         return
-    if runs and one["state"] not in ON:
+    if runs and status["state"] not in ON:
         st.rerun()
-    if not one["notes"]:
-        st.caption("It begins." if runs else "It has not run yet.")
+    if not status["notes"]:
+        st.caption("The experiment is starting." if runs else "The experiment has not run yet.")
         return
-    last = plain(one["notes"][-1]["text"])
-    st.markdown(f":{STATES[one['state']]}-badge[{one['state']}] {last}")
+    last = plain(status["notes"][-1]["text"])
+    st.markdown(f":{STATES[status['state']]}-badge[{status['state']}] {last}")
     if over_time["since"]:
         st.echarts_chart(
             trial_chart(over_time, console.zone),
@@ -106,18 +109,18 @@ def _report(console: Console, name: str, runs: bool) -> None:
             alt=in_words(over_time),
         )
     st.dataframe(
-        pd.DataFrame([one["before"], one["during"]], index=["before", "during"]),
-        alt="How runs went before and during the experiment",
+        pd.DataFrame([status["before"], status["during"]], index=["before", "during"]),
+        alt="Run outcomes before and during the experiment",
         column_config=MEASURES,
     )
-    for note in one["notes"]:
+    for note in status["notes"]:
         st.caption(f"{clock(note['at'], console.zone)} · {plain(note['text'])}")
     if runs and console.may("experiment:run"):
         _button(console, name, "Stop", console.client.stop_experiment)
 
 
 def _begin(console: Console, name: str) -> None:
-    """Say what it does, and have it begin."""
+    """Describe what a chaos experiment will do, and start it after confirmation."""
     if not console.may("experiment:run"):
         return
     spec = console.client.resource("experiments", name)
@@ -140,7 +143,7 @@ def _button(console: Console, name: str, label: str, act: Any) -> None:
 
 def _carry_out(console: Console, name: str, label: str, act: Any) -> None:
     done = console.carry_out(
-        f"{label}_{name}", lambda key: act(name, idempotency_key=key), "The leader hears of it"
+        f"{label}_{name}", lambda key: act(name, idempotency_key=key), "Request sent to the leader"
     )
     if done is not None:
         st.rerun()

@@ -1,4 +1,4 @@
-"""Fleet: other clusters that this one looks after."""
+"""Console page for the fleet of other clusters that this cluster manages."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ NEW: Final = {CLUSTERS: ("cluster", "Add a cluster"), BASELINES: ("baseline", "N
 
 
 def render(console: Console) -> None:
-    with header("Fleet", f"other clusters, and how they do · {console.times}"):
+    with header("Fleet", f"other clusters and their health · {console.times}"):
         view = st.segmented_control(
             "View",
             [CLUSTERS, UPGRADES, BASELINES]

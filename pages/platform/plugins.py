@@ -1,4 +1,4 @@
-"""Plugins: users' own modules, what each is called for, and what it costs in time."""
+"""Console page for user-supplied plugins: their hooks, latency and errors."""
 
 from __future__ import annotations
 
@@ -38,112 +38,122 @@ NUMBERS: Final = {
 
 def render(console: Console) -> None:
     data = console.client.plugin_states()
-    with header("Plugins", "modules that check jobs, and change what they send and get"):
+    with header("Plugins", "modules that validate jobs and transform their requests and responses"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         if console.may("plugin:create"):
             with st.popover("Add a plugin", icon=":material/upload:"):
                 _upload(console, "")
     if data["lacking"]:
-        st.warning(f"No plugin runs on this node: {plain(data['lacking'])}")
+        st.warning(f"Plugins cannot run on this node: {plain(data['lacking'])}")
     if data["plugins"]:
         _plugins(console, data["plugins"])
     else:
         empty_state(
-            "Nobody has added a plugin yet",
-            "`chronosctl plugin new FOLDER` begins one in Rust, Go, C or AssemblyScript.",
+            "No plugin yet",
+            "Run `chronosctl plugin new FOLDER` to create one in Rust, Go, C or AssemblyScript.",
             key="plugins",
         )
     if data["installed"]:
-        with card("Installed with Python", "packages that add to this node", key="installed"):
+        with card(
+            "Installed with Python", "Python packages that extend this node", key="installed"
+        ):
             st.dataframe(
                 pd.DataFrame(data["installed"]),
                 hide_index=True,
-                alt=f"{counted(len(data['installed']), 'thing')} that Python packages add",
+                alt=f"{counted(len(data['installed']), 'extension')} added by Python packages",
             )
 
 
-def _plugins(console: Console, found: list[Json]) -> None:
-    calls = [[*one["calls"].values()] for one in found]
+def _plugins(console: Console, plugins: list[Json]) -> None:
+    calls = [[*plugin["calls"].values()] for plugin in plugins]
     columns = {
-        "state": [one["state"] for one in found],
-        "plugin": [one["name"] for one in found],
-        "called when": [", ".join(HOOKS.get(one, one) for one in each["hooks"]) for each in found],
-        "calls": [f"{sum(one['calls'] for one in each):,}" for each in calls],
-        "99 % within": [_time(max((one["p99_us"] for one in each), default=0)) for each in calls],
-        "faults": [sum(one["faults"] for one in each) for each in calls],
+        "state": [plugin["state"] for plugin in plugins],
+        "plugin": [plugin["name"] for plugin in plugins],
+        "called when": [
+            ", ".join(HOOKS.get(hook, hook) for hook in plugin["hooks"]) for plugin in plugins
+        ],
+        "calls": [f"{sum(stats['calls'] for stats in hook_stats):,}" for hook_stats in calls],
+        "99 % within": [
+            _time(max((stats["p99_us"] for stats in hook_stats), default=0)) for hook_stats in calls
+        ],
+        "faults": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
     }
-    chosen = chosen_of("plugin", columns, STATES, "plugins with what they cost")
-    one = next(one for one in found if one["name"] == chosen)
-    size = f"{one['size'] / 1024:,.0f} KiB"
-    with card(plain(chosen), f"version {one['version']} · {size}", key="plugin"):
-        _chosen(console, one)
+    chosen = chosen_of("plugin", columns, STATES, "plugins with their calls and latency")
+    plugin = next(plugin for plugin in plugins if plugin["name"] == chosen)
+    size = f"{plugin['size'] / 1024:,.0f} KiB"
+    with card(plain(chosen), f"version {plugin['version']} · {size}", key="plugin"):
+        _chosen(console, plugin)
 
 
-def _chosen(console: Console, one: Json) -> None:
-    """What a plugin costs and counts, and its switch."""
+def _chosen(console: Console, plugin: Json) -> None:
+    """Show a plugin's latency and custom metrics, and its on/off switch."""
     with st.container(horizontal=True, vertical_alignment="center"):
         if console.may("plugin:update"):
-            _switch(console, one)
+            _switch(console, plugin)
             with st.popover("New version", icon=":material/upload:"):
-                _upload(console, one["name"])
-        console.link("Settings and versions", "resources", id=f"plugin//{one['name']}")
-    if one["rests_until"]:
-        until = clock(one["rests_until"], console.zone)
-        st.warning(f"It failed too often, and is left alone until {until}.")
-    if one["fault"]:
-        at = clock(one["fault_at"], console.zone)
-        st.markdown(f":red[{plain(one['fault'])}]  \nthe last fault, {at}")
-    if one["calls"]:
+                _upload(console, plugin["name"])
+        console.link("Settings and versions", "resources", id=f"plugin//{plugin['name']}")
+    if plugin["rests_until"]:
+        until = clock(plugin["rests_until"], console.zone)
+        st.warning(f"The plugin failed too often, and is not called until {until}.")
+    if plugin["fault"]:
+        error_time = clock(plugin["fault_at"], console.zone)
+        st.markdown(f":red[{plain(plugin['fault'])}]  \nlatest error, at {error_time}")
+    if plugin["calls"]:
         table = pd.DataFrame(
-            [{"when": HOOKS.get(hook, hook), **cost} for hook, cost in one["calls"].items()]
+            [{"when": HOOKS.get(hook, hook), **cost} for hook, cost in plugin["calls"].items()]
         )
         order = ["when", *NUMBERS]
-        alt = "What each of its hooks costs in time"
+        alt = "The latency of each of the plugin's hooks"
         st.dataframe(table, hide_index=True, column_order=order, column_config=NUMBERS, alt=alt)
-        st.caption(f"Up to {one['memory'] / 2**20:.1f} MiB of memory, since the nodes started.")
+        st.caption(f"Peak memory use since the nodes started: {plugin['memory'] / 2**20:.1f} MiB.")
     else:
-        st.caption("It was not called since the nodes started.")
-    own = one["counts"] | one["gauges"]
-    for column, (name, value) in zip(st.columns(max(4, len(own))), own.items(), strict=False):
+        st.caption("The plugin has not been called since the nodes started.")
+    metrics = plugin["counts"] | plugin["gauges"]
+    for column, (name, value) in zip(
+        st.columns(max(4, len(metrics))), metrics.items(), strict=False
+    ):
         column.metric(plain(name.replace("_", " ")), f"{value:,g}")
 
 
-def _switch(console: Console, one: Json) -> None:
-    is_on, name = one["state"] != "off", one["name"]
-    key = f"plugin_{name}_{one['version']}"
+def _switch(console: Console, plugin: Json) -> None:
+    is_on, name = plugin["state"] != "off", plugin["name"]
+    key = f"plugin_{name}_{plugin['version']}"
 
     def switch() -> None:
-        said = {"enabled": not is_on}
+        patch = {"enabled": not is_on}
         console.carry_out(
             f"switch_{key}",
-            lambda key: console.client.patch_resource("plugins", name, said, idempotency_key=key),
+            lambda key: console.client.patch_resource("plugins", name, patch, idempotency_key=key),
             f"{name} is {'off' if is_on else 'on'}",
         )
 
     st.toggle("On", value=is_on, key=key, on_change=switch)
 
 
-def _upload(console: Console, known: str) -> None:
-    """Take a module, of a new plugin or as the next version of one."""
-    name = known or st.text_input("Name", key="plugin_name")
-    file = st.file_uploader("Module", type="wasm", key=f"module_{known}", max_upload_size=8)
-    if not st.button("Add", type="primary", key=f"add_{known}", disabled=not (name and file)):
+def _upload(console: Console, existing_name: str) -> None:
+    """Upload a WebAssembly module, as a new plugin or as a new version of an existing one."""
+    name = existing_name or st.text_input("Name", key="plugin_name")
+    file = st.file_uploader("Module", type="wasm", key=f"module_{existing_name}", max_upload_size=8)
+    if not st.button(
+        "Add", type="primary", key=f"add_{existing_name}", disabled=not (name and file)
+    ):
         return
     assert file is not None
 
     def add(key: str) -> Json:
-        found = console.client.send_plugin_module(file.getvalue())
-        return console.client.set_resource("plugins", name, {"module": found["module"]})
+        uploaded = console.client.send_plugin_module(file.getvalue())
+        return console.client.set_resource("plugins", name, {"module": uploaded["module"]})
 
-    with st.spinner("It is compiled, and sent to the nodes"):
+    with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")
     if saved is not None:
         console.go("plugins", plugin=name_of(saved))
 
 
 def _time(took_us: int) -> str:
-    """A short time, for people.
+    """Format a short duration in microseconds or milliseconds.
 
     >>> _time(0), _time(40), _time(2500)
     ('', '40 us', '2.5 ms')

@@ -1,4 +1,4 @@
-"""Regions: clusters that run the same jobs, where each job runs, and why there."""
+"""Console page for regions that share jobs: their state, and where each job runs and why."""
 
 from __future__ import annotations
 
@@ -55,109 +55,123 @@ def render(console: Console) -> None:
 
 @st.fragment(run_every=PACE, key="regions_live")
 def _live(console: Console) -> None:
-    """All that changes when a region is lost."""
+    """Show the region states and job placements, which change when a region is lost."""
     if regions := _regions(console):
         _jobs(console, regions)
 
 
 def _regions(console: Console) -> list[str]:
-    """How all are; their names."""
+    """Show the state of all regions, and return their names."""
     try:
-        found = console.client.region_states()
+        response = console.client.region_states()
     except Unreachable as error:
         unreachable(error)
         return []
-    except ApiError as error:  # no leader, and so nobody who hears of the others
+    except ApiError as error:  # there is no leader, so no node is in contact with the other regions
         show_error(error)
         return []
-    regions = found["regions"]
+    regions = response["regions"]
     for region in regions:  # without a majority, the regions cannot agree that one is away
         if region["state"] in ("active", "returned") and region.get("is_responding") is False:
             region["state"] = "silent"
     if not regions:
         _how_to_join()
         return []
-    _notices(console, found)
+    _notices(console, response)
     spec = world(regions)
     if spec:
-        told = ", ".join(f"{one['region']} is {one['state']}" for one in regions)
-        st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {told}")
+        summary = ", ".join(f"{region['region']} is {region['state']}" for region in regions)
+        st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {summary}")
     _table(console, regions)
-    return [one["region"] for one in regions]
+    return [region["region"] for region in regions]
 
 
 def _how_to_join() -> None:
     empty_state(
-        "This cluster shares its jobs with no other",
-        "Clusters in several regions can run the same jobs, each fire time in one of them. When a "
-        "region is lost, others take over its jobs within seconds.",
+        "This cluster does not share jobs with other regions",
+        "Clusters in several regions can share the same jobs, with each fire time "
+        "running in one of them. If a region is lost, the others take over its jobs "
+        "within seconds.",
         key="regions",
     )
-    with card("Join regions", "on each cluster, with names of your own", key="join"):
+    with card("Join regions", "run this on each cluster, using your own names", key="join"):
         st.code(JOIN, language="bash")
 
 
-def _notices(console: Console, found: Mapping[str, Any]) -> None:
-    """What is not as it should be, and what became of it."""
-    if not found["runs_jobs"]:
+def _notices(console: Console, response: Mapping[str, Any]) -> None:
+    """Show warnings about unavailable regions, and about jobs that no region can run."""
+    if not response["runs_jobs"]:
         st.error(
-            f"**{plain(found['region'])} runs no shared jobs now:** it hears of no majority of the "
-            "regions, so others may have taken over.",
+            f"**{plain(response['region'])} runs no shared jobs now:** it cannot reach a "
+            "majority of the regions, so others may have taken over.",
             icon=":material/link_off:",
         )
-    for one in found["regions"]:
-        if one["state"] in ("away", "silent", "returned") or one["elsewhere"] or one["why"]:
-            _notice(console, one)
-    if jobs := found["unplaced_jobs"]:
-        st.markdown(f":red-badge[nowhere] {counted(jobs, 'job')} may run in no region that is here")
+    for region in response["regions"]:
+        if (
+            region["state"] in ("away", "silent", "returned")
+            or region["elsewhere"]
+            or region["why"]
+        ):
+            _notice(console, region)
+    if jobs := response["unplaced_jobs"]:
+        st.markdown(
+            f":red-badge[nowhere] {counted(jobs, 'job')} cannot run in any available region"
+        )
 
 
-def _notice(console: Console, one: Mapping[str, Any]) -> None:
-    """What happened to a region, and the way to its jobs."""
-    badge, name = f":{STATES[one['state']]}-badge[{one['state']}]", one["region"]
+def _notice(console: Console, region: Mapping[str, Any]) -> None:
+    """Show what happened to a region, with a button that lists its jobs."""
+    badge, name = f":{STATES[region['state']]}-badge[{region['state']}]", region["region"]
     with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
-        st.markdown(f"{badge} **{plain(name)}** {_story(console, one)}", width="content")
-        if one["elsewhere"]:
+        st.markdown(f"{badge} **{plain(name)}** {_story(console, region)}", width="content")
+        if region["elsewhere"]:
             st.button("Its jobs", key=f"jobs_of_{name}", on_click=_look_for, args=(name,))
 
 
 def _look_for(owner: str) -> None:
-    """List all jobs of a region, wherever they run."""
+    """Filter the job list to all jobs that belong to a region, wherever they run."""
     st.session_state.update(regions_q="", regions_in=None, regions_of=owner)
 
 
-def _story(console: Console, one: Mapping[str, Any]) -> str:
-    """What happened to a region and its jobs."""
-    said = []
-    if one["state"] == "away":
-        heard = one["heard_at"]
-        said.append(f"was last heard {clock(heard, console.zone)}" if heard else "is not heard")
-    elif one["state"] == "silent":
-        said.append("is not responding, and the jobs that it ran have not been taken over")
-    elif one["state"] == "returned":
-        said.append("is back, and has all its jobs again within 5 minutes")
-    taken = [f"{plain(name)} runs {jobs:,}" for name, jobs in one["elsewhere"].items()]
-    if taken:
-        said.append(f"of its jobs, {' and '.join(taken)}")
-    if one["why"]:
-        said.append(plain(one["why"]))
-    return " · ".join(said)
+def _story(console: Console, region: Mapping[str, Any]) -> str:
+    """Describe what happened to a region and its jobs."""
+    parts = []
+    if region["state"] == "away":
+        last_seen = region["heard_at"]
+        parts.append(
+            f"last responded at {clock(last_seen, console.zone)}"
+            if last_seen
+            else ("is not responding")
+        )
+    elif region["state"] == "silent":
+        parts.append("is not responding, and the jobs that it ran have not been taken over")
+    elif region["state"] == "returned":
+        parts.append("is back, and will take back all its jobs within 5 minutes")
+    takeovers = [f"{plain(name)} runs {jobs:,}" for name, jobs in region["elsewhere"].items()]
+    if takeovers:
+        parts.append(f"of its jobs, {' and '.join(takeovers)}")
+    if region["why"]:
+        parts.append(plain(region["why"]))
+    return " · ".join(parts)
 
 
 def _table(console: Console, regions: Sequence[Mapping[str, Any]]) -> None:
-    own = {one["region"]: " (this one)" if one["is_own"] else "" for one in regions}
+    suffixes = {region["region"]: " (this one)" if region["is_own"] else "" for region in regions}
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in regions],
-            "region": [one["region"] + own[one["region"]] for one in regions],
-            "country": [one["country"] for one in regions],
-            "jobs": [one["jobs"] for one in regions],
-            "load": [None if one["load"] is None else one["load"] / 100 for one in regions],
-            "capacity": [one["capacity"] for one in regions],
-            "last heard": [
-                "–" if one["is_own"] else clock(one["heard_at"], console.zone) for one in regions
+            "state": [[region["state"]] for region in regions],
+            "region": [region["region"] + suffixes[region["region"]] for region in regions],
+            "country": [region["country"] for region in regions],
+            "jobs": [region["jobs"] for region in regions],
+            "load": [
+                None if region["load"] is None else region["load"] / 100 for region in regions
             ],
-            "not reached, because": [one["why"] for one in regions],
+            "capacity": [region["capacity"] for region in regions],
+            "last heard": [
+                "–" if region["is_own"] else clock(region["heard_at"], console.zone)
+                for region in regions
+            ],
+            "not reached, because": [region["why"] for region in regions],
         }
     )
     st.dataframe(
@@ -177,36 +191,39 @@ def _table(console: Console, regions: Sequence[Mapping[str, Any]]) -> None:
 
 
 def _jobs(console: Console, regions: Sequence[str]) -> None:
-    """Where each job runs, and why there."""
+    """Show the region in which each shared job runs, and why."""
     with card("Where jobs run", "and why there", key="placed"):
         filters = _filters(regions)
         key = f"regions_page_{hash(str(filters))}"
         page = st.session_state.get(key, 1)
-        found = console.client.placed_jobs(
+        response = console.client.placed_jobs(
             **filters, limit=PAGE_SIZE, offset=(page - 1) * PAGE_SIZE
         )
-        jobs, total = found["jobs"], found["total"]
+        jobs, total = response["jobs"], response["total"]
         if not total:
             st.caption(
-                "No job that regions share matches."
+                "No shared job matches these filters."
                 if any(filters.values())
-                else "Regions share no job yet: a placement says which they do."
+                else (
+                    "The regions do not share any jobs yet. Create a placement to choose "
+                    "which jobs they share."
+                )
             )
             return
         table = pd.DataFrame(
             {
-                "job": [one["job"] for one in jobs],
-                "on": [one["enabled"] for one in jobs],
-                "runs in": [", ".join(one["regions"]) or "nowhere" for one in jobs],
-                "why": [one["why"] for one in jobs],
-                "belongs to": [one["owner"] for one in jobs],
-                "placement": [one["placement"] for one in jobs],
+                "job": [job["job"] for job in jobs],
+                "on": [job["enabled"] for job in jobs],
+                "runs in": [", ".join(job["regions"]) or "nowhere" for job in jobs],
+                "why": [job["why"] for job in jobs],
+                "belongs to": [job["owner"] for job in jobs],
+                "placement": [job["placement"] for job in jobs],
             }
         )
         if not jobs:  # there are fewer pages than a moment ago
             del st.session_state[key]
             st.rerun()
-        ids = [one["job"] for one in jobs]
+        ids = [job["job"] for job in jobs]
         table_to_open(
             console,
             table,
@@ -221,9 +238,9 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
 
 
 def _filters(regions: Sequence[str]) -> dict[str, str]:
-    """What the list is asked for."""
+    """Show the filters of the shared job list, and return their values."""
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_regions"):
-        words = st.text_input(
+        query = st.text_input(
             "Job", key="regions_q", bind="query-params", placeholder="any", width=280
         )
         runs_in = st.selectbox(
@@ -245,4 +262,4 @@ def _filters(regions: Sequence[str]) -> dict[str, str]:
             placeholder="any",
             width=180,
         )
-    return {"q": words, "region": runs_in or "", "owner": owner or ""}
+    return {"q": query, "region": runs_in or "", "owner": owner or ""}

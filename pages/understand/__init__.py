@@ -1,1 +1,1 @@
-"""Pages of one section of the menu."""
+"""Console pages in the Understand section of the menu."""

@@ -1,4 +1,4 @@
-"""Anomalies: what is unusual about the runs of jobs, why, and what people made of it."""
+"""Console page for anomalies in the runs of jobs: their evidence, charts and triage."""
 
 from __future__ import annotations
 
@@ -29,15 +29,21 @@ SHOWN_AT_FIRST = ["open", "acknowledged"]
 PACE_S = 5.0
 CHOSEN, DETECTOR = "anomalies_finding", "detector"
 ACTIONS = {
-    "acknowledge": (":material/visibility:", "acknowledged", "Somebody knows of it."),
-    "mute": (":material/notifications_off:", "muted", "Out of the way until it ends."),
-    "resolve": (":material/check_circle:", "resolved", "Over, or its new level accepted."),
-    "reopen": (":material/undo:", "open", "Back among the open ones."),
+    "acknowledge": (":material/visibility:", "acknowledged", "Mark this anomaly as seen."),
+    "mute": (":material/notifications_off:", "muted", "Hide this anomaly until it ends."),
+    "resolve": (
+        ":material/check_circle:",
+        "resolved",
+        "Mark this anomaly as over, or accept the new level as normal.",
+    ),
+    "reopen": (":material/undo:", "open", "Mark this anomaly as open again."),
 }
 
 
 def render(console: Console) -> None:
-    with header("Anomalies", f"the leader looks at every job's runs · {console.times}"):
+    with header(
+        "Anomalies", f"unusual runs, detected automatically for every job · {console.times}"
+    ):
         pass
     identity = st.query_params.get("job", "")
     if identity:
@@ -61,26 +67,26 @@ def render(console: Console) -> None:
         latest = page["findings"][0]["id"]
     else:
         _nothing(console, states)
-    if chosen := st.query_params.get(CHOSEN, latest):  # shown even once its state is not listed
+    if chosen := st.query_params.get(CHOSEN, latest):  # still shown after its state is filtered out
         _look(console, chosen)
 
 
 def _nothing(console: Console, states: list[str]) -> None:
-    """Nothing to show; and that there is more, where only the states hide it."""
+    """Show the empty state, mentioning any anomalies that the state filter hides."""
     hidden = console.client.findings(limit=1)["total"] if states else 0
     if not hidden:
         empty_state(
             "Nothing unusual found so far",
-            "A job is judged once it has run some twenty times; a history that was just loaded is "
-            "judged within minutes. What is found appears here by itself.",
+            "A job is analysed once it has about twenty runs, and newly imported history "
+            "within minutes. Anomalies appear here automatically.",
             key="anomalies",
         )
         _await_findings(console)
         return
     empty_state(
-        f"Nothing that is {' or '.join(states)}",
-        f"{counted(hidden, 'finding')} in other states: what was usual again for twenty runs is "
-        "resolved by itself.",
+        f"No {' or '.join(states)} anomalies",
+        f"The filter hides {counted(hidden, 'result')} in other states. An anomaly is "
+        "resolved automatically after twenty normal runs.",
         key="anomalies",
     )
     st.button("Show all", icon=":material/filter_alt_off:", on_click=_show_all_states)
@@ -88,7 +94,7 @@ def _nothing(console: Console, states: list[str]) -> None:
 
 @st.fragment(key="findings_awaited")
 def _await_findings(console: Console) -> None:
-    """Draw the page again once something was found."""
+    """Redraw the page when the first anomaly is detected."""
     redraw_on_changes("findings_changes", pace_s=PACE_S, filters={"kind": "finding"})
     if console.client.findings(limit=1)["total"]:
         st.rerun()
@@ -98,26 +104,26 @@ def _show_all_states() -> None:
     st.session_state["anomalies_state"] = STATES
 
 
-def _list(console: Console, found: list[dict[str, Any]], total: int) -> None:
+def _list(console: Console, anomalies: list[dict[str, Any]], total: int) -> None:
     table = pd.DataFrame(
         {
-            "state": [[one["state"]] for one in found],
-            "job": [one["job_name"] for one in found],
-            "evidence": [one["evidence"] for one in found],
-            "what": [one["title"] for one in found],
-            "runs": [one["runs"] for one in found],
-            "latest": [console.time_of(one, one["last_at"]) for one in found],
-            "namespace": [one["namespace"] for one in found],
+            "state": [[anomaly["state"]] for anomaly in anomalies],
+            "job": [anomaly["job_name"] for anomaly in anomalies],
+            "evidence": [anomaly["evidence"] for anomaly in anomalies],
+            "what": [anomaly["title"] for anomaly in anomalies],
+            "runs": [anomaly["runs"] for anomaly in anomalies],
+            "latest": [console.time_of(anomaly, anomaly["last_at"]) for anomaly in anomalies],
+            "namespace": [anomaly["namespace"] for anomaly in anomalies],
         }
     )
-    identities = [one["id"] for one in found]
+    identities = [anomaly["id"] for anomaly in anomalies]
     with card("Findings", f"{total} · choose one to see its chart", key="findings"):
         st.dataframe(
             table,
             **choosing(CHOSEN, identities, f"findings_{hash(''.join(identities))}", DETECTOR),
             hide_index=True,
             row_height=36,
-            alt=f"{counted(len(found), 'finding')} of {total:,}, the latest first",
+            alt=f"{len(anomalies):,} of {total:,} anomalies, the latest first",
             column_config={
                 "state": st.column_config.MultiselectColumn(options=STATES, color=COLORS),
                 "evidence": st.column_config.TextColumn(width=470),
@@ -126,14 +132,14 @@ def _list(console: Console, found: list[dict[str, Any]], total: int) -> None:
 
 
 def _linked(console: Console, identity: str) -> None:
-    """One finding by its id: what a link leads to."""
+    """Show the single anomaly whose id is in the page's URL."""
     if st.button("All findings", icon=":material/arrow_back:"):
         console.go("anomalies")
     _look(console, identity)
 
 
 def _look(console: Console, identity: str) -> None:
-    """A finding, and the runs that it is about."""
+    """Show an anomaly, with a chart of the affected runs and its comments."""
     try:
         finding = console.client.finding(identity)
     except ApiError as error:
@@ -145,7 +151,10 @@ def _look(console: Console, identity: str) -> None:
 
 
 def _drawn_by(finding: dict[str, Any]) -> str:
-    """The detector whose chart shows it: what several jobs share is drawn for the first."""
+    """Return the detector whose chart shows an anomaly.
+
+    An anomaly that several jobs share is charted for the first of them.
+    """
     found_by = str(finding["detector"])
     return {"shared_failure": "failure_spike", "shared_gap": "cadence"}.get(found_by, found_by)
 
@@ -154,10 +163,10 @@ def _finding(console: Console, finding: dict[str, Any]) -> None:
     name = f"{plain(finding['job_name'])}: {finding['title'].lower()}"
     with card(name, finding["explanation"], key="finding"):
         st.markdown(plain(finding["evidence"]))
-        said = f"{finding['state']} by {finding['by']}" if finding["by"] else finding["state"]
-        why = f" · {finding['note']}" if finding["note"] else ""
+        state_text = f"{finding['state']} by {finding['by']}" if finding["by"] else finding["state"]
+        note_text = f" · {finding['note']}" if finding["note"] else ""
         first, last = (console.time_of(finding, finding[name]) for name in ("first_at", "last_at"))
-        st.caption(plain(f"{first} to {last} · {said}{why}"))
+        st.caption(plain(f"{first} to {last} · {state_text}{note_text}"))
         with st.container(horizontal=True, vertical_alignment="bottom"):
             note = st.text_input("Note", key=f"note_{finding['id']}", placeholder="Why", width=320)
             for action, (icon, state, effect) in ACTIONS.items():
@@ -206,16 +215,18 @@ def _job(console: Console, identity: str) -> None:
 
 
 def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
-    """A job's runs with the band, by the detector of the address, else by the usual one."""
+    """Chart a job's runs and expected range, using the URL's detector or else `usual`."""
     try:
         data = console.client.anomalies(job_id, st.query_params.get(DETECTOR) or usual)
     except ApiError as error:
         show_error(error)
         return
     _choose_detector(data)
-    words = next(one for one in data["detectors"] if one["name"] == data["detector"])
-    said = f"{words['explanation']} · {console.times_of(data)}"
-    with card(words["title"], said, key="judged"):
+    detector = next(
+        candidate for candidate in data["detectors"] if candidate["name"] == data["detector"]
+    )
+    caption = f"{detector['explanation']} · {console.times_of(data)}"
+    with card(detector["title"], caption, key="judged"):
         if not data["enough"]:
             st.caption(
                 f"Not enough data: it needs {data['least']} runs, there are {len(data['runs'])}."
@@ -228,27 +239,30 @@ def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
             figures.judged(data, zone),
             partial(_runs, data, zone),
             key=f"judged_{job_id}_{data['detector']}",
-            alt=descriptions.judged(data, words["title"], zone),
+            alt=descriptions.judged(data, detector["title"], zone),
         )
-        st.caption("Grey is the usual band, red what left it, a dashed line a new version.")
+        st.caption(
+            "The grey band is the expected range, red marks runs outside it, and a dashed "
+            "line marks a new job version."
+        )
     _back_tests(data)
 
 
 def _runs(data: dict[str, Any], zone: str, ids: list[str]) -> pd.DataFrame:
-    """Chosen runs as a table."""
-    known = {run["execution_id"]: run for run in data["runs"]}
+    """Return a table of the runs that were selected in the chart."""
+    by_id = {run["execution_id"]: run for run in data["runs"]}
     return pd.DataFrame(
         {
-            "scheduled": [clock(known[one]["scheduled_time"], zone) for one in ids],
-            data["unit"]: [known[one]["value"] for one in ids],
-            "unusual": [bool(known[one]["flagged"]) for one in ids],
+            "scheduled": [clock(by_id[run_id]["scheduled_time"], zone) for run_id in ids],
+            data["unit"]: [by_id[run_id]["value"] for run_id in ids],
+            "unusual": [bool(by_id[run_id]["flagged"]) for run_id in ids],
         }
     )
 
 
 def _choose_detector(data: dict[str, Any]) -> None:
-    """The detectors to choose from; the choice is kept by the address."""
-    titles = {one["name"]: one["title"] for one in data["detectors"]}
+    """Show the detector selector, whose value is stored in the URL."""
+    titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
     key = f"detector_{data['job_id']}"
     st.session_state[key] = data["detector"]
     st.selectbox(
@@ -270,13 +284,16 @@ def _badge(verdict: dict[str, Any]) -> str:
 def _back_tests(data: dict[str, Any]) -> None:
     with card(
         "How the detector was chosen",
-        "faults are planted into this job's own past and looked for",
+        "each detector is tested on synthetic anomalies injected into this job's history",
         key="back_tests",
     ):
         if not data["back_tests"]:
-            st.caption("Not enough runs to tell; the one with the fewest assumptions is used.")
+            st.caption(
+                "There are too few runs to compare detectors, so the one with the fewest "
+                "assumptions is used."
+            )
             return
-        titles = {one["name"]: one["title"] for one in data["detectors"]}
+        titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
         table = pd.DataFrame(
             {
                 "detector": [titles[test["detector"]] for test in data["back_tests"]],
@@ -284,5 +301,5 @@ def _back_tests(data: dict[str, Any]) -> None:
                 "false alarms": [percent(test["false_alarms"]) for test in data["back_tests"]],
             }
         )
-        told = f"How well {counted(len(table), 'detector')} found planted faults"
-        st.dataframe(table, hide_index=True, key="back_tests_table", alt=told)
+        alt_text = f"How well {counted(len(table), 'detector')} found the synthetic anomalies"
+        st.dataframe(table, hide_index=True, key="back_tests_table", alt=alt_text)

@@ -1,4 +1,4 @@
-"""Capacity: how many workers the next day needs, what runs then, and whether the plan pays."""
+"""Console page for capacity planning: the workers needed for the next day, and a backtest."""
 
 from __future__ import annotations
 
@@ -31,63 +31,72 @@ PLAYED: Final = "capacity_played"
 
 def render(console: Console) -> None:
     with header(
-        "Capacity", f"workers for what is due, and for how long that takes · {console.times}"
+        "Capacity",
+        f"the workers needed for upcoming runs, based on their durations · {console.times}",
     ):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New scaler", "resources", kind="Scalers")
     scaler = _scaler(console)
-    found = console.client.capacity_plan(scaler=scaler)
-    _plan(console, found)
-    _hours(console, found["hours"])
+    plan = console.client.capacity_plan(scaler=scaler)
+    _plan(console, plan)
+    _hours(console, plan["hours"])
     _past(console, scaler)
 
 
 def _scaler(console: Console) -> str | None:
-    """The scaler that is chosen; none where all jobs share one worker each."""
-    found = console.client.scaler_states() if console.may("scaler:read") else []
-    if not found:
-        st.caption("For all jobs, with a worker for each run. A scaler says what yours are like.")
+    """Return the selected autoscaler, or None to plan all jobs with one worker per run."""
+    autoscalers = console.client.scaler_states() if console.may("scaler:read") else []
+    if not autoscalers:
+        st.caption(
+            "This plan covers all jobs and assumes one worker per run. Create an autoscaler "
+            "to describe your own workers."
+        )
         return None
     columns = {
-        "state": [one["state"] for one in found],
-        "scaler": [one["scaler"] for one in found],
-        "strategy": [one["strategy"].replace("_", " ") for one in found],
-        "workers": [one["workers"] for one in found],
-        "planned": [one["planned"] for one in found],
-        "needed by open runs": [one["needed"] for one in found],
-        "why": [one["fault"] for one in found],
+        "state": [status["state"] for status in autoscalers],
+        "scaler": [status["scaler"] for status in autoscalers],
+        "strategy": [status["strategy"].replace("_", " ") for status in autoscalers],
+        "workers": [status["workers"] for status in autoscalers],
+        "planned": [status["planned"] for status in autoscalers],
+        "needed by open runs": [status["needed"] for status in autoscalers],
+        "why": [status["fault"] for status in autoscalers],
     }
-    return chosen_of("scaler", columns, STATES, "scalers with the workers that they ask for")
+    return chosen_of(
+        "scaler", columns, STATES, "autoscalers with the worker counts that they request"
+    )
 
 
-def _plan(console: Console, found: dict[str, Any]) -> None:
-    said = f"{counted(found['runs'], 'run')} of {counted(found['jobs'], 'job')}"
-    with card("Workers of the next day", said, key="capacity_plan"):
+def _plan(console: Console, plan: dict[str, Any]) -> None:
+    caption = f"{counted(plan['runs'], 'run')} of {counted(plan['jobs'], 'job')}"
+    with card("Workers of the next day", caption, key="capacity_plan"):
         with st.container(horizontal=True):
-            st.metric("Worker-hours", f"{found['worker_hours']:,.1f}")
-            st.metric("Most at once", f"{found['most']:,}")
-            if found["cost"] is not None:
-                st.metric("Cost", f"{found['cost']:,.2f}")
+            st.metric("Worker-hours", f"{plan['worker_hours']:,.1f}")
+            st.metric("Most at once", f"{plan['most']:,}")
+            if plan["cost"] is not None:
+                st.metric("Cost", f"{plan['cost']:,.2f}")
         explore(
-            figures.workers(found["points"], console.zone),
+            figures.workers(plan["points"], console.zone),
             key="capacity_chart",
-            alt=descriptions.workers(found["points"], console.zone),
+            alt=descriptions.workers(plan["points"], console.zone),
         )
-        if found["unlearned"]:
-            young = counted(found["unlearned"], "job")
-            st.caption(f"{young} never ran; they are taken to last as long as others.")
+        if plan["unlearned"]:
+            young = counted(plan["unlearned"], "job")
+            st.caption(
+                f"For {young} without past runs, the plan assumes the same duration as for "
+                "other jobs."
+            )
 
 
 def _hours(console: Console, hours: list[dict[str, Any]]) -> None:
-    with card("What runs then", "by the hour, the most work first", key="capacity_hours"):
+    with card("What runs then", "by hour, with the busiest jobs first", key="capacity_hours"):
         st.dataframe(
             pd.DataFrame(
                 {
-                    "from": [clock(one["at"], console.zone) for one in hours],
-                    "workers": [one["workers"] for one in hours],
-                    "runs": [one["runs"] for one in hours],
-                    "most work": [_names(one["jobs"]) for one in hours],
+                    "from": [clock(hour["at"], console.zone) for hour in hours],
+                    "workers": [hour["workers"] for hour in hours],
+                    "runs": [hour["runs"] for hour in hours],
+                    "most work": [_names(hour["jobs"]) for hour in hours],
                 }
             ),
             hide_index=True,
@@ -99,35 +108,38 @@ def _hours(console: Console, hours: list[dict[str, Any]]) -> None:
 
 def _names(jobs: list[dict[str, Any]]) -> str:
     return ", ".join(
-        f"{one['job_name']} ({one['busy_minutes']:,.0f} min)" for one in jobs[:NAMES_SHOWN]
+        f"{job['job_name']} ({job['busy_minutes']:,.0f} min)" for job in jobs[:NAMES_SHOWN]
     )
 
 
 def _past(console: Console, scaler: str | None) -> None:
-    with card("Would it have paid?", "the last seven days, played through", key="capacity_past"):
+    with card("Would it have paid?", "a simulation of the last seven days", key="capacity_past"):
         if st.button("Play them through", icon=":material/replay:", key="capacity_play"):
-            with st.spinner("Playing the runs of seven days"):
+            with st.spinner("Simulating the runs of the last seven days"):
                 played = console.client.capacity_backtest(scaler=scaler)
             st.session_state[PLAYED] = scaler, played
-        kept, found = st.session_state.get(PLAYED, (scaler, None))
-        if found is None or kept != scaler:
-            st.caption("By the plan, and by the usual rule, which follows what runs and waits.")
+        tested_scaler, backtest = st.session_state.get(PLAYED, (scaler, None))
+        if backtest is None or tested_scaler != scaler:
+            st.caption(
+                "Compare this plan with reactive scaling, which follows the number of "
+                "running and waiting runs."
+            )
             return
-        st.markdown(plain(f"{found['why'][0].upper()}{found['why'][1:]}."))
-        if found["planned"]:
+        st.markdown(plain(f"{backtest['why'][0].upper()}{backtest['why'][1:]}."))
+        if backtest["planned"]:
             st.dataframe(
                 pd.DataFrame(
-                    [_result(found["planned"]), _result(found["reactive"])],
+                    [_result(backtest["planned"]), _result(backtest["reactive"])],
                     index=["by the plan", "by what runs and waits"],
                 ),
-                alt="What came of both rules",
+                alt="The results of planned and reactive scaling",
             )
 
 
-def _result(one: dict[str, Any]) -> dict[str, str]:
+def _result(outcome: dict[str, Any]) -> dict[str, str]:
     return {
-        "worker-hours": f"{one['worker_hours']:,.1f}",
-        "mean wait": f"{one['wait_mean_s']:,.1f} s",
-        "late runs": percent(one["late"]),
-        "changes": f"{one['changes']:,}",
+        "worker-hours": f"{outcome['worker_hours']:,.1f}",
+        "mean wait": f"{outcome['wait_mean_s']:,.1f} s",
+        "late runs": percent(outcome["late"]),
+        "changes": f"{outcome['changes']:,}",
     }

@@ -1,4 +1,4 @@
-"""Costs: what runs cost, on which days and for whom, and why that is more than before."""
+"""Console page for the cost of runs by day and by group, and the reasons for changes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ STATES: Final[dict[str, Any]] = {
 
 
 def render(console: Console) -> None:
-    with header("Costs", f"days of {console.zone}"):
+    with header("Costs", f"days are in {console.zone}"):
         chosen = st.segmented_control(
             "Period",
             [*PERIODS],
@@ -55,34 +55,36 @@ def render(console: Console) -> None:
         )
         console.link("New rate", "resources", kind="Rates")
     span = {"period": PERIODS[chosen], "timezone": console.zone}
-    found = console.client.cost_summary(**span)
-    if not found["total_cost"] and found["unpriced_jobs"]:
-        _first_rate(console, found)
+    summary = console.client.cost_summary(**span)
+    if not summary["total_cost"] and summary["unpriced_jobs"]:
+        _first_rate(console, summary)
         return
-    _totals(found)
-    _why(console, span, found)
-    if found["trend"]["days"]:
-        _days(found)
+    _totals(summary)
+    _why(console, span, summary)
+    if summary["trend"]["days"]:
+        _days(summary)
     _groups(console, span)
     if console.may("budget:read"):
         _budgets(console)
     _savings(console)
     if console.may("rate:read"):
         compare_bill(console)
-    if found["unpriced_jobs"]:
-        runs = counted(found["unpriced_executions"], "run")
-        jobs = counted(found["unpriced_jobs"], "job")
-        st.caption(f":material/info: {runs} of {jobs} have no price: no rate covers them.")
+    if summary["unpriced_jobs"]:
+        runs = counted(summary["unpriced_executions"], "run")
+        jobs = counted(summary["unpriced_jobs"], "job")
+        st.caption(
+            f":material/info: {runs} of {jobs} have no cost, because no price applies to them."
+        )
 
 
-def _first_rate(console: Console, found: dict[str, Any]) -> None:
-    """Where nothing has a price: on what do jobs run?"""
+def _first_rate(console: Console, summary: dict[str, Any]) -> None:
+    """Ask which service the jobs run on, in order to create the first price."""
     empty_state(
-        "Nobody has said yet what a run costs",
-        f"{counted(found['unpriced_executions'], 'run')} wait for a price.",
+        "No prices are set yet",
+        f"Set a price to see the cost of {counted(summary['unpriced_executions'], 'run')}.",
         key="costs",
     )
-    services = {one["title"]: one["name"] for one in console.client.prices()}
+    services = {price["title"]: price["name"] for price in console.client.prices()}
     with card("What do your jobs run on?", "published prices, without free tiers", key="rate"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             title = st.selectbox("Service", [*services])
@@ -93,33 +95,35 @@ def _first_rate(console: Console, found: dict[str, Any]) -> None:
             saved = console.carry_out(
                 "first_rate",
                 lambda key: console.client.save_resource("rates", document, idempotency_key=key),
-                "Runs have a price",
+                "Prices saved",
             )
             if saved is not None:
                 st.rerun()
-        st.caption("Other prices, and those of some jobs alone, are rates under Resources.")
+        st.caption(
+            "To set other prices, or prices for particular jobs, create a `rate` under Resources."
+        )
 
 
-def _totals(found: dict[str, Any]) -> None:
-    trend, parts = found["trend"], found["breakdown"]
-    beside = f"as much of {trend['previous_period']}"
+def _totals(summary: dict[str, Any]) -> None:
+    trend, parts = summary["trend"], summary["breakdown"]
+    beside = f"the same part of {trend['previous_period']}"
     with st.container(horizontal=True):
         st.metric(
-            found["period"],
-            dollars(found["total_cost"]),
+            summary["period"],
+            dollars(summary["total_cost"]),
             dollars(trend["change"], signed=True),
             delta_color="inverse" if trend["change"] else "off",
             help=f"Beside {beside}",
             border=True,
         )
-        st.metric("Runs", f"{found['execution_count']:,}", border=True)
+        st.metric("Runs", f"{summary['execution_count']:,}", border=True)
         st.metric("Retries", dollars(parts["retries"]), border=True)
         if parts["idle"]:
             st.metric("Machines without work", dollars(parts["idle"]), border=True)
 
 
-def _why(console: Console, span: dict[str, str], found: dict[str, Any]) -> None:
-    change, name = found["trend"]["change"], span["period"]
+def _why(console: Console, span: dict[str, str], summary: dict[str, Any]) -> None:
+    change, name = summary["trend"]["change"], span["period"]
     if not change:
         return
     is_open = st.toggle(
@@ -129,38 +133,40 @@ def _why(console: Console, span: dict[str, str], found: dict[str, Any]) -> None:
     )
     if not is_open:
         return
-    said = console.client.cost_reasons(**span)
+    causes = console.client.cost_reasons(**span)
     caption = (
-        f"{dollars(said['total_cost'])} instead of {dollars(said['previous_cost'])} in as much of "
-        f"{said['previous_period']}"
+        f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
+        f"in the same part of {causes['previous_period']}"
     )
-    with card(plain(dollars(said["change"], signed=True)), plain(caption), key="why"):
-        for one in said["reasons"]:
+    with card(plain(dollars(causes["change"], signed=True)), plain(caption), key="why"):
+        for reason in causes["reasons"]:
             with st.container(horizontal=True, vertical_alignment="center"):
-                amount = plain(dollars(one["change"], signed=True))
-                if one["job_id"]:
+                amount = plain(dollars(reason["change"], signed=True))
+                if reason["job_id"]:
                     st.markdown(f"**{amount}**", width="content")
-                    console.link(plain(_name(one)), "job", id=one["job_id"])
-                    st.markdown(plain(one["words"]))
+                    console.link(plain(_name(reason)), "job", id=reason["job_id"])
+                    st.markdown(plain(reason["words"]))
                 else:
-                    st.markdown(f"**{amount}** &nbsp; {plain(_name(one))}: {plain(one['words'])}")
-        if others := said["others"]["count"]:
-            rest = dollars(said["others"]["change"], signed=True)
-            st.caption(plain(f"{rest} by {others:,} others"))
+                    st.markdown(
+                        f"**{amount}** &nbsp; {plain(_name(reason))}: {plain(reason['words'])}"
+                    )
+        if other_count := causes["others"]["count"]:
+            other_change = dollars(causes["others"]["change"], signed=True)
+            st.caption(plain(f"{other_change} from {other_count:,} others"))
 
 
-def _name(one: dict[str, Any]) -> str:
-    return f"{one['namespace']}/{one['job_name']}" if one["namespace"] else one["job_name"]
+def _name(entry: dict[str, Any]) -> str:
+    return f"{entry['namespace']}/{entry['job_name']}" if entry["namespace"] else entry["job_name"]
 
 
-def _days(found: dict[str, Any]) -> None:
-    days = found["trend"]["days"]
+def _days(summary: dict[str, Any]) -> None:
+    days = summary["trend"]["days"]
     chart = {
         "title": "Cost by day",
         "shape": "bars",
         "unit": "number",
-        "labels": [one["date"] for one in days],
-        "series": {"dollars": [one["cost"] for one in days]},
+        "labels": [day["date"] for day in days],
+        "series": {"dollars": [day["cost"] for day in days]},
         "tones": ["calm"],
     }
     with card("By day", "dollars", key="cost_days"):
@@ -168,7 +174,7 @@ def _days(found: dict[str, Any]) -> None:
 
 
 def _groups(console: Console, span: dict[str, str]) -> None:
-    with card("By whom", "together they are the whole", key="cost_groups"):
+    with card("By whom", "the groups add up to the total cost", key="cost_groups"):
         group = st.segmented_control(
             "Group",
             [*GROUPS],
@@ -178,21 +184,21 @@ def _groups(console: Console, span: dict[str, str]) -> None:
             key="cost_group",
             bind="query-params",
         )
-        found = console.client.chargeback(GROUPS[group], **span)
-        entries = found["entries"][:SHOWN_MAX]
+        chargeback = console.client.chargeback(GROUPS[group], **span)
+        entries = chargeback["entries"][:SHOWN_MAX]
         table = pd.DataFrame(
             {
-                group.lower(): [one["name"] for one in entries],
-                "cost": [dollars(one["cost"]) for one in entries],
-                "share": [one["percentage"] for one in entries],
-                "runs": [one["execution_count"] for one in entries],
-                "retries": [dollars(one["breakdown"].get("retries", 0)) for one in entries],
+                group.lower(): [entry["name"] for entry in entries],
+                "cost": [dollars(entry["cost"]) for entry in entries],
+                "share": [entry["percentage"] for entry in entries],
+                "runs": [entry["execution_count"] for entry in entries],
+                "retries": [dollars(entry["breakdown"].get("retries", 0)) for entry in entries],
             }
         )
         st.dataframe(
             table,
             hide_index=True,
-            alt=f"{len(entries)} groups with what each cost",
+            alt=f"{len(entries)} groups with the cost of each",
             column_config={
                 "share": st.column_config.ProgressColumn(
                     format="%.1f %%", min_value=0, max_value=100
@@ -202,11 +208,13 @@ def _groups(console: Console, span: dict[str, str]) -> None:
 
 
 def _budgets(console: Console) -> None:
-    with card("Budgets", "the known fires to come, at what runs cost until now", key="budgets"):
-        for one in console.client.budget_states():
+    with card(
+        "Budgets", "projected from upcoming fire times and the cost of runs so far", key="budgets"
+    ):
+        for budget in console.client.budget_states():
             with st.container(horizontal=True, vertical_alignment="center"):
-                st.badge(one["state"], color=STATES[one["state"]])
-                st.markdown(f"**{plain(one['name'])}** &nbsp; {plain(one['words'])}")
+                st.badge(budget["state"], color=STATES[budget["state"]])
+                st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
         console.link("New budget", "resources", kind="Budgets")
 
 
@@ -214,11 +222,13 @@ def _savings(console: Console) -> None:
     with card("What would save how much", "in the last 28 days", key="savings"):
         if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
             return
-        found = console.client.savings()
-        if not found:
-            st.caption("Nothing that also held on a later part of the past.")
-        for one in found:
+        savings = console.client.savings()
+        if not savings:
+            st.caption("No savings were found that also held up when tested on later runs.")
+        for saving in savings:
             with st.container(horizontal=True, vertical_alignment="center"):
-                st.markdown(f"**{plain(dollars(one['saves']))}** &nbsp; {plain(one['words'])}")
-                console.link(plain(f"See {_name(one)}"), "job", id=one["job_id"])
-            st.caption(plain(one["tested"]))
+                st.markdown(
+                    f"**{plain(dollars(saving['saves']))}** &nbsp; {plain(saving['words'])}"
+                )
+                console.link(plain(f"See {_name(saving)}"), "job", id=saving["job_id"])
+            st.caption(plain(saving["tested"]))

@@ -1,4 +1,4 @@
-"""Manual: how to do things, and what holds."""
+"""Console page that displays the manual."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from app.console.widgets.layout import header
 PAGE = Page("Manual", ":material/menu_book:", 99, "Understand", hidden=True)
 FIRST: Final = "tutorial/first-job"
 _PICTURE: Final = re.compile(r"^!\[[^\]]*\]\([^)]*\)$", re.MULTILINE)
-"""Pictures are not shipped."""
+"""Matches the manual's images, which are removed because they are not shipped."""
 _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 
 
@@ -28,20 +28,20 @@ def render(console: Console) -> None:
 
 
 def linked(text: str, name: str) -> str:
-    """A page whose links lead to pages of the console; where they cannot, their words are left.
+    """Point a manual page's links at the console. Links that cannot work become plain text.
 
     >>> linked("[there](../how-to/install.md#disk), [why](../adr/0001.md)", "tutorial/first-job")
     '[there](manual?topic=how-to/install), why'
     """
 
     def to_page(link: re.Match[str]) -> str:
-        words, file, part = link.groups()
+        label, file, part = link.groups()
         if not file:
-            return f"[{words}]({part})"
+            return f"[{label}]({part})"
         path = posixpath.normpath(posixpath.join(posixpath.dirname(name), file))
-        room, _, page = path.partition("/")
-        is_shipped = room in ("tutorial", "how-to", "explanation", "reference")
+        section, _, page = path.partition("/")
+        is_shipped = section in ("tutorial", "how-to", "explanation", "reference")
         is_page = is_shipped and page.endswith(".md")
-        return f"[{words}](manual?topic={path.removesuffix('.md')})" if is_page else words
+        return f"[{label}](manual?topic={path.removesuffix('.md')})" if is_page else label
 
     return _LINK.sub(to_page, _PICTURE.sub("", text))

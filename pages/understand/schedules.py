@@ -1,4 +1,4 @@
-"""Smart schedules: better hours for a job, and crowded minutes spread out; applied, and undone."""
+"""Console page that suggests better hours for a job, and spreads out crowded minutes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PAGE = Page("Smart schedules", ":material/schedule:", 1, "Understand")
 VIEWS = ["One job", "Crowded minutes"]
 JOBS_MAX = 1000
 APPLIED = "advice: "
-"""How the comment of a version begins that followed the advice."""
+"""The prefix of the comment on a job version that applied a recommendation."""
 
 
 def render(console: Console) -> None:
@@ -42,71 +42,73 @@ def render(console: Console) -> None:
 
 
 def _chosen(jobs: list[dict[str, Any]]) -> str:
-    """The job of the deep link, or the one picked; an unknown one is told by the node."""
+    """Return the job from the URL or the selector. The node reports an unknown job."""
     linked = st.query_params.get("job", "")
     names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in jobs}
-    found = next((one for one, name in names.items() if linked in (one, name)), None)
-    if linked and found is None:
+    linked_id = next((job_id for job_id, name in names.items() if linked in (job_id, name)), None)
+    if linked and linked_id is None:
         return linked
     ids = list(names)
     picked: str = st.selectbox(
         "Job",
         ids,
-        ids.index(found) if found else 0,
-        format_func=lambda one: names[one],
-        key=f"schedules_job_{found}",
+        ids.index(linked_id) if linked_id else 0,
+        format_func=lambda job_id: names[job_id],
+        key=f"schedules_job_{linked_id}",
         width=420,
     )
-    if picked != found:
+    if picked != linked_id:
         st.query_params["job"] = picked
     return picked
 
 
 def _one(console: Console, ref: str) -> None:
     try:
-        found = console.client.recommendations(ref)
+        advice = console.client.recommendations(ref)
     except ApiError as error:
         show_error(error)
         return
-    _undo(console, found["job_id"])
-    if not found["enough"]:
-        empty_state("Not enough data", plain(found["why"]), key="no_data")
+    _undo(console, advice["job_id"])
+    if not advice["enough"]:
+        empty_state("Not enough data", plain(advice["why"]), key="no_data")
     left, right = st.columns([2, 1])
     with left:
-        if found["optimal_time_slots"]:
-            _slots(found)
-        if found["suggested_schedule"]:
-            _what_if(console.client.preview_recommendations(found["job_id"]), found["timezone"])
+        if advice["optimal_time_slots"]:
+            _slots(advice)
+        if advice["suggested_schedule"]:
+            _what_if(console.client.preview_recommendations(advice["job_id"]), advice["timezone"])
     with right:
-        if found["enough"]:
-            _suggestion(console, found)
-            _insights(found)
-            _retries(console, found)
+        if advice["enough"]:
+            _suggestion(console, advice)
+            _insights(advice)
+            _retries(console, advice)
 
 
-def _slots(found: dict[str, Any]) -> None:
-    best = found["optimal_time_slots"][0]
-    words = f"hours in {found['timezone']} · the higher, the better"
-    with card("How the job fares by hour of the day", words, key="slots"):
-        explore(figures.slots(found), key=f"slots_{found['job_id']}", alt=descriptions.slots(found))
+def _slots(advice: dict[str, Any]) -> None:
+    best = advice["optimal_time_slots"][0]
+    caption = f"hours in {advice['timezone']} · the higher, the better"
+    with card("How the job fares by hour of the day", caption, key="slots"):
+        explore(
+            figures.slots(advice), key=f"slots_{advice['job_id']}", alt=descriptions.slots(advice)
+        )
         st.caption(
-            f"{best['hour']:02}:00 scores best: {percent(best['success_rate'])} succeeded, a run "
-            f"takes {milliseconds(best['duration_ms'])} and starts "
+            f"{best['hour']:02}:00 scores best: {percent(best['success_rate'])} of runs "
+            f"succeeded, and a run takes {milliseconds(best['duration_ms'])} and starts "
             f"{milliseconds(best['lateness_ms'])} late."
         )
 
 
-def _suggestion(console: Console, found: dict[str, Any]) -> None:
+def _suggestion(console: Console, advice: dict[str, Any]) -> None:
     with card("Schedule", key="suggestion"):
-        st.markdown(f"Today &nbsp; `{found['schedule']}`")
-        suggested = found["suggested_schedule"]
+        st.markdown(f"Today &nbsp; `{advice['schedule']}`")
+        suggested = advice["suggested_schedule"]
         st.markdown(f"Suggested &nbsp; `{suggested}`" if suggested else "No change is suggested")
-        st.caption(plain(_sentence(found["why"])))
-        _verdict(found["backtest"])
+        st.caption(plain(_sentence(advice["why"])))
+        _verdict(advice["backtest"])
         if not suggested:
             return
         times = {
-            name: [clock(fire["utc"], found["timezone"]) for fire in found[key]]
+            name: [clock(fire["utc"], advice["timezone"]) for fire in advice[key]]
             for name, key in (("next today", "next_today"), ("next suggested", "next_suggested"))
         }
         st.dataframe(
@@ -115,13 +117,14 @@ def _suggestion(console: Console, found: dict[str, Any]) -> None:
             key="schedules_next",
             row_height=30,
             height=190,
-            alt="The next fire times by today's schedule and by the suggested one",
+            alt="The next fire times under the current schedule and under the suggested one",
         )
         confirmed(
             "Apply",
-            f"{found['job_id']}_schedule",
-            f"A new version of the job will run by `{suggested}`. It can be undone.",
-            partial(_apply, console, found, "schedule"),
+            f"{advice['job_id']}_schedule",
+            f"This saves a new version of the job with the schedule `{suggested}`. You "
+            "can undo it.",
+            partial(_apply, console, advice, "schedule"),
         )
 
 
@@ -133,66 +136,70 @@ def _verdict(test: dict[str, Any] | None) -> None:
         return
     st.markdown(":green-badge[:material/verified: held on later runs]")
     st.caption(
-        f"Learned on {test['learned']} runs, judged on {test['judged']} later ones: "
-        f"{percent(test['time_saved'])} less time from fire time to end, "
-        f"{percent(test['failures_saved'])} fewer failures. It beat today's schedule in "
-        f"{percent(test['agreement'])} of resamples."
+        f"Trained on {test['learned']} runs and tested on {test['judged']} later ones: "
+        f"{percent(test['time_saved'])} less time from fire time to end, and "
+        f"{percent(test['failures_saved'])} fewer failures. It beat the current schedule "
+        f"in {percent(test['agreement'])} of resamples."
     )
 
 
-def _insights(found: dict[str, Any]) -> None:
-    caption = f"confidence {found['confidence']:.2f} · {found['runs']} runs"
+def _insights(advice: dict[str, Any]) -> None:
+    caption = f"confidence {advice['confidence']:.2f} · {advice['runs']} runs"
     with card("What stands out", caption, key="insights"):
-        for text in found["insights"]:
+        for text in advice["insights"]:
             st.markdown(f"* {plain(text)}")
 
 
-def _retries(console: Console, found: dict[str, Any]) -> None:
-    retry = found["retry"]
+def _retries(console: Console, advice: dict[str, Any]) -> None:
+    retry = advice["retry"]
     with card("Retries", key="retries"):
         st.caption(plain(_sentence(retry["why"])))
         policy = retry["suggested"]
         if not policy:
             return
         st.markdown(
-            f"{policy['max_attempts']} attempts, the first wait {policy['initial_interval']}"
+            f"{policy['max_attempts']} attempts, with an initial retry delay of "
+            f"{policy['initial_interval']}"
         )
         confirmed(
             "Apply",
-            f"{found['job_id']}_retry",
+            f"{advice['job_id']}_retry",
             f"A new version of the job will make up to {policy['max_attempts']} attempts.",
-            partial(_apply, console, found, "retry"),
+            partial(_apply, console, advice, "retry"),
         )
 
 
-def _what_if(found: dict[str, Any], zone: str) -> None:
-    if found["suggested"] is None:
+def _what_if(preview: dict[str, Any], zone: str) -> None:
+    if preview["suggested"] is None:
         return
-    today, after = found["today"], found["suggested"]
+    today, after = preview["today"], preview["suggested"]
     with card("What if, over the last 30 days", key="what_if"):
-        explore(figures.what_if(found), key="what_if_chart", alt=descriptions.what_if(found))
+        explore(figures.what_if(preview), key="what_if_chart", alt=descriptions.what_if(preview))
         st.dataframe(
             pd.DataFrame(
                 {
                     "": ["today", "suggested"],
                     "schedule": [today["schedule"], after["schedule"]],
                     "fires": [today["fires"], after["fires"]],
-                    "expected to fail": [percent(one["failing"]) for one in (today, after)],
+                    "expected to fail": [percent(variant["failing"]) for variant in (today, after)],
                     "from fire time to end": [
-                        milliseconds(one["turnaround_ms"]) for one in (today, after)
+                        milliseconds(variant["turnaround_ms"]) for variant in (today, after)
                     ],
                 }
             ),
             hide_index=True,
             key="what_if_table",
-            alt="Today's schedule and the suggested one: fires, failures and time from fire to end",
+            alt=(
+                "The current and the suggested schedule: fire times, failures and time from "
+                "fire time to end"
+            ),
         )
         with st.expander(
-            f"{len(found['gone'])} fire times removed, {len(found['added'])} added",
+            f"{len(preview['gone'])} fire times removed, {len(preview['added'])} added",
             key="what_if_fires",
         ):
-            fires = [(at, "removed") for at in found["gone"]] + [
-                (at, "added") for at in found["added"]
+            fires = [(at, "removed") for at in preview["gone"]] + [
+                (at, "added") for at in preview["added"]
             ]
             moves = {
                 f"fire, {zone}": [clock(at, zone) for at, _ in sorted(fires)],
@@ -207,11 +214,11 @@ def _what_if(found: dict[str, Any], zone: str) -> None:
             )
 
 
-def _apply(console: Console, found: dict[str, Any], part: str) -> None:
+def _apply(console: Console, advice: dict[str, Any], part: str) -> None:
     done = console.carry_out(
-        f"advice_{found['job_id']}_{part}_{found['version']}",
+        f"advice_{advice['job_id']}_{part}_{advice['version']}",
         lambda key: console.client.apply_recommendations(
-            found["job_id"], part, if_match=f'"{found["version"]}"', idempotency_key=key
+            advice["job_id"], part, if_match=f'"{advice["version"]}"', idempotency_key=key
         ),
         "The job has a new version",
     )
@@ -220,18 +227,18 @@ def _apply(console: Console, found: dict[str, Any], part: str) -> None:
 
 
 def _undo(console: Console, job_id: str) -> None:
-    """The way back, as long as the newest version is one that followed the advice."""
+    """Offer to undo a recommendation while the job's newest version is the one that applied it."""
     versions = console.client.job_versions(job_id)["versions"]
     if len(versions) < 2 or not versions[0]["comment"].startswith(APPLIED):
         return
-    newest, before = (one["version"] for one in versions[:2])
+    newest, before = (version["version"] for version in versions[:2])
     with st.container(horizontal=True, vertical_alignment="center", key="schedules_undo"):
-        st.markdown(f":material/check: Version {newest} follows the advice.")
+        st.markdown(f":material/check: Version {newest} applied the recommendation.")
         if st.button("Undo", icon=":material/undo:"):
             back = console.carry_out(
                 f"advice_undo_{job_id}_{newest}",
                 lambda key: console.client.rollback_job(job_id, before, idempotency_key=key),
-                f"Back to version {before}",
+                f"Rolled back to version {before}",
             )
             if back is not None:
                 st.rerun()
@@ -242,7 +249,9 @@ def _herd(console: Console) -> None:
     plan = console.client.balance(switched_off=switched_off)
     _batches(console, plan)
     if not plan["jobs"]:
-        empty_state("No jobs", "No job is enabled, so none starts.", key="herd")
+        empty_state(
+            "No jobs", "No job is enabled, so there are no starts to spread out.", key="herd"
+        )
         return
     before, after = plan["before"], plan["after"]
     numbers = st.columns(4)
@@ -251,12 +260,13 @@ def _herd(console: Console) -> None:
     numbers[2].metric("Peak concurrency", f"{before['load']} → {after['load']}", border=True)
     numbers[3].metric("Jobs with a window", f"{plan['windows']} of {plan['jobs']}", border=True)
     steady = plan["steady_per_minute"]
-    words = f"{clock(plan['day'], 'UTC')} UTC, the day of the busiest minute"
-    with card("Starts per minute", words, key="herd_chart"):
+    caption = f"{clock(plan['day'], 'UTC')} UTC, the day of the busiest minute"
+    with card("Starts per minute", caption, key="herd_chart"):
         explore(figures.herd(plan), key="herd_minutes", alt=descriptions.herd(plan))
         if steady:
             st.caption(
-                f"Without the {steady:.3g} starts a minute of jobs that run at least every minute."
+                f"This excludes {steady:.3g} starts per minute from jobs that run at "
+                "least every minute."
             )
     if plan["moves"]:
         _moves(console, plan, switched_off)
@@ -268,17 +278,19 @@ def _moves(console: Console, plan: dict[str, Any], switched_off: bool) -> None:
     moves = plan["moves"]
     table = pd.DataFrame(
         {
-            "job": [one["job_name"] for one in moves],
-            "namespace": [one["namespace"] for one in moves],
-            "later by": [f"{one['minutes']} min" for one in moves],
-            "today": [one["schedule"] for one in moves],
-            "suggested": [one["new_schedule"] for one in moves],
-            "window": [one["window"] for one in moves],
-            "window left": [one["new_window"] for one in moves],
+            "job": [move["job_name"] for move in moves],
+            "namespace": [move["namespace"] for move in moves],
+            "later by": [f"{move['minutes']} min" for move in moves],
+            "today": [move["schedule"] for move in moves],
+            "suggested": [move["new_schedule"] for move in moves],
+            "window": [move["window"] for move in moves],
+            "window left": [move["new_window"] for move in moves],
         }
     )
-    with card("Moves", f"{len(moves)} · each stays within its owner's window", key="moves"):
-        versions = [{"id": one["job_id"], "version": one["version"]} for one in moves]
+    with card(
+        "Moves", f"{len(moves)} · each job stays within the window that its owner set", key="moves"
+    ):
+        versions = [{"id": move["job_id"], "version": move["version"]} for move in moves]
         event = st.dataframe(
             table,
             key=f"moves_{hash(str(versions))}",
@@ -290,11 +302,14 @@ def _moves(console: Console, plan: dict[str, Any], switched_off: bool) -> None:
         )
         picked = [versions[row] for row in event["selection"]["rows"] if row < len(versions)]
         chosen = picked or versions
-        told = f"{len(chosen)} jobs get a new version, and can be undone together."
+        effect = (
+            f"{len(chosen)} jobs will get a new version. You can undo all of these changes "
+            "together."
+        )
         confirmed(
             f"Move {len(chosen)} jobs",
             "herd",
-            told,
+            effect,
             partial(_move, console, chosen, switched_off),
         )
 
@@ -331,11 +346,11 @@ def _take_back(console: Console, batch: str) -> None:
         _tell(console, done, "undone")
 
 
-def _tell(console: Console, done: dict[str, Any], what: str) -> None:
-    text = f"{len(done['changed'])} jobs {what}"
+def _tell(console: Console, done: dict[str, Any], verb: str) -> None:
+    text = f"{len(done['changed'])} jobs {verb}"
     if done["skipped"]:
         first = done["skipped"][0]
-        text += f"; {len(done['skipped'])} left alone: {first['job']}: {first['reason']}"
+        text += f"; {len(done['skipped'])} skipped: {first['job']}: {first['reason']}"
     console.flash(text)
     st.rerun()
 
