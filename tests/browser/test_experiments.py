@@ -30,6 +30,6 @@ def test_an_experiment_is_begun_watched_and_ended(node: Node, console: str, page
     chart = page.get_by_role("img", name="before and during the experiment")
     expect(chart.first).to_be_visible()
     page.get_by_role("button", name="Stop", exact=True).click()
-    expect(page.get_by_text("stopped somebody ended it")).to_be_visible()
+    expect(page.get_by_text("stopped a user stopped it")).to_be_visible()
     expect(page.get_by_role("button", name="Begin")).to_be_visible()
     assert not barriers(page)

@@ -88,7 +88,7 @@ def test_a_crontab_is_imported_and_again_when_both_sides_changed_it(
     edited = node.request("GET", "/api/v1/jobs/moved/poll.sh-2") | {"schedule": "*/10 * * * *"}
     node.request("PUT", "/api/v1/jobs/moved/poll.sh-2", json=edited)
     paste(CHANGED)
-    expect(page.get_by_text("1 conflict: what was changed here stays")).to_be_visible()
+    expect(page.get_by_text("1 conflict: the values changed in Chronos are kept")).to_be_visible()
     cells = page.locator("[data-testid=stDataFrame] td")
     for value in ("*/10 * * * *", "*/7 * * * *"):
         expect(cells.filter(has_text=value).first).to_have_count(1)

@@ -195,7 +195,7 @@ def test_a_load_starts_as_a_file_appears_and_waits_for_a_person(
     fill(page, "Files", f"{inbox}/*.csv")
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("version 1,")).to_be_visible()
-    expect(page.get_by_text("No file starts it")).to_have_count(0)
+    expect(page.get_by_text("No file starts this trigger")).to_have_count(0)
 
     page.goto(f"{console}/workflow?id={workflow}")
     expect(page.get_by_role("link", name="default/new-files")).to_be_visible()
@@ -246,7 +246,7 @@ def test_every_second_tuesday_in_berlin(node: Node, console: str, page: Page) ->
     idle(page)
     schedule = page.get_by_label("Schedule", exact=True).first  # beside the one that goes
     expect(schedule).to_have_value("30 6 * * TUE#2")
-    expect(page.get_by_text("No policy is against it")).to_be_visible()
+    expect(page.get_by_text("All policies allow this")).to_be_visible()
     expect(page.get_by_text(re.compile("second Tuesday.*06:30.*Berlin")).first).to_be_visible()
     assert barriers_now(page) == []
     assert node.request("GET", "/api/v1/jobs?q=TUE")["total"] == 0, "nobody said yes yet"
@@ -264,7 +264,7 @@ def test_a_failure_leads_to_its_repair_and_a_question_to_its_sql(
     idle(page)
     page.get_by_role("link", name="What would mend it").click()
     expect(page.get_by_text("1 failure", exact=True)).to_be_visible()
-    expect(page.get_by_text("Look at the target")).to_be_visible()
+    expect(page.get_by_text("Check the target's logs")).to_be_visible()
 
     page.goto(f"{console}/sql")
     idle(page)
@@ -280,7 +280,7 @@ def test_a_webhook_is_seen_as_it_comes_and_its_signature_explained(
     path = node.request("POST", "/api/v1/bins", json={"name": "pushes"})["capture_path"]
     page.goto(f"{console}/webhooks?bin=default/pushes")
     idle(page)
-    expect(page.get_by_text("Nothing came yet.")).to_be_visible()
+    expect(page.get_by_text("No requests yet.")).to_be_visible()
     signed = hmac.digest(b"s", b'{"ref":"main"}', "sha256").hex()
     headers = {"X-Hub-Signature-256": f"sha256={signed}", "Content-Type": "application/json"}
     httpx.post(f"{node.url}{path}/git", content=b'{"ref": "main"}', headers=headers)
@@ -291,4 +291,4 @@ def test_a_webhook_is_seen_as_it_comes_and_its_signature_explained(
     idle(page)
     fill(page, "Secret", "s")
     page.get_by_role("button", name="Check").click()
-    expect(page.get_by_text("written anew, without spaces")).to_be_visible()
+    expect(page.get_by_text("reserialized, without spaces")).to_be_visible()

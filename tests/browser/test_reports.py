@@ -102,7 +102,7 @@ def test_why_is_this_month_dearer(node: Node, console: str, page: Page) -> None:
 
     page.goto(f"{console}/costs")
     idle(page)
-    expect(page.get_by_text("Nobody has said yet what a run costs")).to_be_visible()
+    expect(page.get_by_text("No prices are set yet")).to_be_visible()
     page.get_by_role("button", name="Use these prices").click()
     expect(page.get_by_test_id("stMetric").first).to_contain_text("$0.")
     idle(page)

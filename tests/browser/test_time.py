@@ -37,7 +37,7 @@ def test_a_person_closes_the_holidays_and_a_job_keeps_to_them(
     page.get_by_role("option", name="Germany").click()
     idle(page)
     page.get_by_role("button", name="Preview").click()
-    expect(page.get_by_text("It would close next:")).to_be_visible()
+    expect(page.get_by_text("Upcoming closures:")).to_be_visible()
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("Observed by")).to_be_visible()
     idle(page)

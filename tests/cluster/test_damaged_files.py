@@ -76,7 +76,7 @@ def test_a_damaged_file_is_set_aside_and_rebuilt_from_the_peers(tmp_path: Path) 
             aside = list(path.parent.glob(f"{path.name}.corrupt-*"))
             status = node.status()
             # A snapshot beside a deleted journal, or the other way round, is set aside for it.
-            told = [alarm for alarm in status["alarms"] if "set aside" in alarm]
+            told = [alarm for alarm in status["alarms"] if "quarantined" in alarm]
             assert bool(aside) == bool(told) or way in ("deleted", "emptied"), (file, way)
             assert node.executions() == nodes.leader().executions(), (file, way)
             jobs = node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]

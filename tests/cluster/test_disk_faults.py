@@ -119,7 +119,7 @@ def test_a_disk_that_does_not_answer_at_all_is_told_of(tmp_path: Path) -> None:
         node.request("POST", "/api/v1/jobs", json=job("beat", sink.url))
         assert node.pid is not None
         with failing(node.pid, "fdatasync", "delay_enter=15s"):
-            wait_for(lambda: "has not answered a flush" in ailment(node), what="it says so")
+            wait_for(lambda: "has not completed a flush" in ailment(node), what="it says so")
         wait_for(node.healthy, what="it goes on once the disk answers")
 
 

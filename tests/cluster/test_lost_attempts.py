@@ -51,6 +51,6 @@ def test_a_leader_whose_dispatch_hangs_ends_and_another_one_sends(tmp_path: Path
         assert leader.process is not None
         assert leader.process.wait(PATIENCE_S) == EXIT_CODE
         leader.process = None
-        assert "a thread hangs; the node ends" in leader.log()
+        assert "thread is hung; exiting" in leader.log()
         wait_for(lambda: sink.arrivals, what="another node sends")
         assert sink.arrivals[0].attempt == "2"

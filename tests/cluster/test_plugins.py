@@ -109,4 +109,4 @@ def test_a_module_that_no_node_has_is_refused(nodes: Cluster) -> None:
     document = {"name": "lost", "module": "0" * 64}
     answer = HTTP.post(f"{nodes.leader().url}/api/v1/plugins", json=document)
     assert answer.status_code == 400
-    assert "is on no node that answers" in answer.text
+    assert "was not found on any reachable node" in answer.text

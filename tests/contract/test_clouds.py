@@ -193,7 +193,7 @@ def test_an_execution_that_may_not_be_seen_leaves_doubt(bench: Bench, cloud) -> 
     cloud.server.executions.clear()  # somebody deletes it
     wait_for(lambda: bench.results)
     result = bench.results[0]
-    assert "endless-0 was begun; then HTTP 404" in result.error
+    assert "endless-0 started, but checking its status failed: HTTP 404" in result.error
     assert (result.is_doubtful, result.retry_after_us) == (True, None)
 
 

@@ -100,7 +100,7 @@ async def test_three_hundred_are_taken_in_at_once_and_only_once(
     after = await imported(client, name, data, overwrite="true")
     assert {item["outcome"] for item in after["items"]} == {"known"}
     assert [item["differs"] for item in after["items"] if item["differs"]] == [
-        ["was changed here, and stays: timeout"]
+        ["these edits made in Chronos are kept: timeout"]
     ]
 
 

@@ -45,9 +45,9 @@ def keys_of(folder: Path) -> dict[str, str]:
         ("@cert-authority 127.0.0.* {authority}", ""),
         ("@cert-authority * {host_ecdsa}", "CA key is not trusted"),
         ("{authority}", "not among its host_keys"),
-        ("db9 {host_ed25519}", "for a host of another name"),
+        ("db9 {host_ed25519}", "under a different host name"),
         ("@revoked * {host_ed25519}\n" + OTHER, "not among its host_keys"),
-        ("", "nobody has confirmed"),
+        ("", "is not trusted yet"),
     ],
 )
 async def test_a_host_is_known_by_what_stands_in_known_hosts(

@@ -158,13 +158,13 @@ def test_what_is_broken_is_left_out_and_said(node: Node) -> None:
     assert {one["name"]: one["problem"] for one in found if not one["nodes"]} == {
         "ends": "cannot be loaded: 3",
         "lacks": "needs a_library_that_nobody_has, which is not installed here",
-        "kafka": "cannot be loaded: the protocol kafka is there already",
-        "other": "cannot be loaded: it is no detector, as it has no signal",
+        "kafka": "cannot be loaded: the protocol kafka is already registered",
+        "other": "cannot be loaded: it is not a valid detector because it has no signal",
         "plain": "cannot be loaded: it has no Options under @protocol('plain')",
-        "lost": "nothing here reads its group",
-        "older": f"is for chronos-cron <0.1, and this is {VERSION}",
-        "tenfold": "cannot be loaded: the detector tenfold is there already",
-        "odd": "cannot be loaded: 'odd/{s}' is no plural for a URL",
+        "lost": "is in an entry-point group that this process does not load",
+        "older": f"requires chronos-cron <0.1, but this is version {VERSION}",
+        "tenfold": "cannot be loaded: the detector tenfold already exists",
+        "odd": "cannot be loaded: the plural 'odd/{s}' is not valid in a URL",
     }
     works = [one for one in found if one["nodes"] == ["n1"]]
     assert {one["package"] for one in works} == {"chronos-example"}

@@ -50,7 +50,7 @@ def test_a_failing_job_is_found_judged_and_remembered(
         assert chart["runs"][-1]["flagged"]
         assert chart["verdict"]["latest"] == chart["verdict"]["unusual"]
         words = chart["verdict"]["words"]
-        assert "runs left the band, the latest" in words
+        assert "runs were outside the expected range, including the latest" in words
         asked = ("job", "anomalies", "default/bad", "--detector", "failure_spike")
         told_by_cli = CliRunner().invoke(app, ["--url", node.url, *asked]).stdout
         assert "Judged by failure_spike (" in told_by_cli

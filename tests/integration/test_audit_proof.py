@@ -65,7 +65,7 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
     assert (again.faults, again.signed) == ([], SIZE + 300)
     other = Remembered(size=3 * BLOCK, parts=("00" * 32, "11" * 32))
     assert "signature does not match" in check(rest, Checker(other)).faults[0]
-    assert "none of those given" in check(rest, Checker(checker.remembered, ["x"])).faults[0]
+    assert "not one of the given keys" in check(rest, Checker(checker.remembered, ["x"])).faults[0]
     # A whole export must still have what was checked before.
     whole = exported(history, tree, now)
     assert check(whole, Checker(earlier=checker.remembered)).faults == []
@@ -166,7 +166,7 @@ def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
     forged = json.loads(lines[0])
     forged["heads"][0]["signature"] = "00" * 64
     told = check([json.dumps(forged).encode(), *lines[1:]], Checker()).faults
-    assert told == [f"the signature of the head over {SIZE} records is not good"]
+    assert told == [f"the signature of the tree head for {SIZE} records is invalid"]
 
 
 def test_proofs_hold_for_single_records_and_earlier_trees(history: History) -> None:

@@ -168,11 +168,11 @@ def test_what_is_there_and_what_is_not(scheduler: Any) -> None:
         ({"Target": {"Arn": "orders", "RoleArn": ROLE}}, "Target.Arn is no ARN"),
         (
             {"Target": {"Arn": f"arn:aws:ecs:{REGION}:{ACCOUNT}:cluster/a", "RoleArn": ROLE}},
-            "Target.Arn is of ecs; known are sqs",
+            "Target.Arn belongs to ecs; the supported services are sqs",
         ),
         (
             {"Target": {"Arn": f"arn:aws:sns:{REGION}:{ACCOUNT}:news", "RoleArn": ROLE}},
-            "Target.Arn is of sns, for which the node names no connection",
+            "Target.Arn refers to sns, but this node has no connection configured for that service",
         ),
         (
             {"Target": {"Arn": f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/a", "RoleArn": ROLE}},

@@ -106,7 +106,7 @@ def test_log_rotation_does_not_disturb_a_running_command(node, tmp_path):
     run = command.start(node)
     (line,) = postrotate_commands()
     systemctl(node, line.split()[1])
-    wait_for(lambda: "log opened anew" in node.log())
+    wait_for(lambda: "log file reopened" in node.log())
     command.finish()
     execution = ended(node, run)
     assert (execution["status"], execution["attempts"]) == ("success", 1)

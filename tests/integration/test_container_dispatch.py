@@ -160,7 +160,7 @@ def test_a_run_whose_time_is_over_is_ended_and_shows_what_it_wrote(
     ends = "trap 'exit 0' TERM; echo one; while :; do sleep 0.1; done"
     result = node.run(ends, timeout="2s")
     assert result.outcome is AttemptOutcome.TIMEOUT
-    assert (result.error, result.response) == ("not over within 2.0 s, and ended", "one\n")
+    assert (result.error, result.response) == ("did not finish within 2.0 s, and ended", "one\n")
     assert not podman.containers(), "another attempt would take it for well done"
 
 

@@ -52,7 +52,9 @@ def ran(node: Node, job: str = "broken") -> str:
 def test_a_failed_run_is_stepped_through_forth_and_back(node: Node, editor: Editor) -> None:
     stopped = editor.open("failed", run=ran(node))
     assert (stopped["reason"], stopped["text"]) == ("exception", "#1 error HTTP 503")
-    assert "answers 503 as asked" in editor.ask("exceptionInfo", threadId=1)["description"]
+    assert (
+        "responding with 503 as requested" in editor.ask("exceptionInfo", threadId=1)["description"]
+    )
 
     (source,) = editor.ask("loadedSources")["sources"]
     assert source["path"] == "default/broken.v1.yaml"
@@ -73,7 +75,7 @@ def test_a_failed_run_is_stepped_through_forth_and_back(node: Node, editor: Edit
     ]
     assert (found["verified"], found["line"]) == (True, at["url"]), "the request has that body"
     assert not faulty["verified"]
-    assert "'a' is no known name" in faulty["message"]
+    assert "'a' is not a known name" in faulty["message"]
     editor.ask("setExceptionBreakpoints", filters=[])
     reason, line, name = editor.go("continue")
     assert (reason, line, name[:10]) == ("breakpoint", at["url"], "#2 request")
@@ -111,7 +113,7 @@ def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> Non
     assert editor.ask("evaluate", expression="state.status", frameId=early)["result"] == "null"
     pointed = editor.ask("evaluate", expression="method", context="hover")
     assert (pointed["result"], pointed["type"]) == ('"POST"', "string")
-    with pytest.raises(Refusal, match="no known name"):
+    with pytest.raises(Refusal, match="not a known name"):
         editor.ask("evaluate", expression="method", context="watch")
     editor.ask("restartFrame", frameId=frames[2]["id"])
     assert editor.event("stopped")["reason"] == "restart"
@@ -126,7 +128,7 @@ def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> Non
     editor.ask("restart")
     assert latest in editor.event("output")["output"], "the job has a later failure"
     assert editor.event("stopped")["reason"] == "exception"
-    with pytest.raises(Refusal, match="gone on"):
+    with pytest.raises(Refusal, match="has moved to another step"):
         editor.ask("variables", variablesReference=1)
 
 
@@ -152,7 +154,7 @@ def test_a_run_that_is_not_there_is_refused(editor: Editor) -> None:
         editor.ask("launch", run="exe_none")
     with pytest.raises(Refusal, match="Expected `str`"):
         editor.ask("launch", run=7)
-    with pytest.raises(Refusal, match="is not offered"):
+    with pytest.raises(Refusal, match="is not supported"):
         editor.ask("disassemble", memoryReference="0")
 
 

@@ -150,6 +150,6 @@ def test_nobody_waits_long_for_a_depot_that_hangs(nodes: Make, tmp_path: Path) -
     goes_on = threading.Event()
     node.elsewhere.fetch = lambda *_: goes_on.wait(60)
     at_hand = node.elsewhere.at_hand(days, 0, FOREVER_US, patience_s=0.1)
-    with pytest.raises(NotReady, match="ask again"), at_hand:
+    with pytest.raises(NotReady, match="try again"), at_hand:
         pass
     goes_on.set()

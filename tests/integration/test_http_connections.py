@@ -127,11 +127,20 @@ def test_its_credentials_do_not_follow_a_redirect_to_another_host() -> None:
 @pytest.mark.parametrize(
     ("server", "reason"),
     [
-        (Connection("nats://127.0.0.1:4222"), "which is no web server"),
-        (Connection("http://127.0.0.1:9", auth="aws"), "nothing says region and service"),
-        (Connection("http://127.0.0.1:9", auth="google"), "may not call as itself"),
-        (Connection("http://127.0.0.1:9", auth="azure"), "may not call as itself"),
-        (Connection("http://127.0.0.1:9", auth="google", password="{}"), "is no JSON key"),
+        (Connection("nats://127.0.0.1:4222"), "which is not an HTTP server"),
+        (
+            Connection("http://127.0.0.1:9", auth="aws"),
+            "cannot determine the AWS region and service",
+        ),
+        (
+            Connection("http://127.0.0.1:9", auth="google"),
+            "not allowed to use its own cloud identity",
+        ),
+        (
+            Connection("http://127.0.0.1:9", auth="azure"),
+            "not allowed to use its own cloud identity",
+        ),
+        (Connection("http://127.0.0.1:9", auth="google", password="{}"), "is not a JSON key"),
     ],
 )
 def test_what_cannot_be_sent_says_why(server: Connection, reason: str) -> None:
@@ -243,7 +252,7 @@ def test_who_gets_no_token_hears_why(monkeypatch: pytest.MonkeyPatch) -> None:
         url = f"{tokens.url}/token"
         with working(Connection(tokens.url, ID, "wrong", auth="oauth2", token_url=url)) as bench:
             result = bench.run()
-            assert "gave no token: HTTP 401: invalid_client" in result.error
+            assert "returned no token: HTTP 401: invalid_client" in result.error
             assert (result.reached, result.retry_after_us) == (False, 0)
             bench.server = bench.server._replace(token_url="http://127.0.0.1:9/token")
             assert "no answer from 127.0.0.1:9" in bench.run("exe_2").error

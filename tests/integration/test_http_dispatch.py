@@ -454,7 +454,7 @@ def test_what_the_target_has_not_seen_is_sent_within_the_lease_only(target: str)
 def test_a_target_that_cannot_say_is_asked_again(bench: Bench, target: str, status: int) -> None:
     result = outcome_of(bench, doubtful(f"{target}/run", status))
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, 0)
-    assert "could not say" in result.error
+    assert "could not check whether" in result.error
     assert len(Handler.seen) == 1
 
 

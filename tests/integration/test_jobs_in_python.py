@@ -242,7 +242,7 @@ def test_a_job_of_somebody_else_is_left_alone(chronos: Client) -> None:
     )
     service = Service("mill", key=KEY, url="http://127.0.0.1:9", client=chronos)
     service.job(schedule="@hourly", name="taken")(lambda: None)
-    with pytest.raises(ChronosError, match="default/taken is not of the service mill"):
+    with pytest.raises(ChronosError, match="default/taken does not belong to the service mill"):
         service.register()
     assert chronos.jobs.read("default/taken")["schedule"] == "@daily"
 

@@ -120,7 +120,10 @@ def test_a_long_status_document_is_read_completely(send, compressed: bool) -> No
         return poll(send, answer("200 OK", body=body))
 
     failed, running, completed = map(result_of, ("Failed", "Running", "Completed"))
-    assert (failed.outcome, failed.error) == (AttemptOutcome.FAILED, "its target says: Failed")
+    assert (failed.outcome, failed.error) == (
+        AttemptOutcome.FAILED,
+        "the target reported the state: Failed",
+    )
     assert not failed.is_doubtful
     assert running.lease is not UNSET
     assert (completed.outcome, completed.lease) == (AttemptOutcome.SUCCESS, UNSET)

@@ -83,8 +83,8 @@ def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
         ({"subject": "Closed.a"}, 'permissions violation for publish to "closed.a"'),
         ({"subject": "Closed.a", "delivery": "request"}, 'violation for publish to "closed.a"'),
         ({"user": "deaf", "delivery": "request"}, "permissions violation for subscription to"),
-        ({"delivery": "request"}, "nobody answers requests on open.a"),
-        ({"delivery": "jetstream"}, "no stream takes the subject open.a"),
+        ({"delivery": "request"}, "no subscriber responds to requests on open.a"),
+        ({"delivery": "jetstream"}, "no stream stores the subject open.a"),
     ],
 )
 def test_the_reason_is_what_the_server_or_the_system_said(
@@ -103,6 +103,6 @@ def test_an_attempt_under_way_ends_with_its_server(bench: Bench) -> None:
     assert not bench.sent().error
     bench.server.stop()
     error = bench.sent().error  # the client may not have noticed yet
-    assert "Connection refused" in error or "the server is gone" in error
+    assert "Connection refused" in error or "the connection to the server was lost" in error
     bench.server.start()
     assert not bench.sent().error

@@ -102,7 +102,7 @@ def test_a_log_that_was_moved_is_begun_anew_and_the_node_lives_on(node: Node) ->
     node.process.send_signal(signal.SIGHUP)
     wait_for(log.exists)
     size = moved.stat().st_size
-    wait_for(lambda: "log opened anew" in log.read_text())
+    wait_for(lambda: "log file reopened" in log.read_text())
     assert moved.stat().st_size == size
     assert stat.S_IMODE(log.stat().st_mode) == 0o640
     assert node.healthy()

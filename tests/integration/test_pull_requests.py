@@ -114,7 +114,7 @@ async def test_a_pull_request_says_what_it_changes_in_one_comment(
         assert "**Removed**\n\n- `job/default/b`: 1 fire a day" in text
         assert "`job/default/c`" not in text
         done = [
-            ("pending", "The plan is being made"),
+            ("pending", "Computing the plan"),
             ("success", "1 created, 1 changed, 1 removed"),
         ]
         assert project.states(head) == done

@@ -32,7 +32,7 @@ ROBFIG_REFUSED_BY_US = {
     "names no value": "a field of nothing but commas",
     "is not a value": "`+5`, `*-5`",
     "stands alone": "`?-5`",
-    "stands in the expression": "CRON_TZ=: the job has a time zone of its own",
+    "is not allowed in the expression": "CRON_TZ=: the job has a time zone of its own",
     "number": "a value or step out of range",
 }
 ROBFIG_STEPS_IN_HOURS = {

@@ -54,7 +54,7 @@ def test_a_private_key_signs_for_who_has_the_public_one() -> None:
 def test_what_is_no_key_signs_nothing(text: str) -> None:
     with working(Connection("http://127.0.0.1:9"), {"default/new": Secret(text)}) as bench:
         result = bench.run(signing_keys=KEYS[:1])
-    assert "it cannot be signed: a signing key is neither" in result.error
+    assert "signing failed: a signing key must be" in result.error
     assert (result.reached, result.retry_after_us) == (False, None)
     assert text not in result.error
 

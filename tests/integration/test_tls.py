@@ -154,7 +154,7 @@ def test_a_trusted_proxy_says_who_calls(node: Node) -> None:
     known = node.api._server.config.app.state.limits.address._kept
     assert "203.0.113.9" in known
     assert "10.9.9.9" not in known, "anybody can write that"
-    with pytest.raises(InvalidDocument, match="no address and no network"):
+    with pytest.raises(InvalidDocument, match="not an IP address or network"):
         load_config(None, {"server": {"http": {"trusted_proxies": ["proxy.example"]}}})
 
 
@@ -231,10 +231,10 @@ def test_files_that_cannot_be_used_are_named(node: Node, tmp_path: Path) -> None
     assert "tls.key_file: is missing" in wrong(cert_file=cert)
     assert f"{tmp_path}/none cannot be read" in wrong(cert_file=f"{tmp_path}/none", key_file=key)
     assert f"{other} is not the key of {cert}" in wrong(cert_file=cert, key_file=other)
-    assert f"{cert} holds no private key" in wrong(cert_file=cert, key_file=cert)
-    assert f"{key} holds no certificate" in wrong(cert_file=key, key_file=key)
+    assert f"{cert} contains no private key" in wrong(cert_file=cert, key_file=cert)
+    assert f"{key} contains no certificate" in wrong(cert_file=key, key_file=key)
     asked = {"cert_file": cert, "key_file": key, "client_ca_file": authority}
     assert "client_auth" in wrong(**asked)
     asked |= {"client_auth": "required"}
     served_files = {"cert_file": str(served[0]), "key_file": str(served[1])}
-    assert "which nodes show each other" in wrong(**(asked | served_files))
+    assert "which nodes present to each other" in wrong(**(asked | served_files))

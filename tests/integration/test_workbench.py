@@ -90,7 +90,7 @@ def test_parameters_are_bound_and_never_pasted(client: Client) -> None:
     ("given", "field", "reason"),
     [
         ({}, "parameters.n", "has no value"),
-        ({"n": 1, "m": 2}, "parameters.m", "does not stand"),
+        ({"n": 1, "m": 2}, "parameters.m", "does not appear"),
         ({"n": {"type": "integer", "value": "one"}}, "parameters.n", "not an integer"),
         ({"n": {"type": "int", "value": 1}}, "parameters.n", "typed value"),
         ({"n": [1]}, "parameters.n", "plain value"),

@@ -115,7 +115,7 @@ class LogStore:
 
     def apply(self, command: Command, actor: str = "test", request_id: str = "") -> Result:
         if not self.is_ready:
-            raise NotReady("no leader answered; retry after a moment")
+            raise NotReady("no leader responded; retry after a moment")
         self.index += 1
         entry = Entry(
             at=self.now_us(),

@@ -172,7 +172,7 @@ def check_signature(page: Page) -> None:
     idle(page)
     page.get_by_label("Secret", exact=True).fill("s3cret")
     page.get_by_role("button", name="Check").click()
-    page.get_by_text("written anew").wait_for()
+    page.get_by_text("reserialized").wait_for()
     idle(page)
 
 

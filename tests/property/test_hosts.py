@@ -117,7 +117,7 @@ def test_a_secret_goes_to_its_hosts_only(hosts: list[str], url: str, is_sent: bo
     ["", "*", "*.", "https://a.example", "a.example/x", "u@a.example", "*.10.0.0.1", "a b", "a:0"],
 )
 def test_what_is_no_host_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="is no host"):
+    with pytest.raises(ValueError, match="is not a valid host"):
         read_host(text)
 
 

@@ -72,7 +72,7 @@ def is_disturbed(node: Node) -> bool:
         alarms = answer.json()["data"]["alarms"]
     except (httpx.HTTPError, KeyError, ValueError):
         return True
-    return any("disturbs this node" in one for one in alarms) or has_burden(node)
+    return any("injects a fault into this node" in one for one in alarms) or has_burden(node)
 
 
 def has_burden(node: Node) -> bool:

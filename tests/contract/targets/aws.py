@@ -91,7 +91,7 @@ class AwsTarget:
             (self.job(arn=f"{AT.format('lambda')}function:count", body="{}"), ""),
             (self.job(arn=machine, body="{}"), ""),
             (self.job("work", headers={"Tenant": "a"}), ""),
-            (self.job("work", max_age="1m"), "begun more than 1m ago"),
+            (self.job("work", max_age="1m"), "started more than 1m ago"),
             (self.job("work", url=f"http://127.0.0.1:{self.server.port}"), "no access key"),
         ]
 

@@ -85,7 +85,7 @@ class CloudRunTarget:
                 self.job("good", url=f"http://:Bearer%20${{secret:a}}@{place}"),
                 "HTTP 401: Request had",
             ),
-            (self.job("good", url=f"http://{place}"), "it has no login of Google"),
+            (self.job("good", url=f"http://{place}"), "has no Google credentials"),
         ]
 
     def secretive(self) -> dict[str, Any]:

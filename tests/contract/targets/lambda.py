@@ -105,7 +105,7 @@ class LambdaTarget:
             (self.job("nothing"), "ResourceNotFoundException: Function not found"),
             (self.job("good:nothing"), "ResourceNotFoundException"),
             (self.job("full"), "Rate Exceeded"),
-            (self.job("good", function="good"), "nothing says region and service"),
+            (self.job("good", function="good"), "cannot determine the AWS region and service"),
             (self.job("good", url=own.replace(KEY, "OTHER")), "The security token"),
             (self.job("good", url=f"http://127.0.0.1:{self.server.port}"), "no access key"),
             (self.job("good", url=f"{own},127.0.0.1"), "several hosts"),

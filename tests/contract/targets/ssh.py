@@ -46,7 +46,7 @@ class SshTarget(CommandTarget):
 
     def tried(self) -> list[tuple[dict[str, Any], str]]:
         shown, other = self.server.fingerprint(), "SHA256:" + "A" * 43
-        unknown = f"shows the key {shown} (ssh-ed25519), which nobody has confirmed"
+        unknown = f"presented the key {shown} (ssh-ed25519), which is not trusted yet"
         return [
             (self._job("", url=self.url(key="")), unknown),
             (self._job("", url=self.url(key=other)), "not among its host_keys"),

@@ -40,7 +40,7 @@ def test_one_gap_of_eleven_jobs_is_one_finding() -> None:
     assert one.value == 11.0
     assert one.evidence.startswith("11 jobs missed their runs for 8.")
     assert BEGIN - 11 * MINUTE_US <= one.first_us < one.last_us <= END + 11 * MINUTE_US
-    assert words_of(one.detector)[0] == "Gap of the scheduler"
+    assert words_of(one.detector)[0] == "Scheduler gap"
 
 
 def test_jobs_that_are_seen_later_join_it() -> None:

@@ -53,7 +53,7 @@ def test_every_moment_that_was_copied_is_reached_without_a_hole(
 def test_files_that_are_gone_are_said() -> None:
     files, _ = kept([("point", 3), ("log", 2)])
     without = [one for one in files if "/rows-" not in one[0]]
-    with pytest.raises(NotThere, match="files are gone"):
+    with pytest.raises(NotThere, match="is missing files"):
         Way.to(chains_of(without))
     with pytest.raises(NotThere, match="there is no backup"):
         Way.to([])

@@ -82,7 +82,7 @@ def test_an_identity_provider_is_named_whole_and_reached_securely(tmp_path: Path
 
 
 def test_a_section_that_stands_twice_in_other_letters_is_refused(tmp_path: Path) -> None:
-    with pytest.raises(InvalidDocument, match="'logging' stands twice"):
+    with pytest.raises(InvalidDocument, match="'logging' appears twice"):
         load(tmp_path, "Logging: {level: debug}\nlogging: {level: error}")
 
 

@@ -24,7 +24,7 @@ async def test_a_secret_is_read_by_who_has_the_key_and_as_what_it_is(tmp_path: P
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     again = Keyring(path)
     assert again.open(sealed, "secret/default/a.value") == "s3cret"
-    with pytest.raises(Locked, match="was not sealed as such"):
+    with pytest.raises(Locked, match="was encrypted for another purpose"):
         again.open(sealed, "secret/default/b.value")
     stranger = await made(tmp_path / "other.key")
     assert stranger.lacks([sealed])

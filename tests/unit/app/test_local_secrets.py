@@ -24,9 +24,9 @@ def test_only_what_is_listed_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyP
     for name, said in {
         "env:OTHER": "does not list OTHER",
         "env:GONE": "is not set",
-        f"file:{tmp_path}/key": "has no folder",
-        f"file:{allowed}/../key": "has no folder",
-        f"file:{allowed}/link": "has no folder",
+        f"file:{tmp_path}/key": "does not list a directory",
+        f"file:{allowed}/../key": "does not list a directory",
+        f"file:{allowed}/link": "does not list a directory",
         f"file:{allowed}/none": "cannot be read",
     }.items():
         with pytest.raises(ChronosError, match=said):

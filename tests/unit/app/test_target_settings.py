@@ -23,7 +23,7 @@ def load(**http: Any) -> Any:
         ({"proxy": "proxy.example:3128"}, "proxy", "is not the URL of a proxy"),
         ({"proxy": "ftp://proxy.example"}, "proxy", "is not the URL of a proxy"),
         ({"ca_file": "/nowhere/ca.pem"}, "ca_file", "cannot be read"),
-        ({"ca_file": __file__}, "ca_file", "holds no certificate"),
+        ({"ca_file": __file__}, "ca_file", "contains no certificate"),
     ],
 )
 def test_a_setting_that_cannot_work_is_refused_at_start(

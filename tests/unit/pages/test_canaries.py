@@ -33,7 +33,7 @@ def test_a_version_that_is_tried_is_compared_and_promoted_with_a_reason(
     client.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
     client.answers["canary"] = FOUND
     at = pages.open("operate.job", id="job_a")
-    assert "Version 2 takes 20 % of the fires" in texts(at)
+    assert "Version 2 handles 20 % of the runs" in texts(at)
     assert "50 % after 30 good runs" in texts(at)
     assert "no difference is known yet" in texts(at)
     press(at, "Raise to 50 %")

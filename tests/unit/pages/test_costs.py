@@ -19,7 +19,7 @@ NOTHING = SUMMARY | {
 def test_the_first_price_is_a_rate_for_all_jobs(pages: Any, client: Any) -> None:
     client.answers["cost_summary"] = NOTHING
     at = pages.open("understand.costs")
-    assert "Nobody has said yet what a run costs" in plainly(at)
+    assert "No prices are set yet" in plainly(at)
     press(at, "Use these prices")
     ((kind, document), _), *_ = client.called("save_resource")
     assert (kind, document) == (
@@ -40,7 +40,7 @@ def test_where_nothing_ran_nothing_is_explained(pages: Any, client: Any) -> None
 def test_a_rate_follows_a_bill(pages: Any, client: Any) -> None:
     at = pages.open("understand.costs")
     at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
-    assert "has not the columns of a bill" in at.error[0].value
+    assert "does not have the columns of a bill" in at.error[0].value
     at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)
     assert "2026-10-01 to 2026-12-01: $7.00 were billed" in plainly(at).replace("\\", "")
     press(at, "Set a discount of 12.5 %")

@@ -39,7 +39,7 @@ def test_where_nothing_failed_the_page_says_so(client: RecordingClient, pages: P
     client.answers["redrives"] = {"redrives": [], "total": 0}
     at = pages.open("operate.dead_letters")
     assert not at.exception
-    assert "Nothing failed for good" in "".join(one.value for one in at.markdown)
+    assert "No dead letters" in "".join(one.value for one in at.markdown)
 
 
 def test_a_running_redrive_can_be_cancelled(client: RecordingClient, pages: Pages) -> None:

@@ -20,7 +20,7 @@ def test_what_is_wrong_comes_first_and_links_lead_to_a_cluster(pages: Any) -> No
 
 def test_without_others_it_says_how_to_add_one(pages: Any, client: RecordingClient) -> None:
     client.answers["fleet"] = []
-    assert "looks after no other" in plainly(pages.open("platform.fleet"))
+    assert "manages no other clusters" in plainly(pages.open("platform.fleet"))
 
 
 def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, client: RecordingClient) -> None:

@@ -21,4 +21,4 @@ def test_a_target_is_opened_for_a_while(pages: Any, client: RecordingClient) -> 
 
 def test_where_nothing_ran_the_page_says_what_it_will_show(pages: Any) -> None:
     pages.client.answers["use_of_targets"] = []
-    assert "Nothing was called lately" in texts(pages.open("operate.targets"))
+    assert "No target was called recently" in texts(pages.open("operate.targets"))

@@ -59,7 +59,7 @@ def test_every_field_of_the_import_can_be_chosen() -> None:
 
 def test_without_a_file_the_page_says_what_it_wants(page: AppTest) -> None:
     assert not page.exception
-    assert "One row an execution" in told(page)
+    assert "one row per run" in told(page)
     assert not page.button
 
 
@@ -134,7 +134,7 @@ def test_a_zone_that_is_none_is_told_and_the_rest_stays(page: AppTest) -> None:
     zone = next(one for one in at.text_input if one.label == "Time zone")
     at = zone.set_value("Mars").run(timeout=30)
     assert not at.exception
-    assert "not a zone" in told(at)
+    assert "not a known time zone" in told(at)
 
 
 @pytest.mark.parametrize(

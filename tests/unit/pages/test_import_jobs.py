@@ -83,6 +83,6 @@ def test_what_both_sides_changed_is_shown_with_both_values(pages: Any, client: A
     rows = at.dataframe[1].value
     assert rows["taken from"].tolist() == ["there", "here"]
     assert rows.loc[1, ["field", "here", "there"]].tolist() == [*change.values()]
-    assert "1 conflict: what was changed here stays" in told(at)
+    assert "1 conflict: the values changed in Chronos are kept" in told(at)
     press(at.toggle(key="import_overwrite").set_value(True).run(timeout=30), "Update 1 job")
     assert client.called("import_jobs")[-1][1]["overwrite"] is True

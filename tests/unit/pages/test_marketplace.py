@@ -106,7 +106,7 @@ def test_a_silent_node_is_said_in_the_preview(
 ) -> None:
     client.refuse("preview_template", silence)
     at = pages.open("build.template", ref=REF)
-    assert "The node does not answer" in texts(at)
+    assert "The node is not responding" in texts(at)
     assert not at.exception
 
 

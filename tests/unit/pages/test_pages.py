@@ -82,7 +82,10 @@ def test_the_axis_that_several_jobs_share_stays_on_the_viewers_clock(pages: Any)
 def test_a_report_names_its_own_clock(pages: Any, client: Any) -> None:
     client.answers["report"] = {**client.answers["report"], "zone": "Asia/Tokyo"}
     at = pages.open("understand.reports")
-    assert "2026-11-25 23:30:00 to 2026-11-25 23:30:01, days and hours of Asia/Tokyo" in plainly(at)
+    assert (
+        "2026-11-25 23:30:00 to 2026-11-25 23:30:01, with days and hours in Asia/Tokyo"
+        in plainly(at)
+    )
 
 
 def test_a_chart_of_a_querys_times_says_on_whose_clock_they_are(pages: Any, client: Any) -> None:
@@ -92,7 +95,7 @@ def test_a_chart_of_a_querys_times_says_on_whose_clock_they_are(pages: Any, clie
         "rows": [["2026-11-25T14:30:00Z", 3]],
     }
     at = press(pages.open("build.sql"), "Run")
-    assert "those of the history are in UTC" in texts(at)
+    assert "Times in the history are in UTC" in texts(at)
 
 
 def test_a_chosen_finding_is_judged_with_its_note(pages: Any, client: Any) -> None:
@@ -344,7 +347,7 @@ def test_a_report_is_offered_no_change(pages: Any, client: Any) -> None:
     }
     at = pages.open("operate.execution", id="exe_a")
     assert "With a change" not in [button.label for button in at.button]
-    assert "A report is not changed" in texts(pages.open("operate.again", id="exe_a"))
+    assert "A report run cannot be modified" in texts(pages.open("operate.again", id="exe_a"))
 
 
 def test_a_replay_shows_what_it_did_otherwise(pages: Any, client: Any) -> None:
@@ -386,7 +389,7 @@ def test_a_what_if_lists_the_fires_that_move(pages: Any) -> None:
 def test_a_cancel_is_asked_for_first(pages: Any, client: Any) -> None:
     client.answers["execution"] = client.answers["execution"] | {"status": "running"}
     at = pages.open("operate.execution", id="exe_a")
-    assert "stays done" in texts(at)
+    assert "is not undone" in texts(at)
     press(at, "Cancel now")
     assert len(client.called("cancel_execution")) == 1
 
@@ -623,7 +626,7 @@ def test_workers_are_shown_and_so_is_what_waits_for_others(pages: Any, client: A
 def test_a_lone_node_has_nobody_to_hand_over_to(pages: Any) -> None:
     at = pages.open("platform.cluster")
     assert HANDOVER not in [button.label for button in at.button]
-    assert "nobody to hand leadership over to" in texts(at)
+    assert "no other node to hand leadership over to" in texts(at)
 
 
 def test_leadership_is_offered_to_the_nodes_in_reach_and_not_handed_over_unasked(
@@ -658,7 +661,7 @@ def test_a_clock_that_is_off_and_a_time_that_was_set_are_told(pages: Any, client
     client.answers["cluster_status"] = status
     at = pages.open("platform.cluster")
     assert plain("is -1.500 s off the cluster's time") in at.error[0].value
-    assert "The time was set by -90 s while this node led" in at.warning[0].value
+    assert "The clock was adjusted by -90 s while this node was the leader" in at.warning[0].value
     assert list(at.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
 
 
@@ -684,7 +687,7 @@ def test_a_handover_that_did_not_come_to_be_says_so(
     at = pages.open_part("platform.cluster", "hand_over", "chronos-1", ["chronos-2"])
     at = press(at, "Hand over")
     assert client.called("transfer") == [((None,), {})]
-    assert "still leads" in at.warning[0].value
+    assert "is still the leader" in at.warning[0].value
 
 
 def _three_nodes(client: Any) -> dict[str, Any]:

@@ -14,7 +14,7 @@ def test_it_says_what_a_plugin_costs_and_why_it_rests(pages: Any) -> None:
     costs = at.dataframe[1].value.iloc[0]
     assert (costs["when"], costs["calls"], costs["p99_us"]) == ("a request is sent", 12_000, 2_400)
     assert at.metric[0].value == "11,995"
-    assert "left alone until" in at.warning[0].value
+    assert "not called until" in at.warning[0].value
     assert r"it was \*stopped\*" in texts(at), "what a module says is text"
     assert "pulsar" in at.dataframe[2].value.to_string()
 
@@ -30,7 +30,7 @@ def test_a_module_becomes_a_plugin(pages: Any, client: RecordingClient) -> None:
     client.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
     client.answers["set_resource"] = {"name": "new"}
     at = pages.open("platform.plugins")
-    assert "Nobody has added a plugin" in plainly(at)
+    assert "No plugin yet" in plainly(at)
     at.text_input[0].set_value("new").run(timeout=30)
     at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
     press(at, "Add")

@@ -147,7 +147,7 @@ def test_a_step_is_gone_to_by_its_number_and_shown_on_the_timeline(pages: Any) -
     at = number_of(at).set_value(7).run(timeout=30)
     assert step_of(at) == "7"
     (chart,) = at.get("vega_lite_chart")
-    assert "the walk stands after step 7" in chart.proto.alt
+    assert "the replay is positioned after step 7" in chart.proto.alt
 
 
 def test_the_replay_of_a_failed_run_opens_at_the_step_that_failed(pages: Any, client: Any) -> None:
@@ -323,7 +323,7 @@ def test_a_node_that_falls_silent_on_a_move_is_said(pages: Any, client: Any) -> 
     client.answers["evaluate_replay"] = silent
     at = press(at, "replay_forward")
     assert not at.exception
-    assert "No answer from the node" in at.error[0].value
+    assert "No response from the node" in at.error[0].value
     assert step_of(at) == "3"
 
 
@@ -449,7 +449,7 @@ def test_a_node_that_falls_silent_ends_the_playing(pages: Any, client: Any) -> N
     client.answers["evaluate_replay"] = silent
     at = at.run(timeout=30)
     assert not playing(at)
-    assert "No answer from the node" in at.error[0].value
+    assert "No response from the node" in at.error[0].value
 
 
 def test_of_many_attempts_three_are_drawn(pages: Any, client: Any) -> None:

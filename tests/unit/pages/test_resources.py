@@ -61,14 +61,14 @@ def test_faults_stand_beside_their_fields_and_what_was_written_stays(
     pages: Any, client: RecordingClient
 ) -> None:
     details = [
-        {"field": "turn", "reason": "is an hour or more", "hint": "such as 7d"},
+        {"field": "turn", "reason": "must be at least an hour", "hint": "such as 7d"},
         {"field": "version", "reason": "is at version 3", "hint": ""},
     ]
     client.refuse("replace_resource", ApiError("CONFLICT", "no", details, 409))
     at = pages.open("build.resources", id="rota/default/week")
     field(at, "text_input", "Turn").set_value("1m").run(timeout=30)
     press(at, "Save")
-    assert "is an hour or more" in texts(at)
+    assert "must be at least an hour" in texts(at)
     assert "version is at version 3" in texts(at).replace("\\", "")
     client.answers["resource"] = lambda *_: ROTA | {"version": 3}
     at.run(timeout=30)

@@ -125,7 +125,7 @@ def test_a_message_is_sent_again_with_another_body(pages: Any, client: Recording
     (_, asked) = client.called("replay_execution")[-1]
     assert asked["change"] == {"body": "three"}
     client.answers["job"] = JOB
-    assert "something else by now" in texts(pages.open("operate.again", id="exe_a"))
+    assert "uses a different protocol" in texts(pages.open("operate.again", id="exe_a"))
 
 
 def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, client: RecordingClient) -> None:

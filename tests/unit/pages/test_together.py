@@ -64,7 +64,7 @@ def test_comments_are_text_and_new_ones_say_whom_they_do_not_reach(
     press(at, "Comment")
     ((args, _),) = client.called("add_comment")
     assert args[1] == "See @bob"
-    assert "Nobody is called by @bob" in texts(at)
+    assert "Could not notify @bob" in texts(at)
 
 
 def test_one_thing_has_one_room_wherever_it_is_shown() -> None:

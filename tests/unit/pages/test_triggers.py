@@ -19,7 +19,7 @@ def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
     at = pages.open("operate.triggers")
     assert not at.exception
     assert "default/old** cannot read its source: it may not" in at.error[0].value
-    assert "No event came to **default/old** for 2h" in at.warning[0].value
+    assert "**default/old** has received no event for 2h" in at.warning[0].value
     assert "default/orders: 7 messages" in " ".join(one.value for one in at.caption)
 
 

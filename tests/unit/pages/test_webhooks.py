@@ -11,7 +11,7 @@ def test_without_a_bin_it_says_what_one_is(pages: Any, client: Any) -> None:
     client.answers["resources"] = []
     at = pages.open("build.webhooks")
     assert not at.exception
-    assert "No bin keeps requests yet" in at.markdown[1].value
+    assert "No request bin yet" in at.markdown[1].value
 
 
 def test_a_capture_is_shown_with_its_address(pages: Any, client: Any) -> None:
@@ -43,7 +43,7 @@ def test_a_signature_is_explained(pages: Any, client: Any) -> None:
     press(at, "Check")
     ((args, said),) = client.called("diagnose_capture")
     assert (args, said) == (("default/hooks", CAPTURE["id"]), {"secret": "s3cret"})
-    assert "not signed as GitHub does it" in at.error[0].value
+    assert "does not have a valid GitHub signature" in at.error[0].value
     assert "The secret is another" in at.markdown[-1].value.replace("\\", "")
 
 

@@ -56,8 +56,11 @@ def test_retries_that_would_have_outlasted_the_failures() -> None:
 def test_a_version_since_which_it_fails() -> None:
     known = case([False] * 40 + [True] * 8, versions=[3] * 40 + [5] * 8, good_us=None)
     first, *_ = repairs(known)
-    assert (first.version, first.title) == (3, "Go back to version 3")
-    assert "8 of 8 runs failed since, and 0 of 40 before" in first.description
+    assert (first.version, first.title) == (3, "Roll back to version 3")
+    assert (
+        "8 of 8 runs failed after that version was replaced, compared with 0 of 40 before"
+        in first.description
+    )
 
 
 def test_a_time_out_that_cuts_off_slow_runs() -> None:

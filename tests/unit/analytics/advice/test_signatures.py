@@ -186,11 +186,11 @@ def test_the_signature_of_ones_own_program_is_explained() -> None:
     assert "writes it as v1=" in said(right)
     compact = json.dumps(json.loads(body), separators=(",", ":")).encode()
     anew = hmac.digest(secret.encode(), f"{at}.".encode() + compact, "sha256").hex()
-    assert "written anew, without spaces" in said(anew)
-    assert "signs the body alone" in said(hmac.digest(secret.encode(), body, "sha256").hex())
+    assert "reserialized, without spaces" in said(anew)
+    assert "only the body is signed" in said(hmac.digest(secret.encode(), body, "sha256").hex())
     bare = hmac.digest(secret[6:].encode(), f"{at}.".encode() + body, "sha256").hex()
     assert "without whsec_" in said(bare)
-    assert "fits neither" in said("00")
+    assert "matches neither" in said("00")
 
 
 def test_slack_is_told_what_it_asks_and_its_events_start_jobs() -> None:

@@ -52,6 +52,8 @@ def test_jobs_that_always_fail_are_needless_while_few_were_ever_mended() -> None
     costs = dict.fromkeys("abcd", Sums(compute=7))
     savings = needless([*found, Outcomes("d", *well)], costs)
     assert [(one.job_id, one.amount) for one in savings] == [("a", 7), ("b", 7)]
-    assert savings[0].tested.startswith("of 3 jobs that always failed in the span before, 1 went")
+    assert savings[0].tested.startswith(
+        "of 3 jobs that always failed in the previous period, 1 succeeded"
+    )
     often_mended = [Outcomes("a", *dead), Outcomes("b", *mended), Outcomes("c", *mended)]
     assert needless(often_mended, costs) == []

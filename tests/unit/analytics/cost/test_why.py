@@ -27,9 +27,9 @@ def test_longer_runs_more_runs_and_retries_are_told_apart() -> None:
     assert reason.difference == 8 * 10**15
     causes = {one.kind: (one.amount // 10**15, one.words) for one in reason.causes}
     assert causes == {
-        "duration": (6, "took 3 s a run instead of 1 s"),
+        "duration": (6, "took 3 s per run instead of 1 s"),
         "runs": (1, "ran 3 times instead of 2"),
-        "retries": (1, "was tried again 1 time instead of 0"),
+        "retries": (1, "was retried 1 time instead of 0"),
     }
 
 

@@ -51,7 +51,7 @@ def test_a_bad_hour_is_known_before_and_told_in_words() -> None:
     assert told[1] < 0.05
     first = reasons(tested.weights, rows[0], 14)[0]
     assert first.weight > 0
-    assert first.text == "14:00 to 15:00 is an hour in which it happens more often"
+    assert first.text == "it happens more often from 14:00 to 15:00"
 
 
 def test_probabilities_are_what_comes() -> None:

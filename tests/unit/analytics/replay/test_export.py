@@ -70,7 +70,7 @@ def test_every_fault_of_a_file_is_told_with_its_place(session: Session) -> None:
         ({"steps": None}, "steps: is not a list"),
         ({"steps": [1]}, r"steps\[0\]: is not an object"),
         ({"execution": {}}, "execution: has no id"),
-        ({"watches": [1]}, r"watches\[0\]: is not a text"),
+        ({"watches": [1]}, r"watches\[0\]: is not a string"),
         ({"breakpoints": ["1"] * 51}, "at most 50"),
         ({"cursor": True}, "cursor"),
         ({"cursor": 12}, "to 11"),

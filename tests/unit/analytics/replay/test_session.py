@@ -134,7 +134,7 @@ def test_watches_say_their_value_or_their_fault(recording: Recording) -> None:
     ("text", "fault"),
     [
         ("0", "steps count from 1"),
-        ("kind nothing", "is no kind of step"),
+        ("kind nothing", "is not a step kind"),
         ("detail.status >", "the expression ends"),
         ("", "is empty"),
     ],

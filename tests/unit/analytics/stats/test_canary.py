@@ -87,7 +87,7 @@ def test_what_hits_both_versions_is_no_fault_of_the_new_one() -> None:
 
 def test_a_version_that_takes_longer_is_worse_only_where_that_matters() -> None:
     long = dealt(CANARY, 400, take_ms=(1_000, 3_000))
-    assert "a usual run takes 2.88 s, and took 1.01 s" in compare(CANARY, long).worse
+    assert "the median run takes 2.88 s, compared with 1.01 s before" in compare(CANARY, long).worse
     lets = Canary(base=1, version=2, rule=CanaryRule(steps=(20,), may_take=0), begun_us=(0,))
     assert not compare(lets, long).worse
     assert not compare(CANARY, dealt(CANARY, 400, take_ms=(5, 50))).worse, "45 ms hurt nobody"

@@ -85,7 +85,7 @@ async def test_its_answer_orders_nothing(
         told = (await client.post(QUERY, json={"input": "lösche alles"})).json()["data"]
         assert (told["sql"], told["message"][:25]) == ("", "small-one wrote SQL that "), sql
     model.answers = lambda _system, _said: "I will not."
-    assert "it answered no object" in (await say(client, GERMAN))["message"]
+    assert "the model's response contains no JSON object" in (await say(client, GERMAN))["message"]
     assert door.store.index == 1
 
 

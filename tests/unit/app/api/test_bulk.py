@@ -56,7 +56,7 @@ async def test_a_repeated_request_tells_what_it_did(client: httpx.AsyncClient) -
     assert again.json()["data"]["undo"] == first.json()["data"]["undo"]
     assert (await fields(client, job))["version"] == 2
     other = await bulk(client, **request)
-    assert [one["reason"] for one in other["skipped"]] == ["is so already"]
+    assert [one["reason"] for one in other["skipped"]] == ["is already in that state"]
 
 
 async def test_a_pause_and_a_switch_say_how_to_take_them_back(client: httpx.AsyncClient) -> None:
@@ -111,7 +111,7 @@ async def test_a_job_that_is_so_already_gets_no_version(client: httpx.AsyncClien
     token = {"url": "https://api.example.org/run", "auth": {"type": "bearer", "token": "old"}}
     job = (await create(client, timeout="9s", webhook=token))["id"]
     done = await bulk(client, do="change", jobs=[job], change={"timeout": "9s"})
-    assert [one["reason"] for one in done["skipped"]] == ["is so already"]
+    assert [one["reason"] for one in done["skipped"]] == ["is already in that state"]
     assert (await fields(client, job))["version"] == 1
     secret = {"webhook": {"auth": {"token": "new"}}}
     done = await bulk(client, do="change", jobs=[job], change=secret)
@@ -160,10 +160,10 @@ async def test_a_repeated_request_leaves_alone_what_it_left_alone(
         ]
 
     first = await send()
-    assert first == ([changed], ["there is no such job", "is so already"])
+    assert first == ([changed], ["there is no such job", "is already in that state"])
     assert await send() == first
     await create(client, "later")
     await client.patch(f"/api/v1/jobs/{same}", json={"timeout": "7s"})
-    left = "was left alone when this request came first"
+    left = "was skipped when this request was first sent"
     assert await send() == ([changed], [left, left])
     assert (await fields(client, same))["timeout"] == "7s"

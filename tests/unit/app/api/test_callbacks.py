@@ -85,7 +85,7 @@ async def test_what_comes_late_or_twice_is_answered_clearly(
 
 @pytest.mark.parametrize(
     ("headers", "words"),
-    [({}, "is missing"), ({TOKEN_HEADER: "guess"}, "none of this cluster")],
+    [({}, "is missing"), ({TOKEN_HEADER: "guess"}, "not issued by this cluster")],
 )
 async def test_without_its_token_nobody_reports(
     door: Door, client: httpx.AsyncClient, headers: dict[str, str], words: str

@@ -115,7 +115,7 @@ async def test_two_captures_are_compared_by_what_they_say(client: httpx.AsyncCli
     assert told.keys() == {"path", "headers.x-a", "body.a.b.1"}
     await client.post(path, content=b'{"a": {"b": [1, 2]}, "c": 1}')
     told = (await data(client, url, other="latest"))["differences"]
-    assert "say the same" in next(one["left"] for one in told if one["field"] == "body")
+    assert "equivalent content" in next(one["left"] for one in told if one["field"] == "body")
 
 
 async def test_what_a_job_would_send_is_put_into_a_bin(client: httpx.AsyncClient) -> None:

@@ -111,7 +111,7 @@ async def test_what_takes_long_is_told_later(
     assert await next_of(got) == "nightly-load: success after 1.5 ms"
     monkeypatch.setattr(slack, "PATIENCE_S", 0)
     answer = await from_slack(client, typed("history nightly-load", hook=url))
-    assert words(answer) == "This takes a while; the answer follows"
+    assert words(answer) == "This takes a while; the result will follow"
     assert "success after 1.5 ms" in await next_of(got)
 
 
@@ -145,8 +145,8 @@ async def test_an_incident_is_seen_and_acknowledged(pair: Pair) -> None:
     assert "&lt;\u200b!channel&gt; \\*a\\*" in shown["text"], "it would notify everybody"
     (button,) = shown["blocks"][1]["elements"]
     assert button["value"] == "ack inc_1"
-    assert "nobody else is called" in await said(client, "ack inc_")
-    assert "ann looks after it since" in await said(client, "ack inc_1")
+    assert "nobody else will be paged" in await said(client, "ack inc_")
+    assert "ann at" in await said(client, "ack inc_1")
     assert "there is no incident" in await said(client, "ack inc_2")
 
 
@@ -163,7 +163,7 @@ async def test_whoever_is_called_in_slack_answers_by_a_button(
     await asyncio.to_thread(door.services.sender.send, failed, message)
     (button,) = json.loads(got.pop()[2])["blocks"][-1]["elements"]
     await from_slack(client, pressed(button["value"], url))
-    assert "you look after it" in await next_of(got)
+    assert "acknowledged by you" in await next_of(got)
     (now,) = door.store.view.incidents()
     assert (now.by, now.state) == ("ann", "acknowledged")
 
@@ -185,7 +185,7 @@ async def test_a_workflow_that_waits_for_somebody_goes_on(pair: Pair) -> None:
     assert labels == ["Pause", "Approve sign", "Reject sign", "Approve check", "Reject check"]
     assert await said(client, f"approve {run[:10]} sign") == "weekly: sign approved"
     assert "approved by bob, and not by ann" in await said(client, f"reject {run} check")
-    assert "waits for nobody" in await said(client, f"reject {run} sign")
+    assert "is not waiting for approval" in await said(client, f"reject {run} sign")
     assert "there is no open run" in await said(client, "approve exe_x sign")
 
 
@@ -196,7 +196,7 @@ async def test_who_commands_too_often_is_told_so(tmp_path: Path) -> None:
         await made(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
         answers = [await said(client, "status") for _ in range(4)]
     assert answers[2].startswith("Jobs: 0")
-    assert answers[3].startswith("this caller asked more than 3 times in 60 s")
+    assert answers[3].startswith("this caller sent more than 3 requests in 60 s")
 
 
 async def test_everybody_does_what_they_may(pair: Pair) -> None:
@@ -255,8 +255,8 @@ async def test_only_what_is_signed_fresh_and_new_is_done(pair: Pair) -> None:
     door, client = pair
     now, body = int(time.time()), typed("run nightly-load")
     for at, secret, status, why in (
-        (now - 301, SECRET, 401, "is not of the last five minutes"),
-        (now, "another", 401, "has no signature by a chat of slack"),
+        (now - 301, SECRET, 401, "was not sent within the last five minutes"),
+        (now, "another", 401, "is not signed with the secret of any configured slack chat"),
         (now, SECRET, 200, "pending"),
         (now, SECRET, 401, "came before"),
     ):
@@ -276,9 +276,9 @@ async def test_a_new_secret_is_taken_beside_the_old_one(pair: Pair) -> None:
         assert (await from_slack(client, typed("status"), secret=secret)).status_code == 200
     assert (await client.delete("/api/v1/chats/slack", headers=ROOT)).status_code == 200
     assert (await from_slack(client, typed("status"))).status_code == 401
-    bad = {"name": "t", "service": "teams", "secret": "no token"}
+    bad = {"name": "t", "service": "teams", "secret": "not a Teams security token"}
     answer = await client.post("/api/v1/chats", json=bad, headers=ROOT)
-    assert "is no token of Teams" in answer.text
+    assert "is not a Teams security token" in answer.text
 
 
 async def test_nobody_speaks_for_others_by_an_account_of_their_own(pair: Pair) -> None:

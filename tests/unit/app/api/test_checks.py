@@ -246,10 +246,10 @@ async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) 
         ({"tz": "not-a-timezone", "schedule": "* * * * *"}, "timezone: "),
         ({"schedule": "99 * * * *"}, "schedule: "),
         ({"schedule": "*-*~1 12:00"}, "schedule: has 2 fields (five fields"),
-        ({"methods": "POST"}, "methods: 'POST' is not served here"),
-        ({"success_kw": "SUCCESS"}, "success_kw: 'SUCCESS' is not served here"),
-        ({"filter_subject": True}, "filter_subject: True is not served here"),
-        ({"channels": "Email to Alice"}, "rules say who is told"),
+        ({"methods": "POST"}, "methods: 'POST' is not supported"),
+        ({"success_kw": "SUCCESS"}, "success_kw: 'SUCCESS' is not supported"),
+        ({"filter_subject": True}, "filter_subject: True is not supported"),
+        ({"channels": "Email to Alice"}, "alert rules decide who is notified"),
     ],
 )
 async def test_what_is_wrong_is_said_in_one_line(

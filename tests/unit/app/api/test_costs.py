@@ -50,7 +50,7 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
         assert (entry["name"], entry["cost"], entry["percentage"]) == (name, 0.75, 100)
 
     (reason,) = (await asked(client, "reasons"))["reasons"]
-    assert (reason["change"], reason["words"]) == (0.75, "ran 3 times, and not before")
+    assert (reason["change"], reason["words"]) == (0.75, "ran 3 times, and not at all before")
 
     await saved(client, "budgets", {"name": "tight", "amount": 0.5, "jobs": ["orders"]})
     (budget,) = (await asked(client, "budgets"))["budgets"]

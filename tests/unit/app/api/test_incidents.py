@@ -26,7 +26,7 @@ async def test_a_channel_shows_where_it_leads_and_not_its_address(
     again = await client.put("/api/v1/channels/ops", json=shown | {"description": "chat"})
     assert again.json()["data"]["where"] == "https://hooks.slack.com"
     bad = await client.post("/api/v1/channels", json={"name": "b", "address": "ops@example.com"})
-    assert "is no address" in bad.json()["error"]["message"]
+    assert "is not a valid address" in bad.json()["error"]["message"]
 
 
 async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> None:
@@ -76,7 +76,7 @@ async def test_a_channel_is_tried(client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/channels", json={"name": "ops", "address": address})
     refused = await client.post("/api/v1/channels/ops/-/test")
     assert refused.status_code == 409
-    assert "took no message" in refused.json()["error"]["message"]
+    assert "could not be delivered" in refused.json()["error"]["message"]
 
 
 async def test_whoever_got_a_message_answers_by_its_link(
@@ -91,7 +91,7 @@ async def test_whoever_got_a_message_answers_by_its_link(
     assert "<button>" in asked.text
     state = (await client.get("/api/v1/incidents/inc_1")).json()["data"]["state"]
     assert state == "open", "a mail program that looks at links answers nothing"
-    assert "Nobody else is called" in (await client.post(path)).text
+    assert "Nobody else will be paged" in (await client.post(path)).text
     answered = (await client.get("/api/v1/incidents/inc_1")).json()["data"]
     assert (answered["state"], answered["by"]) == ("acknowledged", "default/ops")
     assert "default/ops, since" in (await client.post(path)).text

@@ -184,7 +184,7 @@ async def test_programs_show_tokens_and_have_names_and_groups_of_their_own(
     assert ann == {"name": "robots:ann", "permissions": {}}
     assert await may(client, bearer(signer.token(sub="sub-of-ci")), "job:delete")
     assert "has expired" in (await who(exp=1)).text
-    assert "meant for somebody else" in (await who(aud="other")).text
+    assert "intended for a different audience" in (await who(aud="other")).text
     assert "gives no access" in (await who(nonce="n")).text
     assert "does not trust" in (await who(iss="https://other.test")).text
     assert (await who(exp=1)).status_code == 401

@@ -132,7 +132,7 @@ async def test_why_tells_of_a_fire_time_that_waits_for_the_run_before(
     assert door.history.wait_for(door.store.index, 60)
     waits = await why(client, first + 2 * HOUR)
     assert waits["verdict"] == "undecided"
-    assert waits["words"].startswith("Waits in line")
+    assert waits["words"].startswith("Queued: missed runs")
 
 
 async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(

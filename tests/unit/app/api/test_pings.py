@@ -67,7 +67,7 @@ async def test_an_address_of_another_service_is_kept(door: Door, client: httpx.A
     assert len(await runs(door, client, job)) == 4
     taken = {"name": "b", "schedule": "@daily", "dispatch": job["dispatch"]}
     refused = await client.post("/api/v1/jobs", json=taken)
-    assert "is that of default/backup" in refused.text
+    assert "is already used by default/backup" in refused.text
     for path, status in ((f"/ping/{KEY}/256", 400), (f"/{KEY}/up", 400), (f"/{KEY[:-1]}9", 404)):
         assert (await client.get(path)).status_code == status, path
 
@@ -83,9 +83,9 @@ async def test_what_runs_elsewhere_cannot_be_run_here(client: httpx.AsyncClient)
     ("options", "said"),
     [
         ({"grace": "soon"}, "'soon' is not a duration"),
-        ({"grace": ""}, "is a length of time"),
-        ({"longest": "400d"}, "is a length of time"),
-        ({"key": "abc"}, "is no UUID"),
+        ({"grace": ""}, "must be a duration"),
+        ({"longest": "400d"}, "must be a duration"),
+        ({"key": "abc"}, "is not a UUID"),
         ({"period": "1h"}, "is not a known field"),
     ],
 )

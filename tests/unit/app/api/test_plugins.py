@@ -144,11 +144,11 @@ async def test_an_answer_that_is_none_is_a_fault(
     door, client = pair
     request = await begun(door, client)
     for answer, reason in (
-        ({"request": {"method": "FETCH"}}, "what it wants to be sent cannot be"),
+        ({"request": {"method": "FETCH"}}, "the request that it returned is invalid"),
         ({"request": {"timeout_of": 3}}, "is not a known field"),
         ({"requests": {}}, "unknown field `requests`"),
-        ("no JSON", "its answer cannot be read"),
-        ({"count": {"Not a name": 1}}, "is no name of a metric"),
+        ("no JSON", "its response cannot be parsed"),
+        ({"count": {"Not a name": 1}}, "is not a valid metric name"),
     ):
         name = await made(answer, "request", on_error="fail")
         ready = prepared(door, request)
@@ -175,7 +175,7 @@ async def test_an_answer_counts_as_a_plugin_says(
     result = judged(door, request, 200, "{}")
     assert (result.outcome, result.error) == (
         AttemptOutcome.FAILED,
-        f"no stock (says the plugin {name})",
+        f"no stock (reported by the plugin {name})",
     )
     assert result.retry_after_us is None
     await client.patch(f"{PATH}/{name}", json={"enabled": False})
@@ -183,7 +183,7 @@ async def test_an_answer_counts_as_a_plugin_says(
     result = judged(door, request, 200, "{}")
     assert (result.outcome, result.error, result.response) == (
         AttemptOutcome.FAILED,
-        f"HTTP 503 (says the plugin {name})",
+        f"HTTP 503 (reported by the plugin {name})",
         "later",
     )
 
@@ -195,7 +195,7 @@ async def test_what_is_no_plugin_is_refused_in_words(
     keeping = asyncio.create_task(door.modules.run())
     for data, reason in {
         b"": "is empty",
-        b"#!/bin/sh": "is no WebAssembly module",
+        b"#!/bin/sh": "is not a WebAssembly module",
         module('(memory (export "memory") 1)'): "exports none of the hooks",
         b"\0asm" + bytes(8 << 20): "is larger than 8388608 bytes",
     }.items():
@@ -203,7 +203,7 @@ async def test_what_is_no_plugin_is_refused_in_words(
         assert refused.status_code == 400, refused.text
         assert reason in refused.text
     lost = await client.post(PATH, json={"name": "lost", "module": "0" * 64})
-    assert "is on no node that answers" in lost.text
+    assert "was not found on any reachable node" in lost.text
     keeping.cancel()
     await asyncio.gather(keeping, return_exceptions=True)  # its process has ended then
 
@@ -232,10 +232,16 @@ async def test_a_new_version_is_called_though_the_last_one_rests(
     _, client = pair
     name = await made(plugin("unreachable"), on_error="fail")
     for _ in range(FAULTS_MAX):
-        assert "it gave up" in (await client.post("/api/v1/jobs", json=JOB)).text
+        assert (
+            "it executed an unreachable instruction"
+            in (await client.post("/api/v1/jobs", json=JOB)).text
+        )
     assert "left alone" in (await client.post("/api/v1/jobs", json=JOB)).text
     await client.patch(f"{PATH}/{name}", json={"description": "another try"})
-    assert "it gave up" in (await client.post("/api/v1/jobs", json=JOB)).text
+    assert (
+        "it executed an unreachable instruction"
+        in (await client.post("/api/v1/jobs", json=JOB)).text
+    )
 
 
 async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(

@@ -12,10 +12,12 @@ from engine.core.errors import NotReady
 
 
 def test_the_message_of_a_503_is_its_real_cause():
-    response = from_chronos_error(NotReady("this node writes nothing: no space left on device"))
+    response = from_chronos_error(
+        NotReady("this node cannot accept writes: no space left on device")
+    )
     error = orjson.loads(response.body)["error"]
     assert (response.status_code, error["code"]) == (503, "NO_LEADER")
-    assert error["message"] == "this node writes nothing: no space left on device"
+    assert error["message"] == "this node cannot accept writes: no space left on device"
 
 
 async def test_a_client_that_disconnects_mid_body_raises_nothing_for_the_server_to_log():

@@ -63,7 +63,7 @@ async def test_secrets_stay_as_they_are_now(door: Door, client: httpx.AsyncClien
     await done(client.patch(path, json={"value": "second"}))
     refused = await client.post(f"{path}/-/rollback/1")
     assert refused.status_code == 409
-    assert "differs from the present one in value only" in refused.text
+    assert "differs from the current one only in value" in refused.text
     await done(client.patch(path, json={"description": "the chat"}))
     back = await done(client.post(f"{path}/-/rollback/1"))
     assert (back["kept"], back["resource"]["description"]) == (["value"], "")

@@ -199,5 +199,5 @@ async def test_the_client_reconnects_with_new_permissions_and_reports_a_deleted_
         await node.call("POST", "jobs", JOB)
         assert (await following)["job_name"] == "backup"
         await node.call("DELETE", "keys/ci")
-        with pytest.raises(Exception, match="names no key"):
+        with pytest.raises(Exception, match="has no valid API key"):
             await asyncio.to_thread(list, events)

@@ -66,14 +66,14 @@ async def test_exceptions_are_approved_where_one_may_and_never_by_who_asked(
     async def approve(place: str, who: dict[str, str]) -> httpx.Response:
         return await client.post(f"/api/v1/exceptions/{place}/old/-/approve", headers=who)
 
-    assert "asked for it" in (await approve("red", other)).text, "by another key of hers"
+    assert "requested" in (await approve("red", other)).text, "by another key of hers"
     assert (await approve("red", bob)).json()["data"]["approved_by"] == "key:bob-a"
     theirs = EXCEPTION | {"namespace": "blue", "name": "theirs"}
     assert (await client.post("/api/v1/exceptions", json=theirs, headers=bob)).is_success
     refused = await client.post("/api/v1/exceptions/blue/theirs/-/approve", headers=ann)
     assert "exception:approve in the namespace blue" in refused.text
     await client.delete("/api/v1/keys/ann-a", headers=ROOT)
-    assert "nobody knows whose it was" in (await approve("blue", bob)).text
+    assert "its owner is unknown" in (await approve("blue", bob)).text
 
 
 async def test_no_key_of_ones_own_gets_around_separate_duties(
@@ -91,7 +91,7 @@ async def test_no_key_of_ones_own_gets_around_separate_duties(
     answer = await client.patch(f"/api/v1/jobs/{job}", json=on, headers=other)
     assert answer.status_code == 403, "an edit is no way around it"
     answer = await client.post("/api/v1/jobs", json=JOB | on | {"name": "new"}, headers=ann)
-    assert "may not switch on what they write" in answer.text
+    assert "may not enable their own changes" in answer.text
     await client.delete("/api/v1/keys/ann-a", headers=ROOT)
     assert (await client.post(enable, headers=other)).status_code == 403
     assert (await client.post(enable, headers=ROOT)).status_code == 200

@@ -84,7 +84,7 @@ async def test_what_a_question_asks_for_is_said_back_and_can_be_taken_away(
         ("team billing", "paused nightly"),
     ]
     assert answer["results"][0]["title"] == "nightly"
-    assert answer["note"].startswith("by words alone")
+    assert answer["note"].startswith("keyword search only")
 
 
 async def test_text_that_looks_like_markup_or_sql_stays_text(client: httpx.AsyncClient) -> None:

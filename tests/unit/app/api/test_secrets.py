@@ -55,7 +55,7 @@ async def test_what_is_hidden_stays_as_it_is(door: Door, client: httpx.AsyncClie
     assert stale.status_code == 409
     hidden = await client.post(SECRETS, json={"name": "b", "value": "***"})
     assert hidden.json()["error"]["details"][0]["reason"] == (
-        "is hidden, and nothing is stored for it"
+        "is redacted, and nothing is stored for it"
     )
 
 

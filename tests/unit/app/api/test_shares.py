@@ -74,7 +74,7 @@ async def test_why_names_who_has_what_a_run_waits_for(pair: Pair) -> None:
     asked = {"at": jobs[1]["next_run"]}
     why = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=asked)).json()["data"]
     assert why["words"] == "Waits for the semaphore default/db"
-    assert f"default/a has a permit of default/db ({holder})" in str(why["facts"])
+    assert f"default/a holds a permit of default/db ({holder})" in str(why["facts"])
 
 
 async def test_a_quota_of_jobs_says_what_is_left(pair: Pair) -> None:
@@ -91,7 +91,7 @@ async def test_a_quota_of_jobs_says_what_is_left(pair: Pair) -> None:
     wrong = await client.post(
         "/api/v1/namespaces", json={"name": "x", "quotas": {"max_concurrent_jobs": 0}}
     )
-    assert "to run nothing, pause it" in wrong.text
+    assert "to run nothing, pause the namespace" in wrong.text
 
 
 async def test_semaphores_of_others_need_a_permission(tmp_path: Path) -> None:

@@ -47,7 +47,10 @@ async def test_jobs_name_what_a_vault_has(
     opened = open_vault(door.store.view, door.keyring, "k8s")
     assert (opened.access.password, opened.namespaces) == ("canary-token", ("etl",))
 
-    assert await reason(client, job()) == "the vault k8s is not for jobs of the namespace default"
+    assert (
+        await reason(client, job())
+        == "the vault k8s is not available to jobs in the namespace default"
+    )
     written = await client.post(JOBS, json=job(namespace="etl"))
     assert written.status_code == 201, written.text
     assert written.json()["data"]["webhook"]["auth"]["token"] == "${secret:k8s/default/db#password}"
@@ -93,10 +96,10 @@ async def test_a_vault_says_whether_it_answers(client: httpx.AsyncClient, clouds
         ({"provider": "vault", "password": "t"}, "vault needs url"),
         ({"provider": "vault", "url": "https://v", "auth": "approle", "password": "t"}, "username"),
         ({"provider": "aws", "username": "a", "password": "b"}, "aws needs region"),
-        ({"provider": "azure", "url": "ftp://v"}, "is no address"),
+        ({"provider": "azure", "url": "ftp://v"}, "is not a valid address"),
         ({"provider": "azure", "url": "https://a:b@v"}, "has more than an address"),
-        ({"provider": "google", "project": "p", "refresh": "1ms"}, "is 10 seconds or more"),
-        ({"provider": "google", "project": "p", "hosts": ["https://x/"]}, "is no host"),
+        ({"provider": "google", "project": "p", "refresh": "1ms"}, "must be at least 10 seconds"),
+        ({"provider": "google", "project": "p", "hosts": ["https://x/"]}, "is not a valid host"),
     ],
 )
 async def test_each_fault_of_a_vault_is_said(

@@ -174,7 +174,7 @@ async def test_secrets_go_to_workers_that_may_have_them(tmp_path: Path) -> None:
             "rich": [{"default/pg": "s3cret"}],
             "rich running": "",
             "poor": [],
-            "poor failed": "the command cannot be sent: its worker may have no secrets: its key "
+            "poor failed": "the command cannot be sent: its worker is not allowed to use secrets: the worker's key "
             "needs secret:use in the namespace default",
         }
 

@@ -167,7 +167,7 @@ async def test_a_nightly_load_breaks_is_repaired_and_approved(
     assert runs["total"] == 2
     replay = f"/api/v1/jobs/{made['id']}/executions/{run['id']}/replay"
     refused = await client.post(replay, json={"change": {"body": "x"}})
-    assert (refused.status_code, "is not for a workflow" in refused.text) == (400, True)
+    assert (refused.status_code, "is not supported for a workflow" in refused.text) == (400, True)
 
 
 async def test_steps_that_only_join_others_are_seen_to_have_passed(

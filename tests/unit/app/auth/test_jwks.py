@@ -52,10 +52,13 @@ async def test_only_what_the_issuer_signed_for_us_and_for_now_is_believed(
     assert await read(issuer, signer.token(exp=now - 30)) == "ann", "clocks may differ by a minute"
     assert await read(issuer, signer.token(exp=now - 90)) == "has expired"
     assert await read(issuer, signer.token(nbf=now + 90)) == "is not valid yet"
-    assert await read(issuer, signer.token(aud=["other"])) == "is meant for somebody else"
-    assert await read(issuer, signer.token(iss="https://other.test")) == "is of another issuer"
+    assert await read(issuer, signer.token(aud=["other"])) == "is intended for a different audience"
+    assert (
+        await read(issuer, signer.token(iss="https://other.test"))
+        == "comes from a different issuer"
+    )
     assert "missing" in await read(issuer, signer.token(exp=None))
-    assert await read(issuer, "a.b.c") == "is no signed JWT"
+    assert await read(issuer, "a.b.c") == "is not a signed JWT"
     forged = signer.token(key=ec.generate_private_key(ec.SECP256R1()))
     assert await read(issuer, forged) == f"is not signed by {signer.url}"
 
@@ -77,10 +80,10 @@ async def test_a_new_key_is_asked_for_and_bad_tokens_do_not_make_us_ask(
     assert await read(issuer, signer.token()) == "ann"
     assert signer.asked == 2 * ASKED_ONCE
     for _ in range(20):
-        assert "names another" in await read(issuer, old)
+        assert "does not identify a signing key" in await read(issuer, old)
     assert signer.asked == 3 * ASKED_ONCE
     signer.rotate()
-    assert "names another" in await read(issuer, signer.token())
+    assert "does not identify a signing key" in await read(issuer, signer.token())
     CLOCK.at += PAUSE_US
     assert await read(issuer, signer.token()) == "ann"
 

@@ -40,7 +40,7 @@ def test_a_job_is_moved_by_a_sentence(run: Run) -> None:
     assert "0 6 * * 1" in run("job", "get", "default/run").output
     assert run("ask", "move run to 7am", stdin="y\n").output.endswith("default/run is changed\n")
     assert "0 7 * * 1" in run("job", "get", "default/run").output
-    assert "is so already" in run("ask", "move run to 7am", "--yes").output
+    assert "is already up to date" in run("ask", "move run to 7am", "--yes").output
 
 
 def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:

@@ -30,7 +30,7 @@ YAML: list[tuple[str, str, str]] = [
     ("just text", "jobs.yaml", "job"),
     ("", "jobs.yaml", "no job"),
     ("!!python/object:os.system {}", "jobs.yaml:1", "is not YAML"),
-    ("a: &a [*a]", "jobs.yaml", "holds itself"),
+    ("a: &a [*a]", "jobs.yaml", "contains itself"),
     ("name: a\nschedule: */5 * * * *", "jobs.yaml:2", "begins with *"),
     (GOOD + "timout: 5m", "timout", "did you mean timeout"),
     (GOOD + "timeout: 5", "timeout", "30s"),

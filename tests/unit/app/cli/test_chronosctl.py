@@ -187,7 +187,7 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     run: Run, door: Door, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     alarms = {
-        "alarms": ["the disk of chronos-1 is slow: look at what else writes to it"],
+        "alarms": ["the disk of chronos-1 is slow: check which other processes write to the disk"],
         "planning_faults": [{"job_id": "job_1", "error": "ZeroDivisionError: a fault of ours"}],
         "clock_steps": [{"at": "2026-11-27T15:00:00Z", "seconds": 90.0}],
         "dispatch": {
@@ -206,11 +206,11 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     monkeypatch.setattr(door, "status", lambda *_: whole)
     told = run("cluster", "status").stdout
     assert "the disk of chronos-1 is slow" in told
-    assert "cannot be planned, the others go on: job_1: ZeroDivisionError" in told
-    assert "the time was set by +90 s while this node led, at 2026-11-27T15:00:00Z" in told
+    assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in told
+    assert "the clock jumped by +90 s while this node was leader, at 2026-11-27T15:00:00Z" in told
     assert "+90.000 s  0.1.0" in told
     assert f"failing: {', '.join(tasks)}" in told
-    assert "10 of 10 places taken, 3 wait, one of them for 4.5 s" in told
+    assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in told
 
 
 @pytest.mark.parametrize("word", ["join", "leave"])
@@ -265,7 +265,7 @@ def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path
     assert "3 known" in again.output
     assert f"{tmp_path}/two:" in again.stdout
     here = run("import", "crontab", "-", "--here", "--dry-run", stdin="0 1 * * * date\n")
-    assert "on the clock of this machine" in here.output
+    assert "use the time zone of this machine" in here.output
     assert run("import", "crontab", "-", "--here", "--host", "a", stdin="").exit_code == 2
     assert run("import", "crontab", "-", "--user", "a", "--direct", stdin="").exit_code == 2
 
@@ -470,8 +470,8 @@ def test_a_new_version_is_tried_compared_and_taken_back(run: Run, tmp_path: Path
     run("job", "create", "-f", written(tmp_path, TWO))
     new = written(tmp_path, "timeout: 9s")
     begun = run("canary", "start", "default/nightly", "-f", new, "--steps", "20,50")
-    assert "version 2 takes 20 % of the fires" in begun.stdout, begun.output
-    assert "not yet runs of both" in run("canary", "get", "default/nightly").stdout
+    assert "version 2 takes 20 % of the runs" in begun.stdout, begun.output
+    assert "both versions must have runs" in run("canary", "get", "default/nightly").stdout
     assert run("job", "set", "default/nightly", "timeout=8s").exit_code == 1
     taken_back = run("canary", "rollback", "default/nightly", "--reason", "too short")
     assert "as version 3" in taken_back.stdout

@@ -80,7 +80,10 @@ def test_each_field_of_a_connection_is_an_option(run: Run, door: Door, tmp_path:
 
 
 def test_options_are_explained_to_their_end(run: Run) -> None:
-    assert "Such as a.b." in run("explain", "job.dispatch.nats.subject").output
+    assert (
+        "The NATS subject to publish to, such as a.b."
+        in run("explain", "job.dispatch.nats.subject").output
+    )
     every = run("explain", "job.dispatch").output
     assert "nats" in every
     assert "heartbeat" in every

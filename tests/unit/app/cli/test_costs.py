@@ -29,7 +29,7 @@ def test_costs_are_shown_explained_exported_and_follow_a_bill(
     rate = "{kind: rate, name: cloud, service: aws/lambda, egress: 1000, discount: %s}"
     run("apply", "-f", "-", stdin=rate % 0)
     assert "for 4 runs, +$0.36" in run("cost", "show").output
-    assert "ran 4 times, and not before" in run("cost", "why").output
+    assert "ran 4 times, and not at all before" in run("cost", "why").output
     assert "default/orders" in run("cost", "by", "job").output
     assert "egress" in run("cost", "run", begun["id"]).output
     assert "Lambda" in run("cost", "prices").output

@@ -35,7 +35,7 @@ documents: [{kind: semaphore, name: disk, permits: 2}]
 def eu(run: Run, served: Served) -> None:
     assert run("connection", "set", "eu", "--url", served.url).exit_code == 0
     said = ("--connection", "eu", "--label", "region=eu", "--wave", "3")
-    assert run("fleet", "set", "eu", *said).output == "eu is of the fleet\n"
+    assert run("fleet", "set", "eu", *said).output == "eu is part of the fleet\n"
 
 
 def test_a_pipeline_asks_who_is_next(run: Run, served: Served) -> None:
@@ -50,7 +50,7 @@ def test_a_pipeline_asks_who_is_next(run: Run, served: Served) -> None:
     assert run("fleet", "next", "--version", "99").output == "eu\n"
     proving = run("fleet", "next")
     assert proving.exit_code == 1
-    assert "has to do well for 59m" in proving.output
+    assert "must stay healthy for another 59m" in proving.output
     states.known["eu"].well_us = now - 3600 * SECOND_US
     done = run("fleet", "next")
     assert (done.exit_code, done.output) == (0, "")

@@ -24,7 +24,7 @@ def test_set_and_list_show_the_protected_runs(run, door):
 
 def test_a_hold_without_entries_is_refused_without_an_empty_field_name(run):
     refused = run("hold", "set", "case")
-    assert "holds nothing" in refused.output
+    assert "covers nothing" in refused.output
     assert not [line for line in refused.output.splitlines() if line.strip().startswith(":")]
 
 

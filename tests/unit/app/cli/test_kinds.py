@@ -31,7 +31,7 @@ def test_a_folder_of_things_is_applied_shown_and_deleted(run: Run, tmp_path: Pat
 
 def test_fields_are_explained_where_they_are_declared(run: Run) -> None:
     assert "Where messages go." in run("explain").output
-    assert "How long each is on call." in run("explain", "rota.turn").output
+    assert "How long each channel stays on call." in run("explain", "rota.turn").output
     assert "schedule" in run("explain", "job").output
     assert "One of ignore, execute_one, execute_all." in run("explain", "job").output
     assert "starts_with" in run("explain", "policy.rules.condition.operator").output

@@ -21,11 +21,11 @@ def test_an_author_hears_what_a_module_says_and_what_is_wrong(run: Run, tmp_path
     found = run("plugin", "check", str(file), "-o", "json")
     assert found.exit_code == 1
     (call,) = json.loads(found.output)["calls"]
-    assert call["fault"].startswith("it gave up")
+    assert call["fault"].startswith("it executed an unreachable instruction")
     assert call["given"]["request"]["method"] == "POST"
     file.write_bytes(b"<html>")
     found = run("plugin", "check", str(file))
-    assert "it is no WebAssembly module" in found.output
+    assert "it is not a WebAssembly module" in found.output
     missing = run("plugin", "check", str(tmp_path / "none.wasm"))
     assert (missing.exit_code, "cannot be read" in missing.stderr) == (2, True)
 

@@ -15,7 +15,7 @@ from tests.unit.app.cli.conftest import Run
 def regions(run: Run, served: Served) -> None:
     assert run("region", "set", "eu", "--country", "DE", "--latitude", "50.1").exit_code == 1
     said = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
-    assert "eu is known here" in run("region", "set", "eu", *said).output
+    assert "eu saved" in run("region", "set", "eu", *said).output
     assert run("placement", "set", "all", "--mode", "failover", "--region", "us").exit_code == 0
     lose_region(served.door)
 

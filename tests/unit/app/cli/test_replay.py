@@ -72,8 +72,8 @@ def test_it_plays_step_by_step_until_a_breakpoint_and_the_end() -> None:
     assert waited == [0.1] * 3 + [0.25]
     assert sum(line.endswith("  running") for line in said) == 4
     assert "this is the end" in said
-    assert "'fast' is no speed; steps a second, from 1 to 1000" in said
-    assert "'0' is no speed; steps a second, from 1 to 1000" in said
+    assert "'fast' is not a valid speed; give steps per second, from 1 to 1000" in said
+    assert "'0' is not a valid speed; give steps per second, from 1 to 1000" in said
 
 
 def test_ctrl_c_pauses_a_play_and_the_walk_goes_on() -> None:
@@ -107,8 +107,8 @@ def test_state_list_and_help_are_a_letter_away() -> None:
     said = "\n".join(walked("g 4", "s", "l", "help", "dance"))
     assert '"failures": 0' in said
     assert ">  4     1        response" in said
-    assert "on to the next breakpoint" in said
-    assert "'dance' is no command" in said
+    assert "continue to the next breakpoint" in said
+    assert "'dance' is not a command" in said
 
 
 def test_of_a_long_walk_the_steps_around_are_listed_unless_all_are_asked_for() -> None:

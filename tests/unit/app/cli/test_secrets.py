@@ -15,7 +15,7 @@ def test_a_secret_is_set_from_a_file_listed_and_deleted(
     file = tmp_path / "token.txt"
     file.write_bytes(b"\xef\xbb\xbfs3cret\r\n")  # as Windows saves it
     result = run("secret", "set", "ops/slack", "--file", str(file), "--description", "chat")
-    assert result.output == "ops/slack saved; jobs name it as ${secret:slack}\n"
+    assert result.output == "ops/slack saved; refer to it in jobs as ${secret:slack}\n"
     assert open_secret(door.store.view, door.keyring, "ops/slack").value == "s3cret"
     hosts = ("--host", "slack.com", "--host", "*.slack.com")
     assert run("secret", "set", "ops/slack", *hosts, stdin="some\n").exit_code == 0

@@ -112,7 +112,7 @@ def test_a_program_here_gets_what_comes_and_what_came_while_it_was_away(
 def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
     run("studio", "new", "restarted")
     errors = [
-        ApiError("NO_LEADER", "this node stops", [], 503),
+        ApiError("NO_LEADER", "this node is shutting down", [], 503),
         Unreachable("http://127.0.0.1:9", "connection refused"),
         None,
         ApiError("NOT_FOUND", "the bin was deleted", [], 404),

@@ -18,7 +18,7 @@ def test_a_vault_is_set_changed_and_tried(run: Run, door: Door) -> None:
         vault = open_vault(door.store.view, door.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)
         assert vault.access.password in clouds.tokens
-        assert "lets the node in" in run("vault", "test").output
+        assert "login succeeded" in run("vault", "test").output
         assert clouds.url in run("vault", "list").output
         clouds.expire()
         refused = run("vault", "test", "k8s")

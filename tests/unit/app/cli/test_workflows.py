@@ -27,7 +27,7 @@ def test_a_workflow_is_applied_run_repaired_and_approved(
     assert "extract" in run("get", "workflow", "nightly").output
 
     planned = run("workflow", "plan", "nightly", "--by", "06:00").output
-    assert "over in time for" in planned
+    assert "finishes in time for" in planned
     assert "extract" in run("workflow", "plan", "-f", str(file)).output
 
     leader.broken = {"publish"}

@@ -74,10 +74,10 @@ def test_the_use_of_a_service_is_summed(name: str, data: bytes, service: str) ->
 @pytest.mark.parametrize(
     ("text", "where", "words"),
     [
-        ("name,cost\na,1\n", "", "has not the columns of a bill"),
+        ("name,cost\na,1\n", "", "does not have the columns of a bill"),
         (FOCUS, "Service=AWS Lambda", "names no column"),
         (FOCUS, "AWS Lambda", "is not COLUMN=TEXT"),
-        (FOCUS, "ServiceName=Lambda", "no charge is so"),
+        (FOCUS, "ServiceName=Lambda", "has no matching usage charges"),
         (FOCUS.replace("USD", "EUR"), "", "line 2 is in EUR"),
         (FOCUS.replace("1.25", "much"), "", "line 2 has no number in EffectiveCost"),
     ],

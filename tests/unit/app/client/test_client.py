@@ -93,7 +93,7 @@ def test_what_is_not_an_answer_of_chronos_is_named_so(
         lambda: next(client.follow_events()),
     ):
         script.answers = [(status, answer)]
-        with pytest.raises(Unreachable, match=f"HTTP {status} is not an answer of Chronos"):
+        with pytest.raises(Unreachable, match=f"the HTTP {status} response is not from Chronos"):
             ask()
 
 

@@ -67,7 +67,7 @@ def test_rows_that_are_no_rows_are_named_by_their_line() -> None:
     assert [number for number, _ in faults] == [2, 4, 5]
     assert "has 5 cells" in faults[0][1]
     assert "'Köln'" in faults[1][1]
-    assert "goes on for 2 lines" in faults[2][1]
+    assert "spans 2 lines" in faults[2][1]
     assert list(sheet(text.encode("cp1252"), encoding="cp1252").lines())[2].values["job"] == "Köln"
 
 

@@ -38,11 +38,11 @@ def test_one_moment_in_the_usual_spellings(text: str) -> None:
     [
         ("03/04/2026 02:00", "may be 3 Apr or 4 Mar"),
         ("1.76214E+12", "rounded by a spreadsheet"),
-        ("46329.0833", "spreadsheet's number for 2026-11-03"),
-        ("2026-11-03 02:00 CST", "CST is not what clocks say in UTC"),
+        ("46329.0833", "spreadsheet's serial date for 2026-11-03"),
+        ("2026-11-03 02:00 CST", "CST does not apply in UTC"),
         ("31.02.2026", "is not a time"),
-        ("04:00.5", "what a spreadsheet leaves of a time"),
-        ("5", "is not a time since 1970"),
+        ("04:00.5", "a time that a spreadsheet cut"),
+        ("5", "is not a plausible Unix timestamp"),
     ],
 )
 def test_what_may_mean_two_times_is_refused_with_both(text: str, word: str) -> None:

@@ -87,7 +87,7 @@ def test_a_console_with_a_wrong_key_says_how_to_give_it_another(
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.setenv("CHRONOS_API_KEY", "w" * 32)
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
-    assert any("Authorization names no key" in one.value for one in page.markdown)
+    assert any("Authorization has no valid API key" in one.value for one in page.markdown)
     assert any("CHRONOS_API_KEY" in one.value for one in page.caption)
 
 

@@ -40,8 +40,8 @@ def test_a_failure_rate_tells_where_it_stands_and_how_high_it_was() -> None:
         {"scheduled_time": SECOND, "failure_rate": 0.05},
     ]
     assert descriptions.failure_rates(points, "UTC") == (
-        "Failure rate of the twenty runs up to each: 5.0% at last, "
-        "at most 40.0% at 2026-11-25 14:30:00 UTC"
+        "Failure rate over a rolling window of twenty runs: latest 5.0%, "
+        "highest 40.0% at 2026-11-25 14:30:00 UTC"
     )
 
 
@@ -83,7 +83,7 @@ def test_coming_runs_tell_what_is_expected_and_the_interval_of_the_next() -> Non
     ]
     assert descriptions.coming(runs, "UTC") == (
         "2 coming runs, expected to take 2 s to 4 s; "
-        "the next at 2026-11-25 14:30:00 UTC 1 s to 3 s nine times of ten"
+        "the next, at 2026-11-25 14:30:00 UTC, takes 1 s to 3 s with 90% probability"
     )
 
 
@@ -95,7 +95,7 @@ def test_a_calibration_tells_where_it_is_most_wrong() -> None:
     }
     told = descriptions.reliability(numbers)
     assert told == (
-        "Calibration on 192 runs in 2 groups: furthest apart, 40.0% was said and 0.0% came"
+        "Calibration on 192 runs in 2 groups: the largest gap is 40.0% predicted and 0.0% observed"
     )
     none: dict[str, list[float]] = {name: [] for name in numbers}
     assert descriptions.reliability(none) == "Calibration on 0 runs"
@@ -109,8 +109,8 @@ def test_a_chart_of_a_report_tells_each_series() -> None:
         "series": {"succeeded": [1300, 4], "late": [None, None], "failed": [0, 1.5]},
     }
     assert descriptions.reported(chart) == (
-        "Runs by day, 24 Nov to 25 Nov: succeeded at most 1,300 (24 Nov), at last 4; "
-        "failed at most 1.50 (25 Nov), at last 1.50"
+        "Runs by day, 24 Nov to 25 Nov: succeeded at most 1,300 (24 Nov), latest 4; "
+        "failed at most 1.50 (25 Nov), latest 1.50"
     )
     empty = {**chart, "unit": "share", "series": {"late": [None, None]}}
     assert descriptions.reported(empty).endswith("nothing")
@@ -121,7 +121,7 @@ def test_an_answer_tells_its_least_and_its_most() -> None:
     assert descriptions.answer(rows, "job", "runs", "bar") == (
         "runs by job, as bar, 3 rows: from 2 (a) to 7.5 (c)"
     )
-    assert descriptions.answer([], "job", "runs", "bar").endswith("no number")
+    assert descriptions.answer([], "job", "runs", "bar").endswith("no numbers")
 
 
 def test_advice_tells_its_best_and_its_worst() -> None:
@@ -136,6 +136,6 @@ def test_advice_tells_its_best_and_its_worst() -> None:
     )
     plan = {"before": {"per_minute": [0] * 120 + [15]}, "after": {"per_minute": [4, 1]}}
     assert descriptions.herd(plan) == (
-        "Starts a minute over the day, UTC: at most 15 today, at 02:00; "
+        "Starts per minute over the day, UTC: at most 15 today, at 02:00; "
         "at most 4 as suggested, at 00:00"
     )

@@ -81,7 +81,7 @@ def test_a_second_console_shows_the_node_of_the_first_and_keeps_it_running(
         wait_for(lambda: "with data and log in" in capsys.readouterr().err)
         url = os.environ["CHRONOS_URL"]
         second.start()
-        assert "which runs already" in capsys.readouterr().err
+        assert "which is already running" in capsys.readouterr().err
         assert os.environ["CHRONOS_URL"] == url
         first.stop()
         wait_for(lambda: "with data and log in" in capsys.readouterr().err)

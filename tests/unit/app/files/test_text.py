@@ -63,7 +63,7 @@ def test_a_code_page_is_named_by_a_person_and_never_guessed() -> None:
         (zipped("[Content_Types].xml"), "spreadsheet .*CSV UTF-8"),
         (zipped("docProps/app.xml"), "spreadsheet"),
         (b"PAR1\x15\x00", "Parquet"),
-        (b"a: b\nc\x00d", "x:2: holds a zero byte"),
+        (b"a: b\nc\x00d", "x:2: contains a zero byte"),
     ],
 )
 def test_what_is_no_text_is_called_by_its_name(data: bytes, word: str) -> None:
@@ -103,7 +103,7 @@ def test_a_calendar_may_name_its_encoding() -> None:
 
 def test_one_wrong_byte_in_unicode_is_not_taken_for_a_code_page() -> None:
     with pytest.raises(
-        InvalidDocument, match="x:2: has the byte 0xEB among text in UTF-8"
+        InvalidDocument, match="x:2: contains the byte 0xEB, which is invalid in UTF-8"
     ) as found:
         decode("Köln\nZo".encode() + b"\xeb", "x")
     assert not isinstance(found.value, NotUnicode), "no encoding would mend it"
@@ -124,7 +124,7 @@ def test_the_byte_that_is_wrong_is_named_and_a_letter_that_was_lost_before_is_te
     data = "Köln \ufffd\nKöln Zo".encode() + b"\xeb\n"
     first, second = stream_lines(io.BytesIO(data), "utf-8", 100)
     assert is_text(first)
-    assert undecoded(second)[0] == "has the byte 0xEB among text in UTF-8"
+    assert undecoded(second)[0] == "contains the byte 0xEB, which is invalid in UTF-8"
 
 
 def test_half_a_character_of_utf_16_spoils_its_line_alone() -> None:

@@ -125,13 +125,13 @@ def test_what_only_some_crons_read_is_refused_with_its_reason() -> None:
         ("CRON_TZ=Europe/Warsaw # office\n0 1 * * * x", "CRON_TZ above"),
         ("0 1 * * * K\udcf6ln", "is not UTF-8"),
         ("0 1 * * * Köln Zo\udceb", "the byte 0xEB"),
-        ("0\u00a01 * * * /bin/x", "a no-break space where cron reads its fields"),
+        ("0\u00a01 * * * /bin/x", "a no-break space in its schedule or user fields"),
         ("0 1 * * *\u00a0/bin/x", "a no-break space"),
         ("\u200b0 1 * * * /bin/x", "a zero width space"),
         ("0 1 * * MON–FRI /bin/x", "an en dash"),
         ("0 1 ∗ * * /bin/x", "an asterisk operator"),
         ("\x1b[32m0 1 * * * /bin/x", "control character 0x1b"),
-        (f"0 1 * * * {'x' * 200_000}", "which no cron reads"),
+        (f"0 1 * * * {'x' * 200_000}", "which no cron implementation accepts"),
     ],
 )
 def test_what_cron_would_not_do_so_is_refused(lines: str, word: str) -> None:
@@ -158,7 +158,7 @@ def test_a_users_crontab_read_as_a_systems_is_refused_not_cut() -> None:
     assert row.outcome == REFUSED
     assert "'php' is a program" in row.reason
     (row,) = read("0 1 * * * deploy /srv/run.sh\n")
-    assert "say --system" in row.notes[0]
+    assert "use --system" in row.notes[0]
 
 
 @pytest.mark.parametrize("setting", ["CRON_TZ=", 'CRON_TZ=""', "CRON_TZ=:Europe/Paris"])
@@ -219,7 +219,7 @@ def test_a_line_that_calls_a_url_becomes_that_call() -> None:
     }
     assert call.document["timeout"] == "10s"
     assert other.outcome == REFUSED
-    assert "not one call" in other.reason
+    assert "not a single curl or wget request" in other.reason
     assert command_of(read(text, is_direct=True)[1]) == "curl https://e.org/a | sh"
 
 
@@ -362,12 +362,12 @@ def test_no_bytes_make_the_reader_fail(data: bytes) -> None:
 def test_a_sign_that_looks_like_another_is_noted(command: str, sign: str) -> None:
     (row,) = read(f"0 1 * * * {command}\n")
     assert command_of(row) == command
-    assert row.notes == (f"has {sign}, which the shell takes for a letter",)
+    assert row.notes == (f"has {sign}, which the shell treats as an ordinary letter",)
 
 
 def test_a_line_that_means_to_go_on_below_is_noted_as_cron_knows_none() -> None:
     row, rest = read("0 1 * * * /srv/a \\\n  --full\n")
-    assert row.notes == ("ends in a backslash, and cron goes on with no next line",)
+    assert row.notes == ("ends in a backslash, but cron does not support line continuation",)
     assert rest.outcome == REFUSED
 
 
@@ -455,7 +455,7 @@ def test_lines_go_over_ssh_as_whom_its_connection_logs_in() -> None:
     parse_job(vacuum.document)
     options = {"connection": "default/db1", "run": "vacuumdb --all", "shell": "/bin/bash"}
     assert vacuum.document["dispatch"] == {"type": "ssh", "ssh": options}
-    assert reboot.reason == "runs as root, and default/db1 logs in as ann"
+    assert reboot.reason == "must run as root, but the connection default/db1 logs in as ann"
 
 
 def test_a_secret_in_the_environment_of_a_crontab_is_kept_apart() -> None:
@@ -465,7 +465,7 @@ def test_a_secret_in_the_environment_of_a_crontab_is_kept_apart() -> None:
     assert dump.document is not None
     assert "hunter2" not in str(dump.document)
     assert dump.document["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}
-    assert "which all see who see the job" in " ".join(named.notes)
+    assert "which is visible to everyone who can read the job" in " ".join(named.notes)
 
 
 def test_one_call_is_made_by_the_node_where_that_is_wished() -> None:
@@ -486,6 +486,6 @@ def test_a_changed_line_names_the_job_that_it_may_have_been() -> None:
     old, new = "0 2 * * * /srv/backup.sh", "0 3 * * * /srv/backup.sh"
     (row,) = read(f"{new}\n", present={"nightly": old})
     assert row.notes == (
-        f"default/nightly was made of {old!r}; if that changed, use the page Import jobs",
+        f"default/nightly was imported from {old!r}; if this line replaces that one, use the Import jobs page",
     )
     assert [row.notes for row in read(f"{old}\n{new}\n", present={"nightly": old})] == [(), ()]

@@ -76,14 +76,14 @@ def test_a_run_that_takes_too_long_makes_the_batch_late_until_it_has_ended(night
     one = nights.incident
     assert one.title == "The batch of night will probably not be done by 06:00"
     assert one.cause == (
-        "its end is expected at 06:30, between 06:30 and 06:30 (UTC); late in 100 of 100 such "
-        "nights; load makes it late"
+        "it is expected to end at 06:30, between 06:30 and 06:30 (UTC); 100% chance of being "
+        "late; load makes it late"
     )
     assert one.jobs == ("job_load",)
     nights.foreseen = None  # another node leads, and has not looked
     assert nights.round(HOUR // 2) == []
     assert nights.look(NIGHT + 7 * HOUR) == [], "it is late, and still the same"
-    assert "expected at 08:00" in nights.incident.cause
+    assert "expected to end at 08:00" in nights.incident.cause
     nights.log.state.executions.clear()
     assert nights.look(NIGHT + 8 * HOUR) == RESOLVED
     assert len(nights.view.incidents()) == 1
@@ -105,7 +105,7 @@ def test_a_run_that_waits_for_a_slow_one_ends_behind_it(nights: Nights) -> None:
         after=("job_load",),
     )
     assert nights.look(NIGHT + 5 * HOUR + HOUR // 2) == OPENED
-    assert "expected at 06:35" in nights.incident.cause
+    assert "expected to end at 06:35" in nights.incident.cause
     assert "mail makes it late" in nights.incident.cause
 
 

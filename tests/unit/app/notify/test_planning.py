@@ -146,7 +146,10 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     story.round()
     assert story.round(GATHERED_US) == OPENED
     assert len(story.view.incidents()) == 1
-    assert (story.incident.title, story.incident.jobs_total) == ("127.0.0.1:9 does not answer", 200)
+    assert (story.incident.title, story.incident.jobs_total) == (
+        "127.0.0.1:9 is not responding",
+        200,
+    )
     for name in names[1:]:
         story.run(name)
     assert story.round(10 * SECOND) == []
@@ -292,14 +295,14 @@ def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
 def test_a_run_that_takes_too_long_and_an_alarm_last_while_they_do() -> None:
     story = Story("a")
     story.define("rule", "slow", longer_than="30m")
-    story.alarms = ["the disk of n1 has not answered a flush for 7 s"]
+    story.alarms = ["the disk of n1 has not completed a flush for 7 s"]
     story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
     story.log.ok(StartExecutions(epoch=story.log.state.epoch, begins=(Begin("exe_x", 1),)))
     story.round()
     assert story.round(GATHERED_US) == OPENED
-    story.alarms = ["the disk of n1 has not answered a flush for 9 s"]
+    story.alarms = ["the disk of n1 has not completed a flush for 9 s"]
     assert story.round() == []
-    assert story.incident.title == "the disk of n1 has not answered a flush for 7 s"
+    assert story.incident.title == "the disk of n1 has not completed a flush for 7 s"
     story.alarms = []
     assert story.round() == RESOLVED
     story.round(HOUR)
@@ -320,7 +323,7 @@ def test_a_version_that_a_rule_rolled_back_is_reported_and_a_persons_rollback_is
     story.round()
     assert story.round(GATHERED_US) == OPENED
     assert (story.incident.title, story.incident.cause) == (
-        "a runs as version 1 again",
+        "a is back on version 1",
         "version 2 was rolled back: it fails",
     )
     story.run("a")
@@ -348,7 +351,7 @@ def test_an_objective_is_missed_when_its_room_is_used_up() -> None:
     story.tallies = {"job_a": (1_000, 11)}
     story.round()
     assert story.round(GATHERED_US) == [("ops", "opened")]
-    assert story.incident.cause == "11 of 1,000 runs in 30 days, and 10 may"
+    assert story.incident.cause == "11 of 1,000 runs failed in 30 days, and the objective allows 10"
     story.tallies = {"job_a": (1_100, 11)}
     assert story.round(HOUR) == [("ops", "resolved")]
 
@@ -366,7 +369,7 @@ def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() ->
         log.ok(PutOffAttempts(epoch=epoch, attempts=(one,)))
     story.round()
     assert story.round(GATHERED_US) == OPENED
-    assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 does not answer", why)
+    assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 is not responding", why)
     assert story.incident.jobs_total == 2
     log.ok(RecordTargets(epoch=epoch, closed=("127.0.0.1:9",)))
     assert story.round(SECOND) == []

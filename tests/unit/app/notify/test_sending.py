@@ -32,13 +32,13 @@ async def test_a_message_says_what_helps(tmp_path: Path) -> None:
     cause, jobs, since, good, run, steps, again, answer, link = note.text.splitlines()
     assert set(note.links) == {line.split()[-1] for line in (run, steps, again, answer, link)}
     assert (cause, jobs, since) == ("HTTP 500", "Jobs: default/a", "Since 1970-01-01T00:01:30Z")
-    assert good == "Last good run: 1970-01-01T00:01:00Z"
+    assert good == "Last successful run: 1970-01-01T00:01:00Z"
     assert run == "The run: http://c/execution?id=exe_1"
     assert (steps.split()[-1], again.split()[-1]) == (
         "http://c/replay?id=exe_1",
         "http://c/again?id=exe_1",
     )
-    assert answer.startswith("I look after it: http://api/answer/")
+    assert answer.startswith("Acknowledge: http://api/answer/")
     assert link == "http://c/notifications?incident=inc_1"
 
 

@@ -134,7 +134,7 @@ def test_a_collector_that_was_away_gets_what_waited(
     (port,) = free_ports(1)
     with Exporting(endpoint=f"http://127.0.0.1:{port}") as one:
         (alarm,) = wait_for(lambda: list(one.exporter.alarms()))
-        assert alarm.startswith(f"traces do not all reach http://127.0.0.1:{port}/v1/traces: ")
+        assert alarm.startswith(f"some traces do not reach http://127.0.0.1:{port}/v1/traces: ")
         collector.http(port)
         wait_for(lambda: one.exporter.sent == 1)
         assert list(one.exporter.alarms()) == []
@@ -147,7 +147,7 @@ def test_what_a_collector_refuses_for_good_is_counted_and_told_once(collector: C
     with Exporting(endpoint=collector.http()) as one:
         wait_for(lambda: one.exporter.dropped == 1)
         (alarm,) = one.exporter.alarms()
-    assert alarm.endswith(": HTTP 401; attempts without one: 1")
+    assert alarm.endswith(": HTTP 401; attempts without a trace: 1")
     assert len(collector.headers) == 1
 
 

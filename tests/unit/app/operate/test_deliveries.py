@@ -199,7 +199,7 @@ async def test_events_are_refused_that_do_not_fit_or_go_in_a_circle(
         assert answer.is_success, answer.text
         event = {"id": "1", "type": "order.paid", "source": "/s", "data": "text"}
         answer = await client.post("/api/v1/events", json=event)
-        assert (answer.status_code, "data has a fault" in answer.text) == (400, True)
+        assert (answer.status_code, "data is invalid" in answer.text) == (400, True)
         answer = await client.post("/api/v1/events", json=event | {"data": {}, "chronoshops": 25})
         assert (answer.status_code, "circle" in answer.text) == (409, True)
         answer = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})

@@ -57,4 +57,4 @@ async def test_a_folder_without_a_model_leaves_the_words_and_is_named(tmp_path: 
         await embedder.serve()
     answer = await asyncio.to_thread(cluster.finder.find, "payroll", cluster.seen, 5)
     assert answer.results[0].title == "payroll"
-    assert answer.note.startswith("by words alone")
+    assert answer.note.startswith("keyword search only")

@@ -80,7 +80,7 @@ def test_a_fault_lasts_as_long_as_it_is_ordered(fault: str) -> None:
     for _ in range(10):
         node.order(fault)
         assert node.state() == WELL | LASTING[fault]
-        assert "default/e disturbs this node" in node.disturbed.alarms()[0]
+        assert "default/e injects a fault into this node" in node.disturbed.alarms()[0]
         node.machine.pass_(LASTS_US - 1)
         assert node.state() == WELL | LASTING[fault]
     node.machine.pass_(1)

@@ -178,7 +178,7 @@ async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monke
         an_hour_later.wall = trigger.updated_us + 3_600_000_001
         monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
         await read.listen()
-        assert [*states.alarms()] == ["no event came to the trigger default/t for 1h"]
+        assert [*states.alarms()] == ["the trigger default/t has received no event for 1h"]
         assert not [*states.alarms(Places(frozenset({"other"})))]
         server.messages.append(Came("orders/0/1", b"{}"))
         async with running(read):

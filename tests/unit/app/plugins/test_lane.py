@@ -60,7 +60,7 @@ def test_damaged_machine_code_is_told_from_a_fault_of_the_plugin(
     damaged, broken = kept(files, answering("{}")), kept(files, plugin("unreachable"))
     files.compiled(damaged).write_bytes(b"no machine code")
     found = call(lane, damaged)
-    assert (found.is_stale, "compiled anew" in found.fault) == (True, True)
+    assert (found.is_stale, "has to be recompiled" in found.fault) == (True, True)
     assert not call(lane, broken).is_stale
     files.forget(damaged)
     assert files.waiting() == [damaged]

@@ -17,7 +17,7 @@ NO_DESCRIPTOR, NOT_THERE = "8", chr(48 + 52)
 GIB = 1 << 30
 TERMS = Terms(timeout_ms=50, memory_mib=2)
 LOOP = "(loop $on (br $on))"
-ENDLESS = "does not end within"
+ENDLESS = "did not finish within"
 
 
 def importing(what: str) -> bytes:
@@ -26,9 +26,12 @@ def importing(what: str) -> bytes:
 
 REFUSED = {
     "a shell": (importing('(import "env" "system" (func (param i32)))'), "env.system"),
-    "a newer WASI": (importing('(import "wasi:sockets/tcp" "connect" (func))'), "no node has"),
-    "a function that WASI lacks": (importing(f'(import "{WASI}" "exec" (func))'), "no node has"),
-    "our own methods": (importing(f'(import "{WASI}" "imports" (func))'), "no node has"),
+    "a newer WASI": (importing('(import "wasi:sockets/tcp" "connect" (func))'), "does not provide"),
+    "a function that WASI lacks": (
+        importing(f'(import "{WASI}" "exec" (func))'),
+        "does not provide",
+    ),
+    "our own methods": (importing(f'(import "{WASI}" "imports" (func))'), "does not provide"),
     "another plugin": (importing('(import "sign" "request" (func))'), "sign.request"),
     "memory of others": (module('(import "env" "memory" (memory 1))'), "the memory env.memory"),
     "a table of others": (importing('(import "env" "t" (table 1 funcref))'), "the table env.t"),
@@ -37,7 +40,7 @@ REFUSED = {
     "memory of 64 bits": (plugin(memory="i64 1"), "cannot be read"),
     "a second memory": (plugin(more="(memory 1)"), "cannot be read"),
     "a heap beside its memory": (plugin(more="(type (struct (field i32)))"), "cannot be read"),
-    "to be something else": (b"#!/bin/sh\nid\n", "is no WebAssembly module"),
+    "to be something else": (b"#!/bin/sh\nid\n", "is not a WebAssembly module"),
     "half a module": (plugin()[:-9], "cannot be read"),
 }
 
@@ -93,7 +96,7 @@ HELD = {
             "(call $exit (i32.const 3)) (i64.const 0)",
             imports=f'(import "{WASI}" "proc_exit" (func $exit (param i32)))',
         ),
-        "it ended itself with the code 3",
+        "it exited with code 3",
     ),
     # memory: its own, and as much as it may have
     "read behind its memory": (plugin("(i64.load (i32.const 65536))"), "outside of its memory"),
@@ -131,7 +134,7 @@ HELD = {
     ),
     "call what is not there": (
         plugin("(call_indirect (result i64) (i32.const 0))", more="(table 1 funcref)"),
-        "is not there",
+        "null function pointer",
     ),
     "call outside of its table": (
         plugin("(call_indirect (result i64) (i32.const 7))", more="(table 1 funcref)"),
@@ -158,16 +161,16 @@ HELD = {
     ),
     "call itself without end": (
         plugin("(call $f)", more="(func $f (result i64) (i64.add (call $f) (i64.const 1)))"),
-        "its stack is full",
+        "it overflowed its stack",
     ),
     # answers
     "answer with what is not its own": (
         plugin(f"(i64.const {0xFFFF0000 << 32 | 64})"),
-        "its answer is not in its memory",
+        "its response is not in its memory",
     ),
     "answer without end": (plugin("(i64.const 0xffffffff)"), "bytes, and 4,194,304 is the most"),
     "room that is not its own": (plugin(alloc="(i32.const -64)"), "not in its memory"),
-    "no room": (plugin(alloc="(i32.const 0)"), "alloc has no room"),
+    "no room": (plugin(alloc="(i32.const 0)"), "alloc could not allocate"),
 }
 
 
@@ -234,7 +237,7 @@ def test_a_module_finds_nothing_of_what_others_were_given(sandbox: Sandbox) -> N
 def test_an_instance_that_broke_is_forgotten(sandbox: Sandbox) -> None:
     answers = [run(sandbox, "counting") for _ in range(5)]
     assert [one.answer for one in answers] == [b"1", b"2", b"", b"1", b"2"]
-    assert "it gave up" in answers[2].fault
+    assert "it executed an unreachable instruction" in answers[2].fault
 
 
 def test_chance_repeats_itself_unless_it_is_granted(sandbox: Sandbox) -> None:
@@ -259,7 +262,7 @@ def test_a_long_document_is_given_whole_and_one_that_is_too_long_is_not(sandbox:
     for size in (10, 100_000, 20, 2_000_000):
         given = b"a" * (size - 1) + b"b"
         assert run(sandbox, "echo", given, terms).answer == given
-    assert "4,194,304 is the most" in run(sandbox, "echo", b"a" * (5 << 20), terms).fault
+    assert "the maximum is 4,194,304" in run(sandbox, "echo", b"a" * (5 << 20), terms).fault
 
 
 def test_the_instances_that_were_called_last_are_kept(sandbox: Sandbox) -> None:

@@ -125,7 +125,7 @@ def test_a_function_that_another_replica_may_have_is_asked_for_later() -> None:
 
 
 def test_a_service_needs_a_key_and_one_function_a_job() -> None:
-    for key, why in (("", "a signing key is whsec_"), ([], "needs the key")):
+    for key, why in (("", "a signing key must be whsec_"), ([], "needs the key")):
         with pytest.raises(ValueError, match=why):
             Service("bank", key=key)
     service = Service("bank", key=SECRET)

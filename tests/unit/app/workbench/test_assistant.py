@@ -94,9 +94,9 @@ def test_a_job_of_any_name_can_be_asked_about() -> None:
 
 @pytest.mark.parametrize("when", ["on 9999-12-31", "on 2027-02-30", "in the last 99999999999 days"])
 def test_times_beyond_all_calendars_are_asked_about(when: str) -> None:
-    with pytest.raises(Unclear, match="nothing is known"):
+    with pytest.raises(Unclear, match="there is no history"):
         asked_in(f"what failed {when}", datetime.fromtimestamp(NOW / 1e6, UTC), lambda _: False)
-    with pytest.raises(Unclear, match="too far off"):
+    with pytest.raises(Unclear, match="too far in the future"):
         understand("in 999999999999 days", "UTC", NOW)
 
 

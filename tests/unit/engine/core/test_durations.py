@@ -49,5 +49,5 @@ def test_a_formatted_duration_reads_back_the_same(duration_us: int) -> None:
 
 
 def test_a_negative_duration_has_no_text() -> None:
-    with pytest.raises(ValueError, match="not negative"):
+    with pytest.raises(ValueError, match="cannot be negative"):
         format_duration(-1)

@@ -110,8 +110,8 @@ def test_a_webhook_and_a_message_are_sent_as_events() -> None:
 @pytest.mark.parametrize(
     ("event", "reason"),
     [
-        ({"id": "x"}, "id, which is the execution's id"),
-        ({"Type": "x"}, "small letters"),
+        ({"id": "x"}, "id, which is the run's id"),
+        ({"Type": "x"}, "lower-case letters"),
         ({"mode": "batch"}, "binary or structured"),
         ({"type": ""}, "empty"),
         ({"subject": "a\nb"}, "control character"),

@@ -141,9 +141,9 @@ def bench(monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
     [
         ("target", AttemptOutcome.FAILED, "cannot be sent: no target"),
         ("begin", AttemptOutcome.FAILED, "failed while sending: RuntimeError: no beginning"),
-        ("collect", AttemptOutcome.TIMEOUT, "did not end it"),
-        ("silent", AttemptOutcome.TIMEOUT, "did not end it"),
-        ("report", AttemptOutcome.FAILED, "failed to report: RuntimeError: no report"),
+        ("collect", AttemptOutcome.TIMEOUT, "did not end the attempt"),
+        ("silent", AttemptOutcome.TIMEOUT, "did not end the attempt"),
+        ("report", AttemptOutcome.FAILED, "failed to report the result: RuntimeError: no report"),
         ("invents", AttemptOutcome.SUCCESS, ""),
     ],
 )

@@ -61,7 +61,7 @@ def test_a_target_gets_a_token_and_a_place_to_show_it() -> None:
     headers = request.job.spec.webhook.headers
     assert headers == {URL_HEADER: "http://node/exe_1", TOKEN_HEADER: "token-1"}
     assert secret == "token-1"
-    with pytest.raises(Unsendable, match="nobody here"):
+    with pytest.raises(Unsendable, match="does not accept callbacks"):
         with_callback(asked(), NoCallbacks())
 
 

@@ -70,5 +70,5 @@ def test_what_is_no_packet_ends_the_reading(data: bytes) -> None:
 
 
 def test_a_packet_longer_than_allowed_is_not_waited_for() -> None:
-    with pytest.raises(ValueError, match="longer than it may be"):
+    with pytest.raises(ValueError, match="exceeds the size limit"):
         asyncio.run(read(b"\x40\xff\xff\x7f", 60, 1))

@@ -98,7 +98,7 @@ def test_a_secret_for_some_hosts_is_given_to_no_command() -> None:
     asked = structs.replace(request("a", "http"), job=known("job_a", spec("a", **target)))
     sent, values = with_server(asked, lambda _: Secret(VALUE), no_connections)
     assert (sent.secrets, values) == ({"default/slack": VALUE}, (VALUE,))
-    with pytest.raises(Unsendable, match="for some hosts only") as refused:
+    with pytest.raises(Unsendable, match="restricted to certain hosts") as refused:
         with_server(asked, lambda _: Secret(VALUE, ("slack.com",)), no_connections)
     assert refused.value.is_final
 

@@ -66,9 +66,9 @@ def test_a_region_that_has_much_to_do_draws_fewer_jobs() -> None:
     ("said", "first", "choice"),
     [
         ({}, {"load": 180}, (("fra",), "it comes first by priority")),
-        ({"runs": "preferred"}, {"load": 180}, (("par",), "fra has no room")),
+        ({"runs": "preferred"}, {"load": 180}, (("par",), "fra has no spare capacity")),
         ({}, {"state": AWAY}, (("par",), "fra is away")),
-        ({}, {"state": RETURNED}, (("par",), "fra is back, but not for long yet")),
+        ({}, {"state": RETURNED}, (("par",), "fra has only recently returned")),
         ({"runs": "preferred"}, {"state": RETURNED}, (("fra",), "it comes first by priority")),
         (
             {"routing": "fixed", "regions": ("fra", "par")},

@@ -43,7 +43,7 @@ def test_a_message_is_read_as_written(kind: str, options: dict[str, Any], addres
         ("rabbitmq", {"url": RABBIT, "routing_key": "é" * 128}, "is longer than 255 bytes"),
         ("rabbitmq", {"url": RABBIT, "exchange": "a", "priority": 256}, "less than or equal"),
         ("rabbitmq", {"url": RABBIT, "exchange": "a", "expiration": "soon"}, "is not a duration"),
-        ("mqtt", {"url": MQTT, "topic": "a/#"}, "holds + or #"),
+        ("mqtt", {"url": MQTT, "topic": "a/#"}, "contains + or #"),
         ("mqtt", {"url": MQTT, "topic": ""}, "at least 1 character"),
         ("mqtt", {"url": MQTT, "topic": "a", "qos": 3}, "0, 1 or 2"),
         ("mqtt", {"url": MQTT, "topic": "a", "headers": {"a": "b" * 65_536}}, "are longer than"),

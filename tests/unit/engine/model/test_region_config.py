@@ -44,13 +44,13 @@ def test_countries_are_kept_as_their_codes(given: Any) -> None:
 @pytest.mark.parametrize(
     ("said", "field", "reason"),
     [
-        ({"data_residency": ["DE", "EU"]}, "data_residency[1]", "'EU' is no country of ISO 3166"),
+        ({"data_residency": ["DE", "EU"]}, "data_residency[1]", "'EU' is not an ISO 3166 country"),
         ({"data_residency": [False]}, "data_residency[0]", "False is not text"),
-        ({"data_residency": [""]}, "data_residency[0]", "'' is no country of ISO 3166"),
-        ({"data_residency": 49}, "data_residency", "49 is not a list of 100 at most"),
+        ({"data_residency": [""]}, "data_residency[0]", "'' is not an ISO 3166 country"),
+        ({"data_residency": 49}, "data_residency", "49 is not a list of at most 100 items"),
         ({"routing": "random"}, "routing", "'random' is unknown"),
         ({"routing": "fixed"}, "regions", "names none"),
-        ({"regions": ["a b"]}, "regions[0]", "'a b' is no name of a region"),
+        ({"regions": ["a b"]}, "regions[0]", "'a b' is not a valid region name"),
         ({"latitude": 50.1}, "latitude", "stands alone"),
         ({"latitude": 91, "longitude": 0}, "latitude", "91 is not a number from -90 to 90"),
         ({"residency": ["DE"]}, "residency", "is not a known field"),

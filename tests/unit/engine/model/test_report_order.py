@@ -54,7 +54,7 @@ def test_what_is_wrong_is_named(report: dict[str, Any], field: str, hint: str) -
 
 def test_a_job_has_one_target() -> None:
     both = {**document(), "webhook": {"url": "https://example.org"}}
-    with pytest.raises(InvalidDocument, match="stands beside webhook"):
+    with pytest.raises(InvalidDocument, match="cannot be combined with webhook"):
         parse_job(both, defaults=KINDS)
 
 

@@ -29,9 +29,9 @@ def test_a_command_is_shown_with_its_host_and_without_who_logs_in() -> None:
     ("options", "word"),
     [
         ({"url": "ssh://db1"}, "names no user"),
-        ({"url": "ssh://ann:hunter2@db1"}, "keep it apart"),
+        ({"url": "ssh://ann:hunter2@db1"}, "store it separately"),
         ({"url": f"{URL}/srv"}, "only ?fingerprint=SHA256:... may follow"),
-        ({"url": f"{URL}?fingerprint=MD5:aa"}, "is no host key"),
+        ({"url": f"{URL}?fingerprint=MD5:aa"}, "is not a host key"),
         ({"url": URL, "connection": "db1"}, "one of connection and url"),
         ({"url": URL, "run": "curl -H ${secret:a}"}, "list of processes"),
         ({"url": URL, "labels": {"host": "db1"}}, "labels"),
@@ -48,9 +48,9 @@ def test_what_cannot_run_is_refused_with_its_reason(options: dict[str, Any], wor
     ("said", "word"),
     [
         ({"username": ""}, "needs username"),
-        ({"host_keys": f"{KEY}\nMD5:aa"}, "line 2 is no host key"),
-        ({"private_key": "ssh-ed25519 AAAA"}, "is no private key"),
-        ({"private_key": "${secret:key}"}, "a vault has it"),
+        ({"host_keys": f"{KEY}\nMD5:aa"}, "line 2 is not a host key"),
+        ({"private_key": "ssh-ed25519 AAAA"}, "is not a private key"),
+        ({"private_key": "${secret:key}"}, "refer to a vault"),
         ({"private_key": "${secret:hv/ssh/db1#key}"}, ""),
     ],
 )

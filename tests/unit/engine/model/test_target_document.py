@@ -51,7 +51,7 @@ def test_every_part_of_a_job_has_a_bound(fields: Any, fault: dict[str, str]) -> 
 def test_a_flood_of_unknown_fields_is_refused_in_few_words() -> None:
     found = faults(**{f"field-{k}": 1 for k in range(50_000)})
     assert len(found) == 21
-    assert found[""] == "has 50000 fields that are not known"
+    assert found[""] == "has 50000 unknown fields"
 
 
 def test_what_was_stored_before_there_was_a_bound_can_be_edited() -> None:

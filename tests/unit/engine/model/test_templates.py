@@ -57,7 +57,7 @@ def test_a_value_is_read_as_its_type(variable: dict[str, Any], given: Any, value
     ("variable", "given", "reason"),
     [
         ({"type": "string", "required": True}, "", "is missing"),
-        ({"type": "string", "pattern": "[a-z]+"}, "A", "'A' does not have the form [a-z]+"),
+        ({"type": "string", "pattern": "[a-z]+"}, "A", "'A' does not match the pattern [a-z]+"),
         ({"type": "string", "max": 2}, "abc", "is too long"),
         ({"type": "string"}, 5, "5 is not text"),
         ({"type": "integer", "max": 9}, 10, "is too large"),
@@ -70,8 +70,8 @@ def test_a_value_is_read_as_its_type(variable: dict[str, Any], given: Any, value
         ({"type": "duration", "min": "1m"}, "30s", "is too short"),
         ({"type": "duration"}, "30", "'30' is not a duration"),
         ({"type": "secret"}, "two\nlines", "holds a line break or a control character"),
-        ({"type": "secret"}, "***", "*** is what a hidden secret reads as"),
-        ({"type": "secret", "pattern": "[0-9]+"}, "tell", "it does not have the form [0-9]+"),
+        ({"type": "secret"}, "***", "*** is the placeholder for a redacted secret"),
+        ({"type": "secret", "pattern": "[0-9]+"}, "tell", "it does not match the pattern [0-9]+"),
         ({"type": "secret"}, 5, "it is not text"),
     ],
 )

@@ -70,7 +70,7 @@ def test_a_job_needs_the_calendar_that_it_observes(log: Log) -> None:
 
 
 def test_a_calendar_that_is_observed_stays(log: Log) -> None:
-    assert "backup observes it" in log.refused(DeleteCalendar(name=OFFICE)).message
+    assert "the calendar is used by backup" in log.refused(DeleteCalendar(name=OFFICE)).message
     log.ok(DeleteJob(id="job_backup"))
     log.ok(DeleteCalendar(name=OFFICE))
     assert log.refused(DeleteCalendar(name=OFFICE)).code == "NOT_FOUND"
@@ -110,15 +110,15 @@ def test_an_exact_edit_leaves_no_fire_time_undecided_and_decides_none_twice(log:
     due = log.state.next_us["job_backup"]
     log.now = due + 5 * SECOND
     left = superseding(log, next_us=due + 60 * SECOND, skip=None)
-    assert "came due meanwhile" in log.refused(left).message
+    assert "came due during the edit" in log.refused(left).message
     skip = Skip("job_backup", 1, due, due, 1, due + SECOND, "superseded: by an edit")
     assert (
-        "came due meanwhile"
+        "came due during the edit"
         in log.refused(superseding(log, next_us=due + 60 * SECOND, skip=skip)).message
     ), "the skip leads to a time that is due as well"
     whole = Skip("job_backup", 1, due, due, 1, due + 60 * SECOND, "superseded: by an edit")
     assert (
-        "came due meanwhile"
+        "came due during the edit"
         in log.refused(superseding(log, next_us=due + 2 * SECOND, skip=whole)).message
     ), "the new schedule begins at a time that was decided"
     log.ok(superseding(log, next_us=due + 60 * SECOND, skip=whole))

@@ -148,7 +148,7 @@ def test_jobs_beyond_the_quota_are_refused_with_what_is_left() -> None:
     log = log_with(namespace(max_jobs=4))
     refused = log.refused(CreateJobs(jobs=(new_job("a"), new_job("b"))))
     assert (refused.code, refused.field) == ("QUOTA_EXCEEDED", "namespace")
-    assert "may have 4 jobs and has 3: 1 left" in refused.message
+    assert "has a quota of 4 jobs and already has 3: 1 left" in refused.message
     log.with_jobs(new_job("a"), new_job("b", namespace="other"))
     move = UpdateJob(id="job_b", spec=spec("b"), enabled=False, next_us=None)
     assert log.refused(move).code == "QUOTA_EXCEEDED"

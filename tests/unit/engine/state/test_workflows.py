@@ -179,7 +179,9 @@ def test_a_step_runs_over_a_list_a_few_at_a_time():
     assert flows.run(run="exe_2").status is Status.SUCCESS
 
 
-@pytest.mark.parametrize(("values", "reason"), [("[]", ""), ('"a"', "no list"), ("{}", "no list")])
+@pytest.mark.parametrize(
+    ("values", "reason"), [("[]", ""), ('"a"', "not a list"), ("{}", "not a list")]
+)
 def test_a_list_may_be_empty_and_must_be_one(values, reason):
     flows = Flows(lambda _name, _run: values)
     flows.workflow(

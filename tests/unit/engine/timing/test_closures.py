@@ -193,7 +193,7 @@ def test_a_job_of_every_second_steps_over_a_closed_week() -> None:
     ("parts", "fault"),
     [
         ({"weekend": frozenset(range(7))}, "no day of the week is open"),
-        ({"weekend": frozenset({7})}, "from 0, Sunday, to 6"),
+        ({"weekend": frozenset({7})}, "a weekday must be a number from 0"),
         ({"days": ((3, 2),)}, "ends before it begins"),
         ({"days": ((1, 2), (3, 4))}, "or touch"),
         ({"open_days": (2, 2)}, "out of order"),

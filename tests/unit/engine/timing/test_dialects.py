@@ -36,7 +36,7 @@ def test_a_drawn_weekday_keeps_the_numbers_of_its_dialect() -> None:
 
 
 def test_a_year_is_not_drawn() -> None:
-    with pytest.raises(FieldError, match="not drawn"):
+    with pytest.raises(FieldError, match="H is not supported"):
         canonical(Dialect.AWS, "0 0 1 1 ? H", "job")
 
 

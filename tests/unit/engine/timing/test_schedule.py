@@ -211,7 +211,7 @@ def test_a_dialect_means_what_its_cron_means(dialect: str, schedule: str, fires:
         ("aws", "0 12 30 2 ? 2027", "never fires", ""),
         ("aws", "0 12 29 2 ? 2027", "none of its years", "a year"),
         ("aws", "rate(1 hours)", "not a rate", "rate(1 hour)"),
-        ("aws", "at(2027-01-01T09:00:00Z)", "offset of its own", "zone"),
+        ("aws", "at(2027-01-01T09:00:00Z)", "must not include a UTC offset", "zone"),
         ("debian", "0 0 12 ? * MON-FRI *", "7 fields", "the dialect quartz would take it"),
     ],
 )

@@ -271,7 +271,7 @@ async def test_what_stays_in_the_background_is_not_waited_for_and_does_not_break
     [
         (CommandSettings(), {}, "runs no commands in mode host"),
         (CommandSettings(modes=("host",)), {"mode": "sandbox"}, "in mode sandbox"),
-        (CommandSettings(modes=("host",)), {"user": "nobody"}, "no command runs as nobody"),
+        (CommandSettings(modes=("host",)), {"user": "nobody"}, "commands cannot run as nobody"),
         (ALL, {"user": "no-such-user"}, "has no user no-such-user"),
         (ALL, {"shell": "/bin/no-such-shell"}, "no shell /bin/no-such-shell"),
         (ALL, {"run": "x", "later": True}, "later"),

@@ -226,7 +226,7 @@ async def test_a_link_to_what_is_the_machines_is_refused(place: Place) -> None:
     link = place.folder / "link-to-run"
     link.symlink_to("/run")
     result = await boxed("echo ran", read=[str(link)])
-    assert "leads to what is the machine's" in result.error
+    assert "resolves to a protected system path" in result.error
 
 
 async def test_the_environment_of_a_job_reaches_nothing_outside(place: Place) -> None:

@@ -35,7 +35,11 @@ def test_the_history_shows_what_is_called() -> None:
     [
         ("lambda", {"function": "a b"}, "pattern"),
         ("lambda", {"body": "{month: 1}"}, "is not JSON"),
-        ("lambda", {"wait": False, "headers": {"a": "b"}}, "reach no such function"),
+        (
+            "lambda",
+            {"wait": False, "headers": {"a": "b"}},
+            "an asynchronous invocation cannot carry",
+        ),
         ("lambda", {"wait": False, "cloudevent": {"type": "a"}}, "write wait: true"),
         ("lambda", {"connection": "", "url": "nats://a"}, "not with https://"),
         ("cloudrun", {"job": "nightly"}, "pattern"),
@@ -44,13 +48,17 @@ def test_the_history_shows_what_is_called() -> None:
         ("cloudrun", {"env": {"DB_PASSWORD": "x"}}, "'DB_PASSWORD' holds a secret"),
         ("cloudrun", {"env": {"a=b": "x"}}, "pattern"),
         ("cloudrun", {"tasks": 0}, "greater than or equal to 1"),
-        ("aws", {"arn": "orders"}, "is no ARN"),
-        ("aws", {"arn": AT.format("ecs", "cluster/a")}, "is of ecs; known are sqs"),
-        ("aws", {"arn": AT.format("events", "rule/a")}, "takes a message"),
+        ("aws", {"arn": "orders"}, "is not an ARN"),
+        (
+            "aws",
+            {"arn": AT.format("ecs", "cluster/a")},
+            "belongs to ecs; the supported services are sqs",
+        ),
+        ("aws", {"arn": AT.format("events", "rule/a")}, "accepts messages"),
         ("aws", {"arn": AT.format("kinesis", "stream/a")}, "has no PartitionKey"),
-        ("aws", {"parameters": {"PartitionKey": "a"}}, "which sqs does not know"),
-        ("aws", {"arn": AT.format("states", "stateMachine:a"), "body": "x"}, "no object of JSON"),
-        ("aws", {"arn": AT.format("lambda", "function:a"), "headers": {"a": "b"}}, "has no place"),
+        ("aws", {"parameters": {"PartitionKey": "a"}}, "which sqs does not support"),
+        ("aws", {"arn": AT.format("states", "stateMachine:a"), "body": "x"}, "not a JSON object"),
+        ("aws", {"arn": AT.format("lambda", "function:a"), "headers": {"a": "b"}}, "cannot carry"),
     ],
 )
 def test_what_cannot_be_sent_is_refused(name: str, options: dict[str, Any], reason: str) -> None:

@@ -24,8 +24,8 @@ def test_the_history_shows_the_method() -> None:
     [
         ({"method": "a.B.C"}, "pattern"),
         ({"body": "{name: 1}"}, "is not JSON"),
-        ({"headers": {"grpc-timeout": "1S"}}, "no key of metadata"),
-        ({"headers": {"a b": "1"}}, "no key of metadata"),
+        ({"headers": {"grpc-timeout": "1S"}}, "not a valid metadata key"),
+        ({"headers": {"a b": "1"}}, "not a valid metadata key"),
         ({"headers": {"a": "ü"}}, "ASCII"),
         ({"descriptors": "x"}, "is not base64"),
     ],

@@ -58,8 +58,11 @@ def test_a_manifest_may_refer_to_secrets() -> None:
     [
         ({}, "needs an image, a manifest or a cronjob"),
         ({"manifest": JOB, "cronjob": "nightly"}, "keep one of them"),
-        ({"manifest": {"kind": "Pod"}}, "another kind than Job, CronJob, PodTemplate"),
-        ({"manifest": {"kind": "Job", "spec": {}}}, "does not say its containers"),
+        ({"manifest": {"kind": "Pod"}}, "must have one of the kinds Job, CronJob, PodTemplate"),
+        (
+            {"manifest": {"kind": "Job", "spec": {}}},
+            "does not have a pod template with valid containers",
+        ),
         ({"manifest": JOB | {"data": "x" * 65_536}}, "longer than 65536 bytes"),
         ({"manifest": with_env(name="PGPASSWORD", value="x")}, "holds a secret as 'PGPASSWORD'"),
         ({"image": "a", "env": {"TOKEN": "x"}}, "'TOKEN' holds a secret"),

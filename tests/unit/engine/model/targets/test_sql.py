@@ -36,8 +36,11 @@ def test_the_history_shows_the_server_and_its_database() -> None:
     [
         ({"statement": "DROP TABLE ${secret:a}"}, "names a secret"),
         ({"statement": "SELECT 1\x00"}, "NUL"),
-        ({"parameters": {"days": "3"}}, "its statement no :days"),
-        ({"statement": "SELECT ':days'", "parameters": {"days": "3"}}, "its statement no :days"),
+        ({"parameters": {"days": "3"}}, "the statement does not use :days"),
+        (
+            {"statement": "SELECT ':days'", "parameters": {"days": "3"}},
+            "the statement does not use :days",
+        ),
         ({"statement": "SELECT :attempt", "parameters": {"attempt": "3"}}, "the run's own"),
         ({"parameters": {"days": [3]}}, "parameters.days: input should be a valid string"),
         ({"url": f"{URL}?password=x"}, "only sslmode"),
