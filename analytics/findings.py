@@ -13,16 +13,16 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Detector, Judgement, Lasting, Signal
+from analytics.models.detector import Detector, Judgement, Signal, SustainedAnomaly
 from analytics.models.runs import Runs
-from analytics.models.words import in_words
+from analytics.models.words import format_with_unit
 from engine.core.ids import JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
-NEAR = 10
+EPISODE_GAP_RUNS = 10
 """Flagged runs with fewer than this many runs between them belong to the same episode."""
 
-OVER = 20
+RUNS_TO_RESOLVE = 20
 """Number of normal runs after the last flagged run that ends an anomaly episode."""
 
 LONE_SCORE_MIN = 1.5
@@ -30,12 +30,12 @@ LONE_SCORE_MIN = 1.5
 
 FAR_SCORE: Final = 3.0
 """Score at which a single run is an anomaly, no matter how often the job runs."""
-BEYOND: Final = 1.25
+RECORD_FACTOR: Final = 1.25
 """Factor by which a duration's score must exceed the second-highest score of the earlier runs.
 
 Outliers that keep recurring are normal for the job.
 """
-BEFORE: Final = 400
+COMPARED_RUNS: Final = 400
 FREQUENT_MIN: Final = 5
 """Minimum number of too-frequent runs needed to report an anomaly."""
 
@@ -57,13 +57,13 @@ def findings(
     """
     if judged.lasting is not None:
         for lasting in judged.lasting:
-            yield _of_lasting(job_id, name, detector, runs, judged, lasting)
+            yield _finding_for_sustained(job_id, name, detector, runs, judged, lasting)
         return
     for indexes in episodes(judged.flagged):
-        if not _is_worth_a_word(detector, runs, judged, indexes):
+        if not _is_worth_reporting(detector, runs, judged, indexes):
             continue
         worst = int(indexes[np.argmax(judged.score[indexes])])
-        over = len(runs) - 1 - int(indexes[-1]) >= OVER
+        over = len(runs) - 1 - int(indexes[-1]) >= RUNS_TO_RESOLVE
         yield Finding(
             id=finding_id(job_id, name, str(runs.ids[indexes[0]])),
             job_id=job_id,
@@ -73,25 +73,25 @@ def findings(
             last_us=int(runs.at_us[indexes[-1]]),
             runs=len(indexes),
             score=_score(judged, worst),
-            value=_number(judged.value[worst]),
-            low=_number(judged.low[worst]),
-            high=_number(judged.high[worst]),
+            value=_json_safe(judged.value[worst]),
+            low=_json_safe(judged.low[worst]),
+            high=_json_safe(judged.high[worst]),
             unit=judged.unit,
             execution_id=str(runs.ids[worst]),
             evidence=evidence(judged, worst, len(indexes)),
             state=FindingState.RESOLVED if over else FindingState.OPEN,
             by=ANALYST if over else "",
-            note=f"followed by {OVER} normal runs" if over else "",
+            note=f"followed by {RUNS_TO_RESOLVE} normal runs" if over else "",
         )
 
 
-def _of_lasting(
+def _finding_for_sustained(
     job_id: JobId,
     name: str,
     detector: type[Detector],
     runs: Runs,
     judged: Judgement,
-    lasting: Lasting,
+    lasting: SustainedAnomaly,
 ) -> Finding:
     last = lasting.last
     return Finding(
@@ -103,9 +103,9 @@ def _of_lasting(
         last_us=int(runs.at_us[last]),
         runs=int((runs.at_us[: last + 1] >= lasting.since_us).sum()),
         score=_score(judged, last),
-        value=_number(judged.value[last]),
-        low=_number(judged.low[last]),
-        high=_number(judged.high[last]),
+        value=_json_safe(judged.value[last]),
+        low=_json_safe(judged.low[last]),
+        high=_json_safe(judged.high[last]),
         unit=judged.unit,
         execution_id=str(runs.ids[last]),
         evidence=lasting.words,
@@ -124,10 +124,10 @@ def episodes(flagged: NDArray[np.bool_]) -> list[NDArray[np.int64]]:
     indexes = np.flatnonzero(flagged)
     if not len(indexes):
         return []
-    return np.split(indexes, np.flatnonzero(np.diff(indexes) > NEAR) + 1)
+    return np.split(indexes, np.flatnonzero(np.diff(indexes) > EPISODE_GAP_RUNS) + 1)
 
 
-def _is_worth_a_word(
+def _is_worth_reporting(
     detector: type[Detector], runs: Runs, judged: Judgement, indexes: NDArray[np.int64]
 ) -> bool:
     """Return whether an episode of flagged runs is more than an occasional outlier."""
@@ -139,13 +139,13 @@ def _is_worth_a_word(
         return is_wide or len(indexes) >= FREQUENT_MIN
     if detector.signal is not Signal.DURATION:
         return True
-    if len(indexes) < _confirming(runs) and farthest < FAR_SCORE:
+    if len(indexes) < _required_confirmations(runs) and farthest < FAR_SCORE:
         return False
-    before = np.sort(np.nan_to_num(judged.score[max(0, indexes[0] - BEFORE) : indexes[0]]))
-    return len(before) < 2 or farthest >= BEYOND * before[-2]
+    before = np.sort(np.nan_to_num(judged.score[max(0, indexes[0] - COMPARED_RUNS) : indexes[0]]))
+    return len(before) < 2 or farthest >= RECORD_FACTOR * before[-2]
 
 
-def _confirming(runs: Runs) -> int:
+def _required_confirmations(runs: Runs) -> int:
     """Return how many flagged runs are needed to confirm a duration anomaly.
 
     A daily job needs one, and each tenfold increase in runs per day adds one more.
@@ -157,7 +157,7 @@ def _confirming(runs: Runs) -> int:
 def evidence(judged: Judgement, index: int, runs: int) -> str:
     """Describe an anomaly: its worst value, the expected range and its number of runs."""
     value, low, high = (
-        in_words(float(side[index]), judged.unit)
+        format_with_unit(float(side[index]), judged.unit)
         for side in (judged.value, judged.low, judged.high)
     )
     suffix = f"; {runs} runs were outside the expected range" if runs > 1 else ""
@@ -168,6 +168,6 @@ def _score(judged: Judgement, index: int) -> float:
     return round(min(float(judged.score[index]), 1e6), 3)
 
 
-def _number(value: float) -> float:
+def _json_safe(value: float) -> float:
     """Round a number for JSON, replacing NaN and infinity with 0."""
     return round(float(value), 6) if math.isfinite(value) else 0.0

@@ -8,7 +8,7 @@ from typing import Final
 
 from analytics.findings import ANALYST
 from analytics.models.detector import Signal
-from analytics.models.words import in_words
+from analytics.models.words import format_with_unit
 from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
@@ -34,19 +34,19 @@ def shared_gaps(
     if not new_gaps:
         return
     new_ids = {gap.id for gap in new_gaps}
-    since_us = min(_begin(gap) for gap in new_gaps)
+    since_us = min(_gap_start(gap) for gap in new_gaps)
     gaps = new_gaps + [
         finding
         for finding in known
         if _is_gap(finding) and finding.id not in new_ids and finding.last_us >= since_us
     ]
-    for group in _groups(gaps):
+    for group in _overlapping_gaps(gaps):
         jobs = {gap.job_id for gap in group}
         new_in_group = [gap for gap in group if gap.id in new_ids]
         if len(jobs) == 1:
             yield from new_in_group
         elif new_in_group:
-            yield _finding(group, known, names)
+            yield _merged_finding(group, known, names)
             still_open = {
                 finding.id
                 for finding in known
@@ -66,12 +66,12 @@ def _is_gap(finding: Finding) -> bool:
     )
 
 
-def _begin(gap: Finding) -> Instant:
+def _gap_start(gap: Finding) -> Instant:
     """Return the time of the job's last run before a gap."""
     return gap.first_us - int(gap.value * 1e6)
 
 
-def _groups(gaps: Sequence[Finding]) -> Iterator[list[Finding]]:
+def _overlapping_gaps(gaps: Sequence[Finding]) -> Iterator[list[Finding]]:
     """Group gaps that overlap in time, starting with the shortest, which is the most precise."""
     remaining = sorted(gaps, key=lambda gap: (gap.value, gap.id))
     while remaining:
@@ -79,18 +79,18 @@ def _groups(gaps: Sequence[Finding]) -> Iterator[list[Finding]]:
         group = [
             gap
             for gap in remaining
-            if _begin(gap) < shortest.first_us and _begin(shortest) < gap.first_us
+            if _gap_start(gap) < shortest.first_us and _gap_start(shortest) < gap.first_us
         ]
         yield group
         remaining = [gap for gap in remaining if gap not in group]
 
 
-def _finding(
+def _merged_finding(
     group: Sequence[Finding], known: Sequence[Finding], names: Mapping[JobId, str]
 ) -> Finding:
     """Merge a group of gaps into one anomaly, keeping its ID if it was reported before."""
     first = group[0]
-    begin_us, end_us = max(map(_begin, group)), min(gap.first_us for gap in group)
+    begin_us, end_us = max(map(_gap_start, group)), min(gap.first_us for gap in group)
     before = [
         finding
         for finding in known
@@ -99,7 +99,7 @@ def _finding(
     jobs = sorted({names.get(gap.job_id) or gap.job_name or gap.job_id for gap in group})
     named = ", ".join(jobs[:NAMED_MAX])
     named += f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
-    lasted = in_words((end_us - begin_us) / 1e6, "s")
+    lasted = format_with_unit((end_us - begin_us) / 1e6, "s")
     over = all(gap.state is FindingState.RESOLVED for gap in group)
     return Finding(
         id=before[0].id if before else finding_id("", NAME, str(begin_us)),

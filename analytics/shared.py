@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from analytics.models.words import in_words
+from analytics.models.words import format_with_unit
 from engine.core.ids import ExecutionId, Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 
@@ -19,7 +19,7 @@ EXPLANATION: Final = (
     "Several jobs that share a target or a dependency failed in the same 15-minute "
     "intervals, far more often than chance would explain."
 )
-LOOKED_BACK_US: Final = 30 * 86_400_000_000
+LOOKBACK_US: Final = 30 * 86_400_000_000
 BIN_US: Final = 900_000_000
 QUIET_BINS: Final = 2
 """Number of 15-minute intervals without a shared failure after which an episode ends."""
@@ -30,7 +30,7 @@ RATE_MIN: Final = 0.005
 
 _WORD: Final = re.compile(r"[a-z][a-z_]{4,}")
 _HOST: Final = re.compile(r"[a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*\.[a-z][a-z0-9-]+")
-_SAYS_NOTHING: Final = frozenset(
+_GENERIC_ERROR_WORDS: Final = frozenset(
     (
         *("after", "answer", "attempt", "before", "closed", "code", "connect", "connection"),
         *("error", "errors", "exceeded", "expected", "failed", "failure", "gateway"),
@@ -85,7 +85,7 @@ def shared_failures(
     groups: dict[str, list[Failure]] = defaultdict(list)
     for failure in sorted(failures, key=lambda item: (item.at_us, item.job_id)):
         if failure.job_id in names:
-            for key in _keys(failure):
+            for key in _grouping_keys(failure):
                 groups[key].append(failure)
     episodes = [
         episode for key, members in groups.items() for episode in _episodes(key, members, rates)
@@ -95,13 +95,13 @@ def shared_failures(
     episodes.sort(key=lambda item: (item.group, item.log_chance, item.key))
     reported: list[_Episode] = []
     for episode in episodes:
-        if not any(_same(episode, other) for other in reported):
+        if not any(_is_same_episode(episode, other) for other in reported):
             reported.append(episode)
             yield _finding(episode, names, now_us), episode.jobs
 
 
-def _keys(failure: Failure) -> set[str]:
-    keywords = set(_WORD.findall(failure.error.lower())) - _SAYS_NOTHING
+def _grouping_keys(failure: Failure) -> set[str]:
+    keywords = set(_WORD.findall(failure.error.lower())) - _GENERIC_ERROR_WORDS
     return keywords | ({failure.host} if failure.host else set())
 
 
@@ -139,7 +139,7 @@ def _log_chance(jobs: set[JobId], group: int, rates: Mapping[JobId, float]) -> f
     return min(0.0, alone + math.log(math.comb(group, len(jobs))))
 
 
-def _same(episode: _Episode, other: _Episode) -> bool:
+def _is_same_episode(episode: _Episode, other: _Episode) -> bool:
     overlaps = (
         episode.first_us <= other.last_us + BIN_US and other.first_us <= episode.last_us + BIN_US
     )
@@ -151,7 +151,7 @@ def _finding(episode: _Episode, names: Mapping[JobId, str], now_us: Instant) -> 
     over = now_us - episode.last_us > 4 * BIN_US
     jobs = sorted(names[job] for job in episode.jobs)
     named = ", ".join(jobs[:-1]) + f" and {jobs[-1]}"
-    lasted = in_words((episode.last_us - episode.first_us + BIN_US) / 1e6, "s")
+    lasted = format_with_unit((episode.last_us - episode.first_us + BIN_US) / 1e6, "s")
     runs = len(episode.failures)
     return Finding(
         id=finding_id(episode.key, NAME, str(first.at_us // BIN_US)),

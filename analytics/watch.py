@@ -11,10 +11,10 @@ from zlib import crc32
 import numpy as np
 
 from analytics import gaps, shared
-from analytics.findings import ANALYST, OVER, findings
-from analytics.models.detector import RUNS, Signal, detectors, judge, runs_of
+from analytics.findings import ANALYST, RUNS_TO_RESOLVE, findings
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Signal, detectors, judge, lookback_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import LASTING, detectors_for
+from analytics.models.selection import SUSTAINED_DETECTORS, detectors_for
 from engine.core.ids import Instant, JobId
 from engine.history.imported import ImportedName
 from engine.model.finding import Finding, FindingState
@@ -26,18 +26,23 @@ RECENT_US = 7 * 86_400_000_000
 """Anomalies that ended longer ago than this are not reported. They remain visible in charts."""
 
 _LOG: Final = logging.getLogger(__name__)
-CHANGE: Final = "lasting_change"
+LASTING_CHANGE_DETECTOR: Final = "lasting_change"
 LEVEL_RUNS: Final = 16
 ACCEPTED_US: Final = 14 * 86_400_000_000
 """After a user accepts a new duration level, this much of its history is the new baseline."""
-LIKE_THE_LEVEL: Final = 1.5
-LONG: Final = 8
-"""Outliers up to `LIKE_THE_LEVEL` times a new level, or this many, are part of it."""
+SAME_LEVEL_FACTOR: Final = 1.5
+LONG_EPISODE_RUNS: Final = 8
+"""Outliers up to `SAME_LEVEL_FACTOR` times a new level, or this many, are part of it."""
 
 
 def runs_needed() -> int:
     """Return how many recent runs are needed by the detectors that score individual runs."""
-    return max([RUNS, *(runs_of(name) for name in detectors.names() if name not in LASTING)])
+    return max(
+        [
+            DEFAULT_LOOKBACK_RUNS,
+            *(lookback_runs(name) for name in detectors.names() if name not in SUSTAINED_DETECTORS),
+        ]
+    )
 
 
 def watch(
@@ -67,29 +72,39 @@ def watch(
         finding.detector for finding in still_open if finding.detector in detectors.names()
     )
     if not is_hourly:
-        names = {name: None for name in names if name not in LASTING}
+        names = {name: None for name in names if name not in SUSTAINED_DETECTORS}
     reports: list[Finding] = []
     for name in names:
-        past = (hours if name in LASTING else runs).only(slice(-runs_of(name), None))
+        past = (hours if name in SUSTAINED_DETECTORS else runs).only(
+            slice(-lookback_runs(name), None)
+        )
         try:
-            reports += _found(job_id, name, past)
+            reports += _run_detector(job_id, name, past)
         except Exception:
             if not detectors.is_added(name):
                 raise
             _LOG.exception("the detector %s cannot judge the runs of %s", name, job_id)
     reports = [finding for finding in reports if finding.last_us >= now_us - RECENT_US]
-    changes = [finding for finding in [*reports, *still_open] if finding.detector == CHANGE]
+    changes = [
+        finding
+        for finding in [*reports, *still_open]
+        if finding.detector == LASTING_CHANGE_DETECTOR
+    ]
     reported = [
         finding
         for finding in reports
-        if not any(_is_part(finding, change) for change in changes)
-        and (finding.detector not in LASTING or _is_open(finding) or _is_known(finding, still_open))
+        if not any(_is_explained_by(finding, change) for change in changes)
+        and (
+            finding.detector not in SUSTAINED_DETECTORS
+            or _is_open(finding)
+            or _is_known(finding, still_open)
+        )
     ]
     rechecked = [finding for finding in still_open if finding.detector in names]
-    return reported + list(_ended(rechecked, reported, runs, hours))
+    return reported + list(_resolve_ended(rechecked, reported, runs, hours))
 
 
-def _found(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
+def _run_detector(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
     """Return the anomalies that one detector finds in a job's runs."""
     detector = detectors.get(name)
     if len(runs) < detector.least:
@@ -116,7 +131,7 @@ def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
     accepted = [
         finding
         for finding in known
-        if finding.detector == CHANGE
+        if finding.detector == LASTING_CHANGE_DETECTOR
         and finding.state is FindingState.RESOLVED
         and finding.by != ANALYST
     ]
@@ -126,40 +141,40 @@ def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
     return hours.only(hours.at_us >= max(last.first_us, last.last_us - ACCEPTED_US))
 
 
-def _is_part(finding: Finding, change: Finding) -> bool:
+def _is_explained_by(finding: Finding, change: Finding) -> bool:
     """Return whether a duration anomaly only reflects a level change that is already known."""
     return (
-        finding.detector != CHANGE
+        finding.detector != LASTING_CHANGE_DETECTOR
         and finding.signal == Signal.DURATION
         and finding.first_us <= change.last_us
         and change.first_us <= finding.last_us
-        and (finding.value <= LIKE_THE_LEVEL * change.value or finding.runs >= LONG)
+        and (finding.value <= SAME_LEVEL_FACTOR * change.value or finding.runs >= LONG_EPISODE_RUNS)
     )
 
 
-def _ended(
+def _resolve_ended(
     still_open: Sequence[Finding], reported: Sequence[Finding], runs: Runs, hours: Runs
 ) -> Iterator[Finding]:
     """Resolve the open anomalies that are no longer detected, once enough runs followed."""
     for finding in still_open:
         if _is_known(finding, reported):
             continue
-        if finding.detector == CHANGE:
+        if finding.detector == LASTING_CHANGE_DETECTOR:
             # The earlier baseline may be older than the history that the detector examines.
             latest = hours.duration_ms[hours.succeeded][-LEVEL_RUNS:]
             is_over = len(latest) > 0 and finding.low <= float(np.median(latest)) <= finding.high
         else:
-            is_over = int((runs.at_us > finding.last_us).sum()) >= OVER
+            is_over = int((runs.at_us > finding.last_us).sum()) >= RUNS_TO_RESOLVE
         if is_over:
             note = (
                 "back to normal"
-                if finding.detector == CHANGE
-                else (f"followed by {OVER} normal runs")
+                if finding.detector == LASTING_CHANGE_DETECTOR
+                else (f"followed by {RUNS_TO_RESOLVE} normal runs")
             )
             yield replace(finding, state=FindingState.RESOLVED, by=ANALYST, note=note)
 
 
-def look_back(
+def detect_in_imported_history(
     job: ImportedName, runs: Runs, hours: Runs | None = None, known: Sequence[Finding] = ()
 ) -> list[Finding]:
     """Return the anomalies in an imported history, all open because no user has seen them.
@@ -186,7 +201,7 @@ def look_back(
     ]
 
 
-def words_of(detector: str) -> tuple[str, str]:
+def describe_detector(detector: str) -> tuple[str, str]:
     """Return the title and explanation of the detector that found an anomaly."""
     for several in (shared, gaps):
         if detector == several.NAME:

@@ -22,12 +22,18 @@ from pydantic_settings import (
     SettingsError,
 )
 
-from app.environment import client_environment, names_a_node
+from app.environment import client_environment, has_node_url
 from app.files.document import parse
 from app.files.text import NotUnicode, decode, read_bytes
-from app.setting_sources import expand, mistaken_variables, unexpanded
-from app.settings.auth import NO_ISSUERS, ApiKeySettings, AuthSettings, IssuerSettings, OidcSettings
-from app.settings.checks import asking, unsafe
+from app.setting_sources import expand, find_misspelled_variables, find_unexpanded_variables
+from app.settings.auth import (
+    RESERVED_ISSUER_NAMES,
+    ApiKeySettings,
+    AuthSettings,
+    IssuerSettings,
+    OidcSettings,
+)
+from app.settings.checks import find_setting_conflicts, with_default_auth
 from app.settings.node import PREFIX, Config
 from app.settings.section import Section
 from app.settings.sections import (
@@ -52,7 +58,7 @@ from app.settings.sections import (
     ServerSettings,
     TlsSettings,
 )
-from app.settings.traces import TracesSettings, by_variables
+from app.settings.traces import TracesSettings, with_otel_environment
 from app.settings.values import (
     DAY_US,
     FOREVER,
@@ -80,8 +86,8 @@ __all__ = [
     "FILE_BYTES_MAX",
     "FOREVER",
     "MINUTE_US",
-    "NO_ISSUERS",
     "PREFIX",
+    "RESERVED_ISSUER_NAMES",
     "SECOND_US",
     "SECRET_LENGTH_MIN",
     "Address",
@@ -124,9 +130,9 @@ __all__ = [
     "TracesSettings",
     "WebAddress",
     "client_environment",
+    "has_node_url",
     "is_loopback",
     "load_config",
-    "names_a_node",
     "read_yaml",
     "setting_paths",
     "split_address",
@@ -172,10 +178,10 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
     except SettingsError as error:
         problems.append(Problem("environment", str(error), "see docs/reference/configuration.md"))
     else:
-        config = asking(config).read_from(path)
-        traces = by_variables(config.traces, os.environ)
+        config = with_default_auth(config).read_from(path)
+        traces = with_otel_environment(config.traces, os.environ)
         config = config.model_copy(update={"traces": traces})
-        problems += unsafe(config)
+        problems += find_setting_conflicts(config)
     if problems:
         raise InvalidDocument(problems)
     return config
@@ -238,8 +244,8 @@ def _stray_environment() -> list[Problem]:
     An example is the misspelled `CHRONOS_CLUSTR__NODE_ID`.
     """
     sections = list(Config.model_fields)
-    problems = mistaken_variables(os.environ, PREFIX, setting_paths(Config))
-    problems += unexpanded(os.environ, PREFIX)
+    problems = find_misspelled_variables(os.environ, PREFIX, setting_paths(Config))
+    problems += find_unexpanded_variables(os.environ, PREFIX)
     for name in sorted(os.environ):
         if not name.startswith(PREFIX) or "__" not in name:
             continue

@@ -9,14 +9,21 @@ from typing import Any
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.login import is_known, is_over, keep_session, login_page, person, refuse
+from app.console.login import (
+    account_menu,
+    has_session_expired,
+    is_authenticated,
+    login_page,
+    show_missing_permission,
+    sync_session_cookie,
+)
 from app.console.navigation import SECTIONS, Found, find_pages, is_offered
-from app.console.session import Console, connect, keep_address, show_error
-from app.console.together.people import show_people
+from app.console.session import Console, connect, show_error, sync_browser_url
+from app.console.together.people import show_presence
 from app.console.widgets.format import plain
-from app.console.widgets.layout import no_key, not_permitted, unreachable
+from app.console.widgets.layout import not_permitted, show_invalid_key, unreachable
 from app.console.widgets.palette import palette
-from app.console.widgets.way_back import keep_way_back
+from app.console.widgets.way_back import install_back_button_handler
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
 STYLE = Path(__file__).parent / "console" / "style.css"
@@ -29,7 +36,7 @@ def main() -> None:
     discovered = find_pages()
     targets: dict[str, Any] = {}
     console = Console(connect(), targets)
-    knows = is_known(console)
+    knows = is_authenticated(console)
     menu: dict[str, list[Any]] = {section: [] for section in SECTIONS}
     for entry in discovered:
         page = st.Page(
@@ -44,7 +51,7 @@ def main() -> None:
         menu[entry.page.section].append(page)
     sections: dict[str, Any] = {section: pages for section, pages in menu.items() if pages}
     chosen = st.navigation(sections, expanded=True, position="sidebar" if knows else "hidden")
-    keep_session()
+    sync_session_cookie()
     if not knows:
         st.html(STYLE)
         login_page(console)
@@ -52,13 +59,13 @@ def main() -> None:
     with st.sidebar:
         palette(console)
         console.choose_zone()
-        person(console)
-        foot(console)
-        keep_way_back()
+        account_menu(console)
+        sidebar_footer(console)
+        install_back_button_handler()
     st.html(STYLE)
     console.show_flash()
-    keep_address(chosen.url_path)
-    show_people(chosen.url_path, st.query_params)
+    sync_browser_url(chosen.url_path)
+    show_presence(chosen.url_path, st.query_params)
     chosen.run()
 
 
@@ -68,14 +75,14 @@ def draw(one: Found, console: Console) -> None:
         if console.may(one.page.needs):
             one.render(console)
         else:
-            refuse(one.page, console)
+            show_missing_permission(one.page, console)
     except Unreachable as error:
         unreachable(error)
     except ApiError as error:
-        if is_over(error):
+        if has_session_expired(error):
             st.rerun()
         elif error.is_of_stranger:
-            no_key(error)
+            show_invalid_key(error)
         elif error.is_forbidden:
             not_permitted(error.message, error.remedy)
         else:
@@ -83,7 +90,7 @@ def draw(one: Found, console: Console) -> None:
 
 
 @st.fragment(run_every="15s", key="foot")
-def foot(console: Console) -> None:
+def sidebar_footer(console: Console) -> None:
     """Show the node and the cluster's leader in the sidebar, refreshing every 15 seconds.
 
     The refresh also redraws a page after the browser has reconnected to the console's server, which
@@ -95,7 +102,7 @@ def foot(console: Console) -> None:
         st.markdown(":red-badge[:material/cloud_off: not reachable]")
         return
     except ApiError as error:
-        if is_over(error):
+        if has_session_expired(error):
             st.rerun()
         st.markdown(f":red-badge[:material/error: {error.code.replace('_', ' ').lower()}]")
         st.caption(plain(error.message))

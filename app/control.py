@@ -6,17 +6,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from app.audit.keeper import AuditKeeper
+from app.audit.keeper import AuditVerifier
 from app.config import Config
 from app.feed import HistoryFeed
 from app.fleet.states import FleetStates
 from app.gitops.pulls import PullPlans
 from app.health import (
-    Ailment,
-    ailment,
+    HealthProblem,
     alarms,
     clock_alarms,
-    missing_workers,
+    find_health_problem,
+    missing_worker_alarms,
     silent_worker_alarms,
     suspension_alarms,
     time_alarm,
@@ -26,23 +26,23 @@ from app.keyring import Keyring
 from app.observe.backups import backup_alarms
 from app.observe.repositories import repository_alarms
 from app.observe.sources import SourceStates
-from app.observe.subscriptions import failing
+from app.observe.subscriptions import subscription_alarms
 from app.observe.traces.exporter import TraceExporter
-from app.operate.disturbed import DisturbedNode
+from app.operate.disturbed import NodeFaultInjector
 from app.operate.experiments import experiment_alarms
-from app.operate.faults import Effects, Order
-from app.operate.hand_over import HandOver
-from app.operate.hold import Hold
-from app.operate.leader_calls import LeaderCalls
+from app.operate.faults import Effects, FaultOrder
+from app.operate.hand_over import LeadershipTransfer
+from app.operate.hold import StandbyGate
+from app.operate.leader_calls import LeaderClient
 from app.operate.task_monitor import TaskMonitor, task_alarms, task_documents
 from app.regions.health import region_alarms
-from app.scaling.telling import Telling
+from app.scaling.telling import ScaleApplier
 from app.status import describe, describe_dispatch, leader_of
 from engine.core.clock import Clock, rfc3339
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.worker import Worker
-from engine.guard.places import EVERYWHERE, Places
+from engine.guard.places import EVERYWHERE, NamespaceSet
 from engine.history.store import History
 from engine.raft.leadership import Leadership
 from engine.raft.pysync.node import RaftNode
@@ -75,19 +75,19 @@ class Control:
     scheduler: Scheduler
     leadership: Leadership
     tasks: TaskMonitor
-    hold: Hold
-    leader_calls: LeaderCalls
-    hand_over: HandOver
+    hold: StandbyGate
+    leader_calls: LeaderClient
+    hand_over: LeadershipTransfer
     keyring: Keyring
-    audit_keeper: AuditKeeper
+    audit_keeper: AuditVerifier
     sources: SourceStates
     fleet: FleetStates
     pull_plans: PullPlans
-    disturbed: DisturbedNode
-    scalers: Telling
+    disturbed: NodeFaultInjector
+    scalers: ScaleApplier
     traces: TraceExporter | None = None
 
-    def status(self, namespaces: Places = EVERYWHERE) -> dict[str, Any]:
+    def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         """As in `NodeControl`, without the counts of jobs."""
         cluster = self.config.cluster
         address, peers = cluster.raft.address, cluster.raft.peers
@@ -123,7 +123,7 @@ class Control:
                 *task_alarms(failing_tasks),
                 *clock_alarms(known["nodes"]),
                 *time_alarm(self.clock.now_us(), self.view.now_us),
-                *missing_workers(self.view, self.clock.now_us()),
+                *missing_worker_alarms(self.view, self.clock.now_us()),
                 *silent_worker_alarms(self.view),
                 *suspension_alarms(self.view),
                 *self.keyring.alarms(cluster.node_id),
@@ -151,21 +151,21 @@ class Control:
             ],
         }
 
-    def _restricted_alarms(self, namespaces: Places) -> Iterator[str]:
+    def _restricted_alarms(self, namespaces: NamespaceSet) -> Iterator[str]:
         """The alarms that name a team's jobs or resources, or quote another server's error."""
         limit_us = self.config.scheduler.wait_alarm_us
         yield from wait_alarms(self.view, self.clock.now_us(), limit_us, namespaces)
         yield from self.sources.alarms(namespaces)
-        yield from failing(self.view, self.view.now_us, namespaces)
+        yield from subscription_alarms(self.view, self.view.now_us, namespaces)
         yield from experiment_alarms(self.view, namespaces)
         if namespaces.is_everywhere:
             yield from self.fleet.alarms()
             yield from self.pull_plans.alarms()
             yield from self.history.elsewhere.alarms()
 
-    def ailment(self) -> Ailment | None:
+    def ailment(self) -> HealthProblem | None:
         """What keeps this node from serving; without a leader it can neither write nor promise."""
-        return ailment(self.raft, self.config.cluster.node_id)
+        return find_health_problem(self.raft, self.config.cluster.node_id)
 
     def leader(self) -> str | None:
         """The node id of the owner of scheduling."""
@@ -188,7 +188,7 @@ class Control:
         return self.worker.queued
 
     async def transfer(self, to: str | None, *, forward: bool = True) -> None:
-        """Hand leadership on; see `HandOver`."""
+        """Hand leadership on; see `LeadershipTransfer`."""
         await self.hand_over.transfer(to, forward=forward)
 
     async def trigger_sources(self, *, forward: bool = True) -> list[dict[str, Any]]:
@@ -214,7 +214,7 @@ class Control:
             return found
         return self.scalers.told
 
-    def obey(self, order: Order) -> None:
+    def obey(self, order: FaultOrder) -> None:
         """Have a fault on purpose for some seconds."""
         self.disturbed.obey(order)
 

@@ -41,7 +41,7 @@ REPLACED: Final = ".replaced"
 If it exists afterwards, the restore was interrupted.
 """
 NOT_REPLACED: Final = (LOCK, KEYS, STAGING, "lost+found")
-OWN: Final = (
+NODE_FILE_PATTERNS: Final = (
     LOCK,
     "raft",
     "history.duckdb*",
@@ -60,14 +60,14 @@ OWN: Final = (
     ADMIN_PASSWORD,
 )
 """Patterns of the files that a node, or whatever starts it, creates in the data directory."""
-OTHERS: Final = stat.S_IRWXG | stat.S_IRWXO
+GROUP_AND_OTHER_BITS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 
 class DataDirBusy(ChronosError):
     """Raised when another process has locked the data directory. Stop that process first."""
 
 
-class DataDirRefused(ChronosError):
+class DataDirUnwritable(ChronosError):
     """Raised when the data directory is not writable. Choose another or fix its permissions."""
 
 
@@ -75,15 +75,15 @@ class DataDirTaken(ChronosError):
     """Raised when the destination already has data. Choose another or allow replacing it."""
 
 
-def keep_private() -> None:
+def set_private_umask() -> None:
     """Set the umask so that this process and its children create owner-only files.
 
     A node's files contain the secrets of its jobs.
     """
-    os.umask(OTHERS)
+    os.umask(GROUP_AND_OTHER_BITS)
 
 
-def close_to_others(data_dir: Path) -> None:
+def restrict_permissions(data_dir: Path) -> None:
     """Remove group and other permissions from a node's files, where that is permitted.
 
     A volume may belong to another user, as in Kubernetes. In that case one warning is logged. If
@@ -92,13 +92,15 @@ def close_to_others(data_dir: Path) -> None:
     """
     refused: list[str] = []
     entries = list(data_dir.iterdir())
-    node_files = [path for path in entries if any(fnmatch(path.name, name) for name in OWN)]
+    node_files = [
+        path for path in entries if any(fnmatch(path.name, name) for name in NODE_FILE_PATTERNS)
+    ]
     within = [inner for path in node_files if path.is_dir() for inner in path.rglob("*")]
     for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):
         try:
             mode = path.lstat().st_mode
-            if mode & OTHERS and not stat.S_ISLNK(mode):
-                path.chmod(stat.S_IMODE(mode) & ~OTHERS)
+            if mode & GROUP_AND_OTHER_BITS and not stat.S_ISLNK(mode):
+                path.chmod(stat.S_IMODE(mode) & ~GROUP_AND_OTHER_BITS)
         except FileNotFoundError:
             continue  # merged or renamed in the meantime
         except OSError as error:
@@ -112,36 +114,36 @@ def close_to_others(data_dir: Path) -> None:
 
 
 @contextlib.contextmanager
-def held(data_dir: Path, address: str = "") -> Iterator[None]:
+def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
     """Lock a data directory, creating it if necessary, until the block or process ends.
 
     Args:
         data_dir: the directory.
-        address: the address of the node that takes the lock, which `holder` reports.
+        address: the address of the node that takes the lock, which `running_node_address` reports.
 
     Raises:
         DataDirBusy: a node is running on the directory, or it is being backed up.
-        DataDirRefused: the directory cannot be created or written to.
+        DataDirUnwritable: the directory cannot be created or written to.
     """
     try:
         data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         lock = (data_dir / LOCK).open("a")  # closed below
     except OSError as error:
         reason = "is a file" if data_dir.is_file() else f"cannot be written: {error.strerror}"
-        raise DataDirRefused(f"cluster.data_dir {data_dir} {reason}") from error
+        raise DataDirUnwritable(f"cluster.data_dir {data_dir} {reason}") from error
     with lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
             raise DataDirBusy(f"{data_dir} is in use by another process") from error
-        close_to_others(data_dir)
+        restrict_permissions(data_dir)
         lock.truncate(0)
         lock.write(address)
         lock.flush()
         yield
 
 
-def holder(data_dir: Path) -> str | None:
+def running_node_address(data_dir: Path) -> str | None:
     """Return the address of the node that has locked a data directory, or None if unlocked."""
     try:
         with (data_dir / LOCK).open() as lock:
@@ -172,7 +174,7 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         raise DataDirTaken(f"{data_dir} is not the data directory of a node: it has no raft/")
     partial = archive.with_name(archive.name + ".partial")
     digests: dict[str, str] = {}
-    with held(data_dir), partial.open("wb") as file:
+    with lock_data_dir(data_dir), partial.open("wb") as file:
         partial.chmod(0o600)  # the archive contains job secrets
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar:
             for path in sorted(data_dir.rglob("*")):
@@ -202,12 +204,12 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
         DataDirBusy: a node is running on the directory.
         DataDirTaken: the directory contains data, and `replace` is false.
     """
-    with placed(data_dir, replace=replace) as fresh:
+    with replacing_data_dir(data_dir, replace=replace) as fresh:
         return _extract(archive, fresh)
 
 
 @contextlib.contextmanager
-def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
+def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
     """Yield a staging folder whose files replace a data directory's if the block succeeds.
 
     Everything happens inside the directory, because it may be a mount point, and the node's user
@@ -218,7 +220,7 @@ def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
         DataDirTaken: the directory contains data, and `replace` is false.
     """
     fresh, old = data_dir / STAGING, data_dir / REPLACED
-    with held(data_dir):
+    with lock_data_dir(data_dir):
         existing = [path for path in data_dir.iterdir() if path.name not in NOT_REPLACED]
         if existing and not replace:
             raise DataDirTaken(f"{data_dir} is not empty")
@@ -226,7 +228,7 @@ def placed(data_dir: Path, *, replace: bool) -> Iterator[Path]:
         fresh.mkdir(mode=0o700)
         try:
             yield fresh
-            close_to_others(fresh)  # archives from older releases may have looser permissions
+            restrict_permissions(fresh)  # archives from older releases may have looser permissions
             if os.geteuid() == 0:
                 owner = data_dir.stat()
                 for path in (data_dir / LOCK, *fresh.rglob("*")):

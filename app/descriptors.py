@@ -5,13 +5,13 @@ from __future__ import annotations
 import resource
 from typing import Final, NamedTuple
 
-WANTED: Final = 1 << 20
+OPEN_FILES_MAX: Final = 1 << 20
 """Open file limit to request: more than any node needs. Also used if there is no limit."""
-OWN: Final = 128
+RESERVED_DESCRIPTORS: Final = 128
 """File descriptors reserved for the Raft log, history, peers, helper processes and pipes."""
 
 
-class Share(NamedTuple):
+class ConnectionLimits(NamedTuple):
     """Maximum numbers of connections to job targets and from API callers."""
 
     targets: int
@@ -21,23 +21,23 @@ class Share(NamedTuple):
 def raise_limit() -> int:
     """Raise this process's open file limit as far as permitted, and return the new limit."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    most = WANTED if hard == resource.RLIM_INFINITY else min(hard, WANTED)
+    most = OPEN_FILES_MAX if hard == resource.RLIM_INFINITY else min(hard, OPEN_FILES_MAX)
     if soft != resource.RLIM_INFINITY and soft < most:
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, hard))
         return most
-    return WANTED if soft == resource.RLIM_INFINITY else soft
+    return OPEN_FILES_MAX if soft == resource.RLIM_INFINITY else soft
 
 
-def shared(limit: int, targets_max: int) -> Share:
+def divide_descriptors(limit: int, targets_max: int) -> ConnectionLimits:
     """Divide the open file limit: targets come first, but callers get at least a quarter.
 
-    >>> shared(1024, 1000), shared(20_000, 1000)
+    >>> divide_descriptors(1024, 1000), divide_descriptors(20_000, 1000)
     (Share(targets=672, callers=224), Share(targets=1000, callers=18872))
 
     Args:
         limit: the number of files that the process may have open.
         targets_max: the configured maximum of concurrent attempts at targets.
     """
-    available = max(8, limit - OWN)
+    available = max(8, limit - RESERVED_DESCRIPTORS)
     targets = min(targets_max, available - available // 4)
-    return Share(targets, available - targets)
+    return ConnectionLimits(targets, available - targets)

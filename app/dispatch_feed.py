@@ -8,7 +8,7 @@ from engine.core.containment import contained
 from engine.core.ids import ExecutionId, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.worker import Worker
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.state.messages import Committed
@@ -56,7 +56,7 @@ class DispatchFeed:
                     job = self._view.sent_by(event.execution)
                     if job is not None:
                         try:
-                            sent = changed(job, event.execution.change)
+                            sent = job_with_change(job, event.execution.change)
                             requests[event.execution.id] = self._request(event.execution, sent)
                         except Exception as error:
                             self._worker.fail(Request(execution=event.execution, job=job), error)
@@ -75,7 +75,9 @@ class DispatchFeed:
         for execution in executions:
             if (job := self._view.sent_by(execution)) is not None:
                 with contained("run", execution.id):
-                    requests.append(self._request(execution, changed(job, execution.change)))
+                    requests.append(
+                        self._request(execution, job_with_change(job, execution.change))
+                    )
         self._worker.submit(requests)
 
     def _request(self, execution: Execution, job: Job) -> Request:

@@ -14,12 +14,12 @@ from engine.core.errors import InvalidDocument, Problem
 URL: Final = "CHRONOS_URL"
 KEY: Final = "CHRONOS_API_KEY"
 KEY_FILE: Final = "CHRONOS_API_KEY_FILE"
-USUAL_URL: Final = "http://127.0.0.1:8080"
+DEFAULT_NODE_URL: Final = "http://127.0.0.1:8080"
 
 
 def client_environment() -> tuple[str, str | None]:
     """Return the node URL and the API key that a client should use."""
-    return os.environ.get(URL, "").strip() or USUAL_URL, _client_key()
+    return os.environ.get(URL, "").strip() or DEFAULT_NODE_URL, _client_key()
 
 
 def _client_key() -> str | None:
@@ -34,17 +34,17 @@ def _client_key() -> str | None:
         raise InvalidDocument([Problem(KEY_FILE, reason, hint)]) from None
 
 
-def editor() -> list[str]:
+def editor_command() -> list[str]:
     """Return the user's text editor command: `$VISUAL`, `$EDITOR` or vi."""
     return shlex.split(os.environ.get("VISUAL") or os.environ.get("EDITOR") or "vi")
 
 
-def names_a_node() -> bool:
+def has_node_url() -> bool:
     """Return whether `CHRONOS_URL` is set, which tells a client which node to use."""
     return bool(os.environ.get(URL, "").strip())
 
 
-def own_folder() -> Path:
+def user_config_dir() -> Path:
     """Return the directory in which Chronos programs store the user's own configuration."""
     return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "chronos"
 

@@ -16,7 +16,7 @@ import duckdb
 import httpx
 import structlog
 
-from app.peers import asking
+from app.peers import peer_client_options
 from engine.core.errors import CorruptData
 from engine.core.supervisor import supervised_thread
 from engine.history.store import History
@@ -112,12 +112,12 @@ class HistoryFeed:
         while not self._stopped.is_set():
             if self._filled():
                 log.info("history filled from a peer", after=began, through=self._through)
-                self._forget()
+                self._reapply_erasures()
                 return
             if not self._fetch():
                 self._stopped.wait(RETRY_S)
 
-    def _forget(self) -> None:
+    def _reapply_erasures(self) -> None:
         """Erase names from the history again, in case an entry in the gap erased a person."""
         while (erased := self._erased()) and not self._stopped.is_set():
             try:
@@ -159,7 +159,7 @@ class HistoryFeed:
                 params={"after": self._history.watermark, "upto": self._through, "schema": SCHEMA},
                 headers={"X-Chronos-Peer": token},
                 timeout=TIMEOUT_S,
-                **asking(url),
+                **peer_client_options(url),
             )
             if response.status_code != httpx.codes.FORBIDDEN:
                 break

@@ -13,7 +13,7 @@ from typing import Any, Final
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
-from engine.guard.places import EVERYWHERE, Places
+from engine.guard.places import EVERYWHERE, NamespaceSet
 from engine.history.store import History
 from engine.model.ownership import SUSPENSION_ALARM
 from engine.raft.pysync.disk import NO_DESCRIPTOR
@@ -22,22 +22,22 @@ from engine.scheduler.time_keeper import BEHIND_US
 from engine.state.view import View
 from engine.state.workers import runs_by_worker
 
-SILENT_S: Final = 5.0
+STALL_THRESHOLD_S: Final = 5.0
 """Seconds without progress after which a node counts as stalled.
 
 Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
 """
 
-PROBE_S: Final = 2.0
+PROBE_INTERVAL_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
-PROBES: Final = 3
+REQUIRED_DISK_PROBES: Final = 3
 """Consecutive test writes that must succeed before a node trusts a failed disk again."""
 WAIT_ALARMS_MAX: Final = 20
 WORKER_ALARMS_MAX: Final = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Ailment:
+class HealthProblem:
     """The reason why a node cannot serve requests, with an error code and a hint."""
 
     code: str
@@ -45,7 +45,7 @@ class Ailment:
     hint: str
 
 
-def ailment(raft: RaftNode, node_id: str) -> Ailment | None:
+def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     """Return the most serious problem that stops a node from serving, or None if healthy."""
     status = raft.status()
     if raft.disk_failed:
@@ -54,40 +54,40 @@ def ailment(raft: RaftNode, node_id: str) -> Ailment | None:
         if NO_DESCRIPTOR in raft.fault:
             cure = "raise the node's open file limit, or stop whatever holds the files open"
         hint = f"{cure}; the node restarts by itself once writes succeed again"
-        return Ailment("STORE_ERROR", reason, hint)
+        return HealthProblem("STORE_ERROR", reason, hint)
     if raft.fault:
-        return Ailment(
+        return HealthProblem(
             "STORE_ERROR", f"{node_id} stops: {raft.fault}", "check the node's log, then restart it"
         )
-    if raft.flushing_s() > SILENT_S:
+    if raft.flushing_s() > STALL_THRESHOLD_S:
         reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
-        return Ailment(
+        return HealthProblem(
             "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
         )
-    if raft.silent_s() > SILENT_S:
+    if raft.silent_s() > STALL_THRESHOLD_S:
         reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
-        return Ailment("STORE_ERROR", reason, "check the load on the node's machine")
+        return HealthProblem("STORE_ERROR", reason, "check the load on the node's machine")
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
-        return Ailment("STORE_ERROR", reason, "check which other processes write to the disk")
+        return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
     if status.unheard:
         reason = (
             f"{node_id} lost its Raft data and is waiting for a response from "
             f"{', '.join(status.unheard)}"
         )
-        return Ailment(
+        return HealthProblem(
             "NO_LEADER",
             reason,
             "start those nodes: this node rejoins once all others have responded",
         )
     if status.rejoining:
         reason = f"{node_id} lost its Raft data and is fetching it from the leader"
-        return Ailment(
+        return HealthProblem(
             "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
         )
     if status.leader is None:
         hint = "try another node, or wait until a majority of the nodes is up"
-        return Ailment("NO_LEADER", f"{node_id} knows no leader", hint)
+        return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint)
     return None
 
 
@@ -96,7 +96,7 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
 
     `lost` describes the log entries whose history rows no node can recover.
     """
-    problem = ailment(raft, node_id)
+    problem = find_health_problem(raft, node_id)
     if problem is not None:
         yield f"{problem.reason}: {problem.hint}"
     if raft.status().snapshot_fault:
@@ -156,7 +156,7 @@ def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
         )
 
 
-def missing_workers(view: View, now_us: Instant) -> Iterator[str]:
+def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
     """Yield an alarm if runs are waiting for workers that are not connected.
 
     The alarm names no runs, because only callers who can read their jobs may see them.
@@ -180,7 +180,7 @@ def silent_worker_alarms(view: View) -> Iterator[str]:
 
 
 def wait_alarms(
-    view: View, now_us: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+    view: View, now_us: Instant, limit_us: int, namespaces: NamespaceSet = EVERYWHERE
 ) -> Iterator[str]:
     """Yield an alarm for each semaphore, quota or job that runs wait too long for."""
     waits = view.long_waits(now_us, limit_us, namespaces) if limit_us else {}
@@ -200,15 +200,15 @@ def suspension_alarms(view: View) -> Iterator[str]:
         yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl owner list --suspended"
 
 
-async def disk_works(folder: Path) -> None:
+async def wait_for_writable_disk(folder: Path) -> None:
     """Wait until several consecutive test writes to `folder` have succeeded."""
     well = 0
-    while well < PROBES:
-        await asyncio.sleep(PROBE_S)
-        well = well + 1 if await asyncio.to_thread(_takes_a_file, folder / "probe") else 0
+    while well < REQUIRED_DISK_PROBES:
+        await asyncio.sleep(PROBE_INTERVAL_S)
+        well = well + 1 if await asyncio.to_thread(_can_write_file, folder / "probe") else 0
 
 
-def _takes_a_file(probe: Path) -> bool:
+def _can_write_file(probe: Path) -> bool:
     """Return whether a test file of a few megabytes can be written and flushed to disk."""
     try:
         with probe.open("wb") as file:

@@ -24,21 +24,23 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from app.datadir import KEYS
-from app.peers import asking
+from app.peers import peer_client_options
 from engine.core.errors import ChronosError, CorruptData, NotReady
 
 log = structlog.get_logger(__name__)
 
 NONCE_BYTES: Final = 12
 TIMEOUT_S: Final = 5.0
-LOOK_S: Final = 2.0
+POLL_INTERVAL_S: Final = 2.0
 PATH: Final = "/internal/keys"
-REMEDY: Final = f"copy {KEYS} from another node or from its backup into the data directory"
-_USUAL: Final = str.maketrans("-_", "+/")
+MISSING_KEY_HINT: Final = (
+    f"copy {KEYS} from another node or from its backup into the data directory"
+)
+_TO_STANDARD_BASE64: Final = str.maketrans("-_", "+/")
 """Translation table from the URL-safe Base64 alphabet to the standard one."""
 
 
-class Locked(ChronosError):
+class KeyringError(ChronosError):
     """A value cannot be encrypted or decrypted on this node. The message says why."""
 
 
@@ -68,7 +70,7 @@ class Keyring:
         self._path = path
         self._peers = peers
         self._others = others
-        self._wraps = [_wrap(secret) for secret in secrets]
+        self._wraps = [_transport_cipher(secret) for secret in secrets]
         self._tokens = tokens
         self._keys = _read(path)
         self._is_shared = False
@@ -84,10 +86,10 @@ class Keyring:
         has the format that all releases write to the Raft log.
 
         Raises:
-            Locked: this node has no key.
+            KeyringError: this node has no key.
         """
         if not self._keys:
-            raise Locked(f"this node has no key to encrypt {label}: {REMEDY}")
+            raise KeyringError(f"this node has no key to encrypt {label}: {MISSING_KEY_HINT}")
         name, key = next(iter(self._keys.items()))
         nonce = os.urandom(NONCE_BYTES)
         data = nonce + AESGCM(key).encrypt(nonce, text.encode(), label.encode())
@@ -97,17 +99,19 @@ class Keyring:
         """Decrypt a value that `seal` encrypted.
 
         Raises:
-            Locked: this node lacks the key, or the value was encrypted with another label.
+            KeyringError: this node lacks the key, or the value was encrypted with another label.
         """
         name, _, text = sealed.partition(".")
         key = self._keys.get(name)
         if key is None:
-            raise Locked(f"the encryption key for {label} is not on this node: {REMEDY}")
-        data = b64decode(text.translate(_USUAL))
+            raise KeyringError(
+                f"the encryption key for {label} is not on this node: {MISSING_KEY_HINT}"
+            )
+        data = b64decode(text.translate(_TO_STANDARD_BASE64))
         try:
             opened = AESGCM(key).decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], label.encode())
         except InvalidTag:
-            raise Locked(
+            raise KeyringError(
                 f"{label} cannot be decrypted: the value is corrupt or was encrypted for "
                 "another purpose"
             ) from None
@@ -121,10 +125,10 @@ class Keyring:
         `ready` first.
 
         Raises:
-            Locked: this node has no key.
+            KeyringError: this node has no key.
         """
         if not self._keys:
-            raise Locked(f"this node has no signing key: {REMEDY}")
+            raise KeyringError(f"this node has no signing key: {MISSING_KEY_HINT}")
         seed = hmac.new(next(iter(self._keys.values())), b"chronos audit", hashlib.sha256).digest()
         private = Ed25519PrivateKey.from_private_bytes(seed)
         return private.public_key().public_bytes_raw(), private.sign(message)
@@ -147,9 +151,9 @@ class Keyring:
             await self.fetch()
         if not self._keys:
             key = os.urandom(32)
-            self._learn({f"k{hashlib.sha256(key).hexdigest()[:12]}": key})
-        data = self.wrapped()
-        took = sum([await self._told(url, data) for url in self._peers()])
+            self._add_keys({f"k{hashlib.sha256(key).hexdigest()[:12]}": key})
+        data = self.export_keys()
+        took = sum([await self._send_keys(url, data) for url in self._peers()])
         if (took + 1) * 2 <= self._others + 1:
             raise NotReady(
                 "a majority of the nodes must have the encryption key first, but too many are "
@@ -177,7 +181,7 @@ class Keyring:
         """
         while True:
             await self.find_missing(stored(), presented())
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
         """Fetch missing keys for these values, and count the stored values still without one."""
@@ -193,38 +197,38 @@ class Keyring:
         if self._undecryptable:
             yield (
                 f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
-                f"that need them fail (affected: {self._undecryptable}); {REMEDY}"
+                f"that need them fail (affected: {self._undecryptable}); {MISSING_KEY_HINT}"
             )
 
-    def wrapped(self) -> bytes:
+    def export_keys(self) -> bytes:
         """Return all keys encrypted for transfer to a peer, or empty bytes if there are none."""
         if not self._keys:
             return b""
         nonce = os.urandom(NONCE_BYTES)
-        return nonce + self._wraps[0].encrypt(nonce, _text(self._keys).encode(), None)
+        return nonce + self._wraps[0].encrypt(nonce, _serialize_keys(self._keys).encode(), None)
 
     def learn(self, data: bytes) -> None:
         """Decrypt and store the keys that a peer sent.
 
         Raises:
-            Locked: the peer does not have this cluster's shared secret.
+            KeyringError: the peer does not have this cluster's shared secret.
         """
         for wrap in self._wraps:
             try:
                 text = wrap.decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], None)
             except InvalidTag:
                 continue
-            self._learn(_parsed(text.decode()))
+            self._add_keys(_parse_keys(text.decode()))
             return
-        raise Locked(
+        raise KeyringError(
             "received encryption keys from a node that does not share the secret of this cluster"
         )
 
-    async def _told(self, url: str, data: bytes) -> bool:
+    async def _send_keys(self, url: str, data: bytes) -> bool:
         return await self._call("POST", url, data) is not None
 
     async def _call(self, method: str, url: str, data: bytes = b"") -> httpx.Response | None:
-        async with httpx.AsyncClient(timeout=TIMEOUT_S, **asking(url)) as client:
+        async with httpx.AsyncClient(timeout=TIMEOUT_S, **peer_client_options(url)) as client:
             for token in self._tokens:
                 headers = {"X-Chronos-Peer": token}
                 try:
@@ -239,7 +243,7 @@ class Keyring:
         log.warning("peer refused key exchange", url=url, status=response.status_code)
         return None
 
-    def _learn(self, keys: dict[str, bytes]) -> None:
+    def _add_keys(self, keys: dict[str, bytes]) -> None:
         if keys.keys() <= self._keys.keys():
             return
         self._keys = self._keys | keys
@@ -261,27 +265,27 @@ class Keyring:
         partial = self._path.with_suffix(".partial")
         with partial.open("w", encoding="utf-8") as file:
             partial.chmod(0o600)
-            file.write(_text(self._keys))
+            file.write(_serialize_keys(self._keys))
             file.flush()
             os.fsync(file.fileno())
         partial.replace(self._path)
 
 
-def _wrap(secret: str) -> AESGCM:
+def _transport_cipher(secret: str) -> AESGCM:
     return AESGCM(hmac.new(secret.encode(), b"chronos keys", hashlib.sha256).digest())
 
 
-def _text(keys: dict[str, bytes]) -> str:
+def _serialize_keys(keys: dict[str, bytes]) -> str:
     return json.dumps({name: b64encode(key).decode() for name, key in keys.items()}, indent=1)
 
 
-def _parsed(text: str) -> dict[str, bytes]:
+def _parse_keys(text: str) -> dict[str, bytes]:
     return {name: b64decode(key, validate=True) for name, key in json.loads(text).items()}
 
 
 def _read(path: Path) -> dict[str, bytes]:
     try:
-        return _parsed(path.read_text(encoding="utf-8"))
+        return _parse_keys(path.read_text(encoding="utf-8"))
     except FileNotFoundError:
         return {}
     except (OSError, ValueError, AttributeError, TypeError) as error:

@@ -27,11 +27,11 @@ from engine.core.supervisor import supervised_thread
 from engine.model.job import Job
 from engine.state.messages import EVENTS, Committed
 from engine.state.messages.executions import AttemptEnded
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 log = structlog.get_logger(__name__)
 
-RING: Final = 2_000
+RING_SIZE: Final = 2_000
 ENTRIES_WAITING_MAX: Final = 4_000
 _END: Final = 10**9
 """A position that sorts after all events of a log entry."""
@@ -42,7 +42,7 @@ Document = dict[str, Any]
 FindJob = Callable[[JobId], Job | None]
 
 
-class Place(NamedTuple):
+class EventPosition(NamedTuple):
     """The position of an event in the Raft log: the entry's index and the offset within it."""
 
     entry: int
@@ -52,7 +52,7 @@ class Place(NamedTuple):
         return f"{self.entry}-{self.position}"
 
     @classmethod
-    def parse(cls, text: str) -> Place:
+    def parse(cls, text: str) -> EventPosition:
         """Parse an event ID of the form `index-position`.
 
         Raises:
@@ -63,10 +63,10 @@ class Place(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Happening:
+class LiveEvent:
     """One rendered live event. `json` is the serialized document as it is sent."""
 
-    place: Place
+    place: EventPosition
     document: Document
     json: bytes
 
@@ -105,18 +105,18 @@ class LiveHub:
         ring: the number of events to keep.
     """
 
-    def __init__(self, find_job: FindJob, *, ring: int = RING):
+    def __init__(self, find_job: FindJob, *, ring: int = RING_SIZE):
         self._find_job = find_job
         self._ring_max = ring
-        self._ring: deque[Happening] = deque(maxlen=ring)
+        self._ring: deque[LiveEvent] = deque(maxlen=ring)
         self._waiting: deque[tuple[int, Committed]] = deque(maxlen=ENTRIES_WAITING_MAX)
         """Log entries not yet rendered, each with the running total of events up to its end."""
-        self._taken = 0
-        self._telling = threading.Lock()
+        self._event_count = 0
+        self._render_lock = threading.Lock()
         self._lock = threading.Lock()
         self._news = threading.Event()
         self._followers: set[Follower] = set()
-        self._horizon = Place(0, 0)
+        self._horizon = EventPosition(0, 0)
         self._overflown = False
         self._stopped = False
         self._thread = supervised_thread("live", self._run, is_stopped=lambda: self._stopped)
@@ -145,42 +145,42 @@ class LiveHub:
         if committed.events:
             if len(self._waiting) == ENTRIES_WAITING_MAX:
                 self._overflown = True  # the oldest entry is dropped without being rendered
-            self._taken += len(committed.events)
-            self._waiting.append((self._taken, committed))
+            self._event_count += len(committed.events)
+            self._waiting.append((self._event_count, committed))
             self._news.set()
 
     def restored(self, index: int) -> None:
         """Record that a snapshot replaced the entries up to `index`, whose events are unknown."""
         with self._lock:
-            self._horizon = max(self._horizon, Place(index, _END))
+            self._horizon = max(self._horizon, EventPosition(index, _END))
 
     def _run(self) -> None:
         while not self._stopped:
             self._news.wait()
             self._news.clear()
             if self.followers:
-                if self._tell_all():
+                if self._render_pending():
                     self._wake_all()
             else:
                 self._trim()
 
-    def _tell_all(self) -> bool:
+    def _render_pending(self) -> bool:
         """Render all queued log entries, and return whether they produced any events."""
         has_events = False
-        with self._telling:
+        with self._render_lock:
             while self._waiting:
-                has_events |= self._tell(self._waiting.popleft()[1])
+                has_events |= self._render_entry(self._waiting.popleft()[1])
         return has_events
 
     def _trim(self) -> None:
         """Drop the queued entries that would not fit in the ring, while there are no readers."""
-        with self._telling:
-            while self._waiting and self._taken - self._waiting[0][0] >= self._ring_max:
+        with self._render_lock:
+            while self._waiting and self._event_count - self._waiting[0][0] >= self._ring_max:
                 index = self._waiting.popleft()[1].index
                 with self._lock:
-                    self._horizon = max(self._horizon, Place(index, _END))
+                    self._horizon = max(self._horizon, EventPosition(index, _END))
 
-    def _tell(self, committed: Committed) -> bool:
+    def _render_entry(self, committed: Committed) -> bool:
         surplus = max(0, len(committed.events) - self._ring_max)
         try:
             happenings = list(describe(committed, self._find_job, surplus))
@@ -191,9 +191,9 @@ class LiveHub:
         with self._lock:
             if self._overflown:
                 self._overflown = False
-                self._horizon = max(self._horizon, Place(committed.index - 1, _END))
+                self._horizon = max(self._horizon, EventPosition(committed.index - 1, _END))
             if surplus:
-                self._horizon = max(self._horizon, Place(committed.index, surplus - 1))
+                self._horizon = max(self._horizon, EventPosition(committed.index, surplus - 1))
             for happening in happenings:
                 if len(self._ring) == self._ring.maxlen:
                     self._horizon = max(self._horizon, self._ring[0].place)
@@ -209,26 +209,26 @@ class LiveHub:
     # ---- reading -----------------------------------------------------------------------------
 
     @property
-    def newest(self) -> Place:
+    def newest(self) -> EventPosition:
         """The position of the latest event, or the horizon if that is later."""
-        self._tell_all()
+        self._render_pending()
         with self._lock:
             return max(self._ring[-1].place, self._horizon) if self._ring else self._horizon
 
     @property
-    def horizon(self) -> Place:
+    def horizon(self) -> EventPosition:
         """The position after which this node still has all events."""
-        self._tell_all()
+        self._render_pending()
         with self._lock:
             return self._horizon
 
-    def after(self, place: Place) -> tuple[list[Happening], bool]:
+    def after(self, place: EventPosition) -> tuple[list[LiveEvent], bool]:
         """Return the events after a position, oldest first, and whether some were dropped.
 
         If some were dropped, continue from the last returned event, or from `horizon`.
         """
-        self._tell_all()
-        events: list[Happening] = []
+        self._render_pending()
+        events: list[LiveEvent] = []
         with self._lock:
             for happening in reversed(self._ring):
                 if happening.place <= place:
@@ -262,22 +262,22 @@ class LiveHub:
             return sum(follower.caller == caller for follower in self._followers)
 
 
-def describe(committed: Committed, find_job: FindJob, first: int = 0) -> Iterator[Happening]:
+def describe(committed: Committed, find_job: FindJob, first: int = 0) -> Iterator[LiveEvent]:
     """Render the events of one log entry, starting at position `first`.
 
     The end of an attempt is not a separate event. Its result is included in the event that it
     caused.
     """
     timestamp = rfc3339(committed.at)
-    reading = Reading(committed.at, committed.actor, find_job)
+    reading = EventContext(committed.at, committed.actor, find_job)
     for position, event in enumerate(committed.events):
         if isinstance(event, AttemptEnded):
             reading = reading._replace(ended=event.result)
         if position < first or not event.KINDS:
             continue
-        event_position = Place(committed.index, position)
+        event_position = EventPosition(committed.index, position)
         document = {"id": str(event_position), "at": timestamp, **_BLANK, **event.shown(reading)}
-        yield Happening(event_position, document, orjson.dumps(document, default=str))
+        yield LiveEvent(event_position, document, orjson.dumps(document, default=str))
 
 
 _BLANK: Final[Document] = {

@@ -14,13 +14,13 @@ import pyarrow as pa
 _ARENA_MAX: Final = -8
 _MMAP_THRESHOLD: Final = -3
 ARENAS: Final = 2
-LARGE_BYTES: Final = 1 << 20
+MMAP_THRESHOLD_BYTES: Final = 1 << 20
 
 
-def give_back_what_is_free() -> None:
+def configure_allocator() -> None:
     """Make glibc release blocks of 1 MiB or more when freed. No-op with other C libraries."""
     pa.set_memory_pool(pa.system_memory_pool())
     mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
     if mallopt is not None:
         mallopt(_ARENA_MAX, ARENAS)
-        mallopt(_MMAP_THRESHOLD, LARGE_BYTES)
+        mallopt(_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES)

@@ -20,15 +20,15 @@ from app.assembly.serving import Serving
 from app.assembly.writing import Writing
 from app.config import Config
 from app.current_jobs import CurrentJobs
-from app.descriptors import raise_limit, shared
+from app.descriptors import divide_descriptors, raise_limit
 from app.notify.fallback import FallbackNotifier
-from app.observe.pulse import LoopBeat, Pulse
+from app.observe.pulse import LoopBeat, ThreadWatchdog
 from app.operate.registration import keep_registered, report_start
 from app.operate.task_monitor import TaskMonitor
 from app.room_settings import registration
 from engine.core.clock import Clock
 from engine.core.supervisor import Supervisor, spawn
-from engine.core.wrong_clock import WrongClock
+from engine.core.wrong_clock import SkewedClock
 from engine.guard.directory import PASSWORD
 from engine.raft.leadership import Leadership
 from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
@@ -50,7 +50,7 @@ class Node:
     """
 
     def __init__(self, config: Config, machine_clock: Clock):
-        clock = WrongClock(machine_clock)
+        clock = SkewedClock(machine_clock)
         started_us = clock.monotonic_us()
         self._loop = asyncio.get_running_loop()
         self._tasks: list[asyncio.Task[None]] = []
@@ -59,7 +59,7 @@ class Node:
         self.supervisor = Supervisor(self._on_fatal)
         self.supervisor.activate()
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
-        share = shared(raise_limit(), wanted)
+        share = divide_descriptors(raise_limit(), wanted)
         if share.targets < wanted:
             log.warning("the limit of open files bounds attempts at once", attempts=share.targets)
 
@@ -101,7 +101,7 @@ class Node:
             *planning.subscribers,
         ):
             base.replica.subscribe(subscriber.take, contain_errors=True)
-        self._pulse = Pulse(
+        self._pulse = ThreadWatchdog(
             {"dispatch": lambda: sending.worker.turns, "scheduler": LoopBeat(self._loop)}
         )
         self._registration = registration(config)

@@ -13,7 +13,7 @@ from app.operate.reporter import Reporter
 from app.room_settings import command_settings, http_settings
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
-from engine.dispatch.dispatcher import MakeDispatcher, with_more
+from engine.dispatch.dispatcher import MakeDispatcher, dispatcher_with_options
 from engine.dispatch.protocols.aws import AwsDispatcher
 from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
 from engine.dispatch.protocols.cloudrun import CloudRunDispatcher
@@ -23,7 +23,7 @@ from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.protocols.kubernetes import KubernetesDispatcher
 
 
-def own_protocols(
+def node_dispatcher_factories(
     config: Config,
     outputs: LiveOutput,
     sender: Sender,
@@ -60,5 +60,5 @@ def own_protocols(
         "kubernetes": partial(KubernetesDispatcher, on_live=on_live),
         "notification": notification_protocol(sender),
         "report": report_protocol(reporter),
-        "ssh": with_more("ssh", on_live=on_live),
+        "ssh": dispatcher_with_options("ssh", on_live=on_live),
     }

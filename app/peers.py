@@ -11,10 +11,10 @@ import ssl
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
-from engine.core.certificates import Files, knowing, shows_to_others
+from engine.core.certificates import TlsFiles, accepts_own_certificate, pinned_client_context
 from engine.state.messages.cluster import NodeRegistered
 
-_NOBODY: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+_TRUST_NOTHING: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 """A TLS context that trusts no certificate, for plain HTTP where none is presented."""
 
 
@@ -25,9 +25,9 @@ class NodeUrl(str):
     tls: ssl.SSLContext
 
 
-def asking(url: str) -> dict[str, Any]:
+def peer_client_options(url: str) -> dict[str, Any]:
     """Return the httpx options for calling a node: no proxy, and its pinned certificate."""
-    return {"trust_env": False, "verify": url.tls if isinstance(url, NodeUrl) else _NOBODY}
+    return {"trust_env": False, "verify": url.tls if isinstance(url, NodeUrl) else _TRUST_NOTHING}
 
 
 class Peers:
@@ -47,11 +47,11 @@ class Peers:
         self,
         nodes: Callable[[], Iterable[NodeRegistered]],
         addresses: Collection[str],
-        files: Files | None = None,
+        files: TlsFiles | None = None,
     ):
         self._nodes = nodes
         self._addresses = addresses
-        self._files = files if files is not None and shows_to_others(files) else None
+        self._files = files if files is not None and accepts_own_certificate(files) else None
         self._known: dict[str, ssl.SSLContext] = {}
 
     def members(self) -> list[tuple[NodeRegistered, str]]:
@@ -68,7 +68,9 @@ class Peers:
         if not node.certificate:
             return f"http://{node.http_address}"
         url = NodeUrl(f"https://{node.http_address}")
-        url.tls = self._known.get(node.certificate) or knowing(node.certificate, self._files)
+        url.tls = self._known.get(node.certificate) or pinned_client_context(
+            node.certificate, self._files
+        )
         self._known[node.certificate] = url.tls
         return url
 

@@ -12,12 +12,12 @@ from typing import Any, Final
 import structlog
 
 from app.config import Config
-from app.datadir import check_restore_finished, held, keep_private
-from app.health import disk_works
-from app.memory import give_back_what_is_free
+from app.datadir import check_restore_finished, lock_data_dir, set_private_umask
+from app.health import wait_for_writable_disk
+from app.memory import configure_allocator
 from app.node import Node
 from app.observe.logs import reopen_logs
-from app.operate.anew import begin_anew
+from app.operate.anew import restart_process
 from app.ports import check_ports
 from engine.core.additions import installed
 from engine.core.clock import SystemClock
@@ -26,10 +26,10 @@ from engine.dispatch.commands.orphans import wait_for_orphans
 
 log = structlog.get_logger(__name__)
 
-AGAIN: Final = -1
+RESTART_CODE: Final = -1
 """Returned instead of an exit code to restart the node from its files in a fresh process."""
 
-COLLECT_AFTER: Final = (50_000, 20, 100)
+GC_THRESHOLDS: Final = (50_000, 20, 100)
 """Garbage collector thresholds for the three generations, set high to collect rarely.
 
 Reference counting frees what a run allocates, so a collection would visit every job and find
@@ -48,23 +48,23 @@ def serve(config: Config) -> int:
 
     Raises:
         DataDirBusy: another process holds the data directory.
-        PortRefused: another program is listening on one of the node's addresses.
+        PortUnavailable: another program is listening on one of the node's addresses.
         ChronosError: the node cannot start from the contents of its data directory.
     """
-    keep_private()
+    set_private_umask()
     _add_installed()
     sys.setswitchinterval(SWITCH_INTERVAL_S)
-    gc.set_threshold(*COLLECT_AFTER)
-    give_back_what_is_free()
+    gc.set_threshold(*GC_THRESHOLDS)
+    configure_allocator()
     http = config.server.http
     # the form that this release's console reads
     reached = http.url() if http.tls.files else http.address
-    with held(config.cluster.data_dir, reached):
+    with lock_data_dir(config.cluster.data_dir, reached):
         check_restore_finished(config.cluster.data_dir)
         check_ports(config)
         code = asyncio.run(_run(config))
-    if code == AGAIN:
-        begin_anew()
+    if code == RESTART_CODE:
+        restart_process()
     return code
 
 
@@ -80,7 +80,7 @@ def _add_installed() -> None:
 
 
 async def _run(config: Config) -> int:
-    """Serve until a signal or a fatal error, and return the exit code or `AGAIN`."""
+    """Serve until a signal or a fatal error, and return the exit code or `RESTART_CODE`."""
     await wait_for_orphans(config.cluster.data_dir)
     node = Node(config, SystemClock())
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
@@ -100,10 +100,10 @@ async def _run(config: Config) -> int:
             node.end_tasks()  # their commands would be refused until the node restarts
         should_restart = node.raft.disk_failed or (node.history.over and not node.raft.fault)
         if should_restart:
-            await _first_of(stop.wait(), disk_works(config.cluster.data_dir))
+            await _first_of(stop.wait(), wait_for_writable_disk(config.cluster.data_dir))
     if should_restart and not stop.is_set():
         log.warning("disk is writable; restarting node from its files", node=node.id)
-        return AGAIN
+        return RESTART_CODE
     return 1 if node.failed.is_set() else 0
 
 

@@ -13,7 +13,12 @@ import structlog
 import uvicorn
 
 from app.api import secured
-from app.api.connections import IDLE_S, Server, bounded, is_worth_a_line
+from app.api.connections import (
+    IDLE_S,
+    Server,
+    connection_limited_protocol,
+    should_log_uvicorn_record,
+)
 from app.api.main import create_app
 from app.config import Config, split_address
 from app.services import Services
@@ -48,8 +53,12 @@ class ApiServer:
         files = config.server.http.tls.files
         self._callers_max = callers_max
         self._selector = selectors.DefaultSelector()
-        self.tls = secured.Secured(files, self._is_crowded) if files is not None else None
-        logging.getLogger("uvicorn.error").addFilter(is_worth_a_line)
+        self.tls = (
+            secured.ReloadingTlsContext(files, self._has_too_many_connections)
+            if files is not None
+            else None
+        )
+        logging.getLogger("uvicorn.error").addFilter(should_log_uvicorn_record)
         self._server = Server(
             uvicorn.Config(
                 create_app(services),
@@ -59,25 +68,25 @@ class ApiServer:
                 access_log=False,
                 timeout_graceful_shutdown=GRACE_S,
                 timeout_keep_alive=IDLE_S,
-                http=bounded(callers_max),
+                http=connection_limited_protocol(callers_max),
                 ws="websockets-sansio",
                 ws_max_size=FRAME_MAX,
-                ssl_context_factory=self._secured if self.tls is not None else None,
+                ssl_context_factory=self._ssl_context if self.tls is not None else None,
                 forwarded_allow_ips=list(config.server.http.trusted_proxies),
             )
         )
         self._thread = critical_thread("api", self._run)
 
-    def _secured(self, *_: object) -> ssl.SSLContext:
+    def _ssl_context(self, *_: object) -> ssl.SSLContext:
         assert self.tls is not None
         return self.tls
 
     def _loop(self) -> asyncio.AbstractEventLoop:
         return asyncio.SelectorEventLoop(self._selector)
 
-    def _is_crowded(self) -> bool:
+    def _has_too_many_connections(self) -> bool:
         """Return whether API clients are using file descriptors that target calls need."""
-        return len(self._selector.get_map()) > self._callers_max + secured.GREETED_MAX
+        return len(self._selector.get_map()) > self._callers_max + secured.HANDSHAKES_MAX
 
     def _run(self) -> None:
         # Only the main thread may handle signals, so uvicorn must not install handlers here.

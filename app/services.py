@@ -6,46 +6,46 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from analytics.reports.document import Report
-from app.audit.attempts import Attempts
+from app.audit.attempts import AccessAuditor
 from app.audit.holds import LegalHolds
-from app.audit.keeper import AuditKeeper
+from app.audit.keeper import AuditVerifier
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
 from app.auth.owners import Owners
 from app.config import Config
-from app.fleet.calls import Dialer
+from app.fleet.calls import ClusterConnector
 from app.fleet.states import FleetStates
 from app.gate.gate import Gate
 from app.gitops.planning import Planner
 from app.gitops.promoting import Promoter
-from app.health import Ailment
+from app.health import HealthProblem
 from app.keyring import Keyring
-from app.leases.desk import WorkerDesk
+from app.leases.desk import WorkerService
 from app.leases.reports import TargetReports
-from app.limits.lending import Lending
+from app.limits.lending import TokenBorrower
 from app.live import LiveHub
 from app.notify.sending import Sender
 from app.observe.runs import RunMetrics
 from app.observe.sources import SourceStates
-from app.operate.faults import Effects, Order
+from app.operate.faults import Effects, FaultOrder
 from app.operate.task_monitor import TaskMonitor
-from app.operate.tasks import Wanted, Written
-from app.plugins.gathering import Gathering
-from app.plugins.spreading import Spreading
+from app.operate.tasks import RenderedReport, ReportRequest
+from app.plugins.gathering import PluginStatusCollector
+from app.plugins.spreading import ModuleDistributor
 from app.regions.room import Regions
-from app.scaling.deciding import Decider
+from app.scaling.deciding import ScaleDecider
 from app.studio.sending import CaptureSender
 from app.studio.studio import Studio
 from app.together.rooms import Rooms
 from app.workbench.recordings import RecentRecordings
 from app.workbench.search.finder import Finder
 from engine.core.clock import Clock
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.egress import Egress
 from engine.dispatch.vaults.vaults import Vaults
-from engine.guard.access import FULL, Access
-from engine.guard.places import EVERYWHERE, Places
+from engine.guard.access import FULL_ACCESS, Access
+from engine.guard.places import EVERYWHERE, NamespaceSet
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
 from engine.history.readable import Readable
@@ -56,11 +56,11 @@ from engine.state.view import View
 class Reports(Protocol):
     """Has reports written; see `Reporter`."""
 
-    def write(self, wanted: Wanted) -> Written:
+    def write(self, wanted: ReportRequest) -> RenderedReport:
         """One report in one form."""
         ...
 
-    def draw(self, report: Report, form: str) -> Written:
+    def draw(self, report: Report, form: str) -> RenderedReport:
         """A report that was made elsewhere, in one form."""
         ...
 
@@ -68,11 +68,11 @@ class Reports(Protocol):
 class NodeControl(Protocol):
     """What a door may ask of the node as a whole."""
 
-    def status(self, namespaces: Places = EVERYWHERE) -> dict[str, Any]:
+    def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         """The cluster status, with the alarms that a reader of these namespaces may see."""
         ...
 
-    def ailment(self) -> Ailment | None:
+    def ailment(self) -> HealthProblem | None:
         """What keeps this node from serving; None where it knows a leader and its log moves."""
         ...
 
@@ -128,8 +128,8 @@ class NodeControl(Protocol):
         """Which numbers of workers arrived, by the keys of scalers; as `trigger_sources`."""
         ...
 
-    def obey(self, order: Order) -> None:
-        """Have a fault on purpose for some seconds; see `DisturbedNode`.
+    def obey(self, order: FaultOrder) -> None:
+        """Have a fault on purpose for some seconds; see `NodeFaultInjector`.
 
         Raises:
             Refused: this release does not know it.
@@ -176,7 +176,7 @@ class Services:
     run_metrics: RunMetrics
     sources: SourceStates
     fleet: FleetStates
-    dialer: Dialer
+    dialer: ClusterConnector
     regions: Regions
     node: NodeControl
     tasks: TaskMonitor
@@ -184,24 +184,24 @@ class Services:
     vaults: Vaults
     egress: Egress
     sender: Sender
-    desk: WorkerDesk
+    desk: WorkerService
     target_reports: TargetReports
-    lending: Lending = field(default_factory=Lending)
-    attempts: Attempts
+    lending: TokenBorrower = field(default_factory=TokenBorrower)
+    attempts: AccessAuditor
     audit_tree: AuditTree
-    audit_keeper: AuditKeeper
+    audit_keeper: AuditVerifier
     holds: LegalHolds
-    decider: Decider
+    decider: ScaleDecider
     studio: Studio
     capture_sender: CaptureSender
-    modules: Spreading
-    gathering: Gathering
+    modules: ModuleDistributor
+    gathering: PluginStatusCollector
     planner: Planner
     promoter: Promoter
     rooms: Rooms
     finder: Finder
     recordings: RecentRecordings = field(default_factory=RecentRecordings)
     outputs: LiveOutput = field(default_factory=LiveOutput)
-    silence: Lasting[bool] = field(default_factory=Lasting)
-    access: Access = FULL
+    silence: ExpiringValue[bool] = field(default_factory=ExpiringValue)
+    access: Access = FULL_ACCESS
     """The permissions of the caller for whom these services are scoped."""

@@ -14,7 +14,7 @@ from app.files.text import decode, read_bytes
 from engine.core.errors import InvalidDocument, Problem
 
 _VARIABLE: Final = re.compile(r"(\$?)\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^}]*))?\}")
-_MEANT: Final = re.compile(r"\$\(?([A-Z_][A-Z0-9_]*)\)?")
+_SHELL_VARIABLE: Final = re.compile(r"\$\(?([A-Z_][A-Z0-9_]*)\)?")
 """Matches a whole value in shell or Kubernetes syntax: `$OPS_KEY` or `$(OPS_KEY)`."""
 SECRET_BYTES_MAX: Final = 64 << 10
 
@@ -41,7 +41,7 @@ def expand(document: Any, environ: Mapping[str, str], field: str = "") -> tuple[
         return value
 
     if isinstance(document, str):
-        if shell_style := _MEANT.fullmatch(document):
+        if shell_style := _SHELL_VARIABLE.fullmatch(document):
             hint = f"write ${{{shell_style[1]}}}"
             problems.append(
                 Problem(
@@ -52,23 +52,26 @@ def expand(document: Any, environ: Mapping[str, str], field: str = "") -> tuple[
             )
         return _VARIABLE.sub(replaced, document), problems
     if isinstance(document, dict):
-        pairs = {key: expand(value, environ, _under(field, key)) for key, value in document.items()}
+        pairs = {
+            key: expand(value, environ, _child_field(field, key)) for key, value in document.items()
+        }
         nested_problems = [
             problem for _, value_problems in pairs.values() for problem in value_problems
         ]
         return {key: value for key, (value, _) in pairs.items()}, nested_problems
     if isinstance(document, list):
         items = [
-            expand(value, environ, _under(field, index)) for index, value in enumerate(document)
+            expand(value, environ, _child_field(field, index))
+            for index, value in enumerate(document)
         ]
         return [value for value, _ in items], [problem for _, errors in items for problem in errors]
     return document, problems
 
 
-def unexpanded(environ: Mapping[str, str], prefix: str) -> list[Problem]:
+def find_unexpanded_variables(environ: Mapping[str, str], prefix: str) -> list[Problem]:
     """Report environment variables whose value is an unexpanded variable reference.
 
-    >>> [fault.field for fault in unexpanded({"X_A__KEY": "${OPS_KEY}", "X_B__KEY": "a$b"}, "X_")]
+    >>> [fault.field for fault in find_unexpanded_variables({"X_A__KEY": "${OPS_KEY}", "X_B__KEY": "a$b"}, "X_")]
     ['X_A__KEY']
     """
     return [
@@ -79,7 +82,7 @@ def unexpanded(environ: Mapping[str, str], prefix: str) -> list[Problem]:
         )
         for name, value in sorted(environ.items())
         if name.startswith(prefix) and "__" in name
-        if (match := _VARIABLE.search(value) or _MEANT.fullmatch(value))
+        if (match := _VARIABLE.search(value) or _SHELL_VARIABLE.fullmatch(value))
     ]
 
 
@@ -113,7 +116,7 @@ def read_secret(path: Path) -> str:
     return text.rstrip("\r\n")
 
 
-def mistaken_variables(
+def find_misspelled_variables(
     names: Iterable[str], prefix: str, settings: Iterable[tuple[str, ...]]
 ) -> list[Problem]:
     """Report environment variables that would be settings with a double underscore.
@@ -121,7 +124,7 @@ def mistaken_variables(
     Other variables with the prefix are ignored: Kubernetes sets variables such as `CHRONOS_PORT`
     for a service called chronos, and users define their own for `${...}`.
 
-    >>> found = mistaken_variables(["X_CLUSTER_DATA_DIR"], "X_", [("cluster", "data_dir")])
+    >>> found = find_misspelled_variables(["X_CLUSTER_DATA_DIR"], "X_", [("cluster", "data_dir")])
     >>> found[0].hint
     'did you mean X_CLUSTER__DATA_DIR?'
 
@@ -142,5 +145,5 @@ def mistaken_variables(
     ]
 
 
-def _under(field: str, key: object) -> str:
+def _child_field(field: str, key: object) -> str:
     return f"{field}.{key}" if field else str(key)

@@ -9,7 +9,7 @@ from engine.core.ids import Instant
 from engine.core.version import VERSION
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.worker import Worker
-from engine.history.retention import in_words
+from engine.history.retention import describe_retention
 from engine.history.store import History
 from engine.raft.cluster_time import agree
 from engine.raft.pysync.node import RaftStatus
@@ -44,14 +44,14 @@ def describe(
         "log_entries": raft.log_entries,
         "lease_valid": raft.lease_valid,
         "leader_silence_s": round(raft.silence_s, 3),
-        "nodes": _nodes(raft, view, own_address, node_id),
+        "nodes": _node_statuses(raft, view, own_address, node_id),
         "history": {
             "watermark": history.watermark,
             "lag_entries": max(0, raft.applied_index - history.watermark),
             "rows": history.rows,
             "bytes": history.size_bytes,
             "oldest": rfc3339(history.oldest_us),
-            "retention": list(in_words(history.retention)),
+            "retention": list(describe_retention(history.retention)),
             "backfilling": backfilling,
             "fault": history.fault,
         },
@@ -78,11 +78,13 @@ def leader_of(raft: RaftStatus, view: View) -> str | None:
     return (view.leader_node or None) if raft.leader is not None else None
 
 
-def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list[dict[str, Any]]:
+def _node_statuses(
+    raft: RaftStatus, view: View, own_address: str, node_id: str
+) -> list[dict[str, Any]]:
     """Return the status of each cluster member, with this node first."""
     book = {node.raft_address: node for node in view.nodes()}
     last = raft.last_log_index
-    this_node = _row(
+    this_node = _node_status(
         book.get(own_address),
         own_address,
         raft,
@@ -91,7 +93,7 @@ def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list
         clock_offset_us=raft.clock_offset_us,
     )
     peers = [
-        _row(
+        _node_status(
             book.get(peer.address),
             peer.address,
             raft,
@@ -106,7 +108,7 @@ def _nodes(raft: RaftStatus, view: View, own_address: str, node_id: str) -> list
     return [this_node, *peers]
 
 
-def _row(
+def _node_status(
     registration: NodeRegistered | None,
     address: str,
     raft: RaftStatus,

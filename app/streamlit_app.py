@@ -22,14 +22,14 @@ from app.console.changes import PATH, changes  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.console.page_switch import drop_stale_fragment_reruns  # noqa: E402  # as above
-from app.environment import names_a_node  # noqa: E402  # as above
+from app.environment import has_node_url  # noqa: E402  # as above
 from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 
 
 @asynccontextmanager
 async def lifespan(_: object) -> AsyncIterator[None]:
     """Run an embedded node alongside the console, unless CHRONOS_URL is set."""
-    if names_a_node():
+    if has_node_url():
         yield
         return
     node = EmbeddedNode(ROOT, console_url())
@@ -46,7 +46,7 @@ app = st.App(
     routes=[
         Route(PATH, changes),
         Route(cookie.PATH, cookie.session, methods=["POST", "DELETE"]),
-        WebSocketRoute(f"{rooms.PATH}/{{room:path}}", rooms.enter),
+        WebSocketRoute(f"{rooms.PATH}/{{room:path}}", rooms.proxy_room),
         *sso.ROUTES,
     ],
 )

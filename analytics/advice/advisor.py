@@ -6,8 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from analytics.advice.backtest import LEAST, BackTest, agreement_on_best, tested_schedule
-from analytics.advice.insights import NOTHING, hour_insights, weekend_insights
+from analytics.advice.backtest import (
+    LEAST,
+    BackTest,
+    agreement_on_best,
+    suggest_and_backtest_schedule,
+)
+from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend_insights
 from analytics.advice.retry import RetryAdvice, suggest_retry
 from analytics.advice.schedule import ScheduleAdvice
 from analytics.advice.slots import Slot, score_slots
@@ -76,7 +81,7 @@ def advise(
             confidence=0.0,
         )
     slots = score_slots(runs, load)
-    schedule_advice, test = tested_schedule(runs, load, timing, seed)
+    schedule_advice, test = suggest_and_backtest_schedule(runs, load, timing, seed)
     if test is not None and not test.holds:
         reason = "the schedule suggested by the earlier runs did not hold up on the later runs"
         schedule_advice = replace(schedule_advice, schedule=None, moved={}, dropped=(), why=reason)
@@ -84,7 +89,7 @@ def advise(
     insights = hour_insights(runs, slots)
     if schedule_advice.schedule and test:
         confidence = test.agreement
-    elif insights != [NOTHING]:
+    elif insights != [NO_HOUR_STANDS_OUT]:
         confidence = agreement_on_best(runs, slots[0].hour, seed)
     else:
         confidence = 0.0

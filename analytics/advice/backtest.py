@@ -15,7 +15,7 @@ from analytics.models.runs import Runs
 from engine.timing.parse import Timing
 from engine.timing.shift import hours_of
 
-LEARNED: Final = 0.7
+TRAINING_FRACTION: Final = 0.7
 """Fraction of the run history that is used for training."""
 LEAST: Final = 60
 """Minimum number of runs needed to make any recommendation."""
@@ -48,11 +48,11 @@ class BackTest:
 
 def split(runs: Runs) -> tuple[Runs, Runs]:
     """Split runs chronologically into a training set and a test set."""
-    first = np.arange(len(runs)) < int(len(runs) * LEARNED)
+    first = np.arange(len(runs)) < int(len(runs) * TRAINING_FRACTION)
     return runs.only(first), runs.only(~first)
 
 
-def tested_schedule(
+def suggest_and_backtest_schedule(
     runs: Runs, load: Sequence[float], timing: Timing, seed: int
 ) -> tuple[ScheduleAdvice, BackTest | None]:
     """Suggest a schedule from the earlier runs and backtest it on the later ones.
@@ -63,10 +63,10 @@ def tested_schedule(
     advice = suggest_schedule(learned, score_slots(learned, load), timing)
     if advice.schedule is None:
         return advice, None
-    return advice, _judge(advice, timing, learned, judged, seed)
+    return advice, _evaluate_advice(advice, timing, learned, judged, seed)
 
 
-def _judge(
+def _evaluate_advice(
     advice: ScheduleAdvice, timing: Timing, learned: Runs, judged: Runs, seed: int
 ) -> BackTest:
     hours = hours_of_day(judged)

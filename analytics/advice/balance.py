@@ -18,18 +18,18 @@ from engine.core.ids import Instant, JobId
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import MINUTE_US, keeps_window, shifted
 
-HERD_LEAST: Final = 3
+HERD_MIN_STARTS: Final = 3
 """Minimum number of starts in one minute that counts as a herd worth spreading out."""
 MINUTES: Final = 7 * 1440
 """Length of the period that the balancer analyzes: one week."""
-_STEP_MAX: Final = 120
+_MAX_CANDIDATE_DELAYS: Final = 120
 """Maximum number of delays tried per job. Longer windows are sampled at even intervals."""
 
 Counts = NDArray[np.int64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Planned:
+class BalancedJob:
     """A job as input to the start time balancer.
 
     `usual_us` is the typical run duration, or 0 if it is unknown.
@@ -50,7 +50,7 @@ class Move:
     The job's start window shrinks by the same amount, so it still ends at the same time.
     """
 
-    job: Planned
+    job: BalancedJob
     minutes: int
     timing: Timing
 
@@ -95,7 +95,7 @@ class Balance:
         return int(self.after.max(initial=0))
 
 
-class _Week:
+class _WeeklyLoad:
     """Per-minute counts of starts and running jobs, updated as jobs are added and removed."""
 
     def __init__(self) -> None:
@@ -108,27 +108,27 @@ class _Week:
             np.add.at(self.load, (minutes + offset) % MINUTES, sign)
 
 
-def balance(jobs: Iterable[Planned], start_us: Instant) -> Balance:
+def balance(jobs: Iterable[BalancedJob], start_us: Instant) -> Balance:
     """Propose delays that spread out job starts in the week that begins at `start_us`.
 
     Each move keeps every fire time inside its window and reduces the busiest minute in which the
     job starts. No minute ends up with more starts or more running jobs than the previous peak.
     """
     everyone = list(jobs)
-    week, steady, fires = _Week(), 0.0, dict[JobId, Counts]()
+    week, steady, fires = _WeeklyLoad(), 0.0, dict[JobId, Counts]()
     for job in everyone:
-        start_minutes = _minutes(job, start_us)
+        start_minutes = _start_minutes(job, start_us)
         if isinstance(start_minutes, float):
             steady += start_minutes
         elif len(start_minutes):
             fires[job.id] = start_minutes
-            week.add(start_minutes, _length(job), 1)
+            week.add(start_minutes, _run_minutes(job), 1)
     before, load_before = week.starts.copy(), week.load.copy()
     movable = [job for job in everyone if job.window_us >= MINUTE_US and job.id in fires]
     moves = []
     # Move the jobs with the narrowest windows first, because they have the fewest options.
     for job in sorted(movable, key=lambda job: (job.window_us, job.name, job.id)):
-        move = _best(job, fires[job.id], week, int(load_before.max(initial=0)), start_us)
+        move = _apply_best_move(job, fires[job.id], week, int(load_before.max(initial=0)), start_us)
         if move is not None:
             moves.append(move)
     return Balance(
@@ -144,7 +144,7 @@ def balance(jobs: Iterable[Planned], start_us: Instant) -> Balance:
     )
 
 
-def _minutes(job: Planned, start_us: Instant) -> Counts | float:
+def _start_minutes(job: BalancedJob, start_us: Instant) -> Counts | float:
     """Return the minutes of the week in which a job starts.
 
     For a job that fires at least once a minute, return its starts per minute instead.
@@ -158,25 +158,25 @@ def _minutes(job: Planned, start_us: Instant) -> Counts | float:
     return (np.array(fires, dtype=np.int64) - start_us) // MINUTE_US
 
 
-def _length(job: Planned) -> int:
+def _run_minutes(job: BalancedJob) -> int:
     """Return how many minutes a typical run spans, limited to between one minute and a day."""
     return int(min(1440, max(1, -(-job.usual_us // MINUTE_US))))
 
 
-def _best(
-    job: Planned, minutes: Counts, week: _Week, load_most: int, start_us: Instant
+def _apply_best_move(
+    job: BalancedJob, minutes: Counts, week: _WeeklyLoad, load_most: int, start_us: Instant
 ) -> Move | None:
     """Find the best delay within a job's window, and update `week` to include that move."""
     crowd = int(week.starts[minutes].max())
-    if crowd < HERD_LEAST:
+    if crowd < HERD_MIN_STARTS:
         return None
-    length = _length(job)
+    length = _run_minutes(job)
     week.add(minutes, length, -1)
     chosen: tuple[int, Timing, Counts] | None = None
-    for later in _places(job.window_us):
+    for later in _candidate_delays(job.window_us):
         delayed_minutes = (minutes + later) % MINUTES
         fuller = int(week.starts[delayed_minutes].max()) + 1
-        if fuller >= crowd or _load_there(week, delayed_minutes, length) + 1 > load_most:
+        if fuller >= crowd or _peak_load_at(week, delayed_minutes, length) + 1 > load_most:
             continue
         moved = shifted(job.timing, later)
         if moved and keeps_window(job.timing, moved, job.id, job.window_us, start_us):
@@ -187,12 +187,12 @@ def _best(
     return Move(job=job, minutes=chosen[0], timing=chosen[1]) if chosen else None
 
 
-def _places(window_us: int) -> Sequence[int]:
+def _candidate_delays(window_us: int) -> Sequence[int]:
     """Minutes by which a job could move, the nearest first."""
     most = window_us // MINUTE_US
-    step = -(-most // _STEP_MAX)
+    step = -(-most // _MAX_CANDIDATE_DELAYS)
     return range(1, most + 1, max(1, step))
 
 
-def _load_there(week: _Week, start_minutes: Counts, length: int) -> int:
+def _peak_load_at(week: _WeeklyLoad, start_minutes: Counts, length: int) -> int:
     return max(int(week.load[(start_minutes + offset) % MINUTES].max()) for offset in range(length))

@@ -100,7 +100,7 @@ def cause_of(status_code: int, error: str) -> Cause | None:
     return next(by_code, None) or next(by_words, None)
 
 
-def counted(failures: Iterable[tuple[int, str]]) -> list[tuple[Cause, int]]:
+def count_causes(failures: Iterable[tuple[int, str]]) -> list[tuple[Cause, int]]:
     """Count (status code, error) pairs by their likely cause, most frequent first."""
     counts: dict[Cause, int] = {}
     for code, error in failures:

@@ -10,16 +10,16 @@ from numpy.typing import NDArray
 from analytics.advice.schedule import Comparison, compare
 from analytics.advice.slots import LEAST, Slot, hours_of_day, turnaround_ms
 from analytics.models.runs import Runs
-from analytics.models.words import day_of
+from analytics.models.words import format_local_day
 from analytics.stats.hours import hours_of_week
 from analytics.stats.onset import onset
 
-NOTHING = "No hour is significantly better or worse than the others."
-_SHOWN = 3
+NO_HOUR_STANDS_OUT = "No hour is significantly better or worse than the others."
+_MAX_SHOWN = 3
 _DAY_US = 86_400_000_000
-_LATE_DAYS = 42
+_RECENT_DAYS = 42
 """Days that count as recent. Older differences between hours are reported in the past tense."""
-_BY_TIME = 0.1
+_MIN_LOG_SLOWDOWN = 0.1
 """Below this log ratio of turnaround times, a change is dated by failures instead of by time."""
 _WORKING_HOURS = 5 * 24
 
@@ -31,20 +31,20 @@ def hour_insights(runs: Runs, slots: Sequence[Slot]) -> list[str]:
     ended.
     """
     hours = hours_of_day(runs)
-    late = runs.at_us > runs.at_us.max(initial=0) - _LATE_DAYS * _DAY_US
+    late = runs.at_us > runs.at_us.max(initial=0) - _RECENT_DAYS * _DAY_US
     good, bad, over = [], [], []
     for slot in slots:
         in_hour = hours == slot.hour
         has_both = min((in_hour & late).sum(), (in_hour & ~late).sum()) >= LEAST
         of_late = late if has_both else np.ones(len(runs), dtype=np.bool_)
         if compare(runs, ~in_hour & of_late, in_hour & of_late).is_worse:
-            good.append(_sentence("is better", slot, runs, in_hour, of_late))
+            good.append(_describe_hour("is better", slot, runs, in_hour, of_late))
         elif compare(runs, in_hour & of_late, ~in_hour & of_late).is_worse:
-            bad.append(_sentence("is worse", slot, runs, in_hour, of_late))
+            bad.append(_describe_hour("is worse", slot, runs, in_hour, of_late))
         elif has_both and compare(runs, in_hour & ~late, ~in_hour & ~late).is_worse:
-            over.append(_sentence("was worse", slot, runs, in_hour, ~late))
-    insights = good[:_SHOWN] + bad[::-1][:_SHOWN] + over[::-1][:_SHOWN]
-    return insights or [NOTHING]
+            over.append(_describe_hour("was worse", slot, runs, in_hour, ~late))
+    insights = good[:_MAX_SHOWN] + bad[::-1][:_MAX_SHOWN] + over[::-1][:_MAX_SHOWN]
+    return insights or [NO_HOUR_STANDS_OUT]
 
 
 def weekend_insights(runs: Runs) -> list[str]:
@@ -59,28 +59,28 @@ def weekend_insights(runs: Runs) -> list[str]:
     beside = compare(runs, weekend, working)
     if not (beside.is_worse or compare(runs, working, weekend).is_worse):
         return []
-    differences = _differences(beside, "on working days")
+    differences = _describe_differences(beside, "on working days")
     return [f"On Saturdays and Sundays {differences} ({int(weekend.sum())} runs)."]
 
 
-def _sentence(
+def _describe_hour(
     kind: str, slot: Slot, runs: Runs, in_hour: NDArray[np.bool_], in_period: NDArray[np.bool_]
 ) -> str:
-    differences = _differences(
+    differences = _describe_differences(
         compare(runs, in_hour & in_period, ~in_hour & in_period), "at other hours"
     )
-    day = _day(runs, in_hour, in_period, is_over=kind == "was worse")
+    day = _describe_onset(runs, in_hour, in_period, is_over=kind == "was worse")
     count = int((in_hour & in_period).sum())
     return f"{slot.hour:02}:00 {kind} than the other hours {day}: {differences} ({count} runs)."
 
 
-def _day(
+def _describe_onset(
     runs: Runs, in_hour: NDArray[np.bool_], in_period: NDArray[np.bool_], *, is_over: bool
 ) -> str:
     """Return "since <day>" or "until <day>" for the period in which an hour differs."""
     took = np.log1p(turnaround_ms(runs))
     slower = compare(runs, in_hour & in_period, ~in_hour & in_period).slower
-    by_time = np.isfinite(slower) and abs(np.log(max(slower, 1e-9))) > _BY_TIME
+    by_time = np.isfinite(slower) and abs(np.log(max(slower, 1e-9))) > _MIN_LOG_SLOWDOWN
     values = took if by_time else runs.failed.astype(np.float64)
     rows = np.flatnonzero(in_hour & np.isfinite(values))
     usual = float(np.nanmedian(took[~in_hour]) if by_time else runs.failed[~in_hour].mean())
@@ -89,12 +89,10 @@ def _day(
     days = np.abs(runs.at_us[rows] - runs.at_us[rows[0]]) / _DAY_US
     onset_row = rows[onset(days, values[rows], usual)]
     preposition = "until" if is_over else "since"
-    return (
-        f"{preposition} {day_of(int(runs.at_us[onset_row]), runs.timezone, int(runs.at_us.max()))}"
-    )
+    return f"{preposition} {format_local_day(int(runs.at_us[onset_row]), runs.timezone, int(runs.at_us.max()))}"
 
 
-def _differences(beside: Comparison, than: str) -> str:
+def _describe_differences(beside: Comparison, than: str) -> str:
     parts = []
     if np.isfinite(beside.slower) and abs(beside.slower - 1) >= 0.1:
         parts.append(f"a run takes {beside.slower:.2g} times as long as {than}")

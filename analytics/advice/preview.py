@@ -82,15 +82,15 @@ def _outlook(fires: list[Instant], runs: Runs) -> Outlook:
     times = [(count, took[mask & np.isfinite(took)]) for count, mask in weights]
     return Outlook(
         fires=len(fires),
-        failing=_weighted([(count, float(values.mean())) for count, values in failing]),
-        turnaround_ms=_weighted(
+        failing=_weighted_mean([(count, float(values.mean())) for count, values in failing]),
+        turnaround_ms=_weighted_mean(
             [(count, float(np.median(values))) for count, values in times if len(values)]
         ),
         by_hour=tuple(int(count) for count in by_hour),
     )
 
 
-def _weighted(pairs: list[tuple[int, float]]) -> float:
+def _weighted_mean(pairs: list[tuple[int, float]]) -> float:
     if not pairs:
         return float("nan")
     counts: NDArray[np.float64] = np.array([count for count, _ in pairs], dtype=float)

@@ -10,12 +10,12 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from analytics.advice.causes import cause_of, counted
+from analytics.advice.causes import cause_of, count_causes
 from analytics.advice.retry import suggest_retry
 from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_more, wilson
 from engine.core.durations import format_duration
-from engine.history.recoveries import Failed
+from engine.history.recoveries import FailureRecovery
 from engine.model.job import JobSpec, RetryPolicy
 
 MINUTE_US: Final = 60_000_000
@@ -24,12 +24,12 @@ SPANS_US: Final = (MINUTE_US, 5 * MINUTE_US, 15 * MINUTE_US, 60 * MINUTE_US)
 ATTEMPTS: Final = 5
 STEPS: Final = 15
 """Sum of the relative waits (1, 2, 4 and 8) between five attempts."""
-COMMON: Final = 0.2
+MIN_FIX_RATE: Final = 0.2
 """A fix is only suggested if it reliably helps with more than this fraction of failures."""
 LEAST: Final = 3
 ENOUGH: Final = 0.9
 CHANCE_MAX: Final = 0.001
-NEAR_ITS_LIMIT: Final = 0.6
+NEAR_TIMEOUT_FRACTION: Final = 0.6
 """If successful runs use this fraction of the timeout, slower runs are being cut off by it."""
 
 
@@ -51,15 +51,15 @@ class Repair(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Case:
+class FailingJob:
     """A failing job's spec, its scheduled runs and its latest failures, newest first."""
 
     spec: JobSpec
     runs: Runs
-    failures: Sequence[Failed]
+    failures: Sequence[FailureRecovery]
 
 
-def repairs(case: Case) -> list[Repair]:
+def repairs(case: FailingJob) -> list[Repair]:
     """Return suggested fixes for a failing job, most helpful first."""
     suggestions = [repair for rule in _RULES for repair in rule(case)] if case.failures else []
     return sorted(
@@ -67,7 +67,7 @@ def repairs(case: Case) -> list[Repair]:
     )
 
 
-def _since_version(case: Case) -> Iterator[Repair]:
+def _suggest_rollback(case: FailingJob) -> Iterator[Repair]:
     """Suggest a rollback if the failures began with a particular job version."""
     runs, candidates = case.runs, list[tuple[float, int, int]]()
     versions = np.unique(runs.version[runs.version > 0])
@@ -90,7 +90,7 @@ def _since_version(case: Case) -> Iterator[Repair]:
     yield Repair(title, description, "change", "high", failed, int(late.sum()), version=before)
 
 
-def _other_retries(case: Case) -> Iterator[Repair]:
+def _suggest_retry_policy(case: FailingJob) -> Iterator[Repair]:
     """Suggest a different retry policy, based on how past retries turned out.
 
     If they suggest no change, look for failures that cleared up before the next run was due.
@@ -99,12 +99,12 @@ def _other_retries(case: Case) -> Iterator[Repair]:
     if advice.policy is not None:
         tried, cured = advice.cures[0].tried, sum(cure.cured for cure in advice.cures)
         description = f"Of {tried} runs that were retried, {cured} succeeded: {advice.why}."
-        change = {"retry_policy": _document(advice.policy)}
+        change = {"retry_policy": _policy_to_dict(advice.policy)}
         yield Repair(
             "Change the retry policy", description, "retries", "medium", cured, tried, change
         )
         return
-    failure_count, usual_us = len(case.failures), _usual_gap(case.runs)
+    failure_count, usual_us = len(case.failures), _median_fire_interval(case.runs)
     gaps = [
         failure.good_us - failure.ended_us
         for failure in case.failures
@@ -116,8 +116,8 @@ def _other_retries(case: Case) -> Iterator[Repair]:
     span = next(
         candidate for candidate in saved if saved[candidate] >= ENOUGH * max(saved.values())
     )
-    is_common = saved[span] >= LEAST and wilson(saved[span], failure_count)[0] > COMMON
-    if not is_common or span <= _span(case.spec.retry_policy):
+    is_common = saved[span] >= LEAST and wilson(saved[span], failure_count)[0] > MIN_FIX_RATE
+    if not is_common or span <= _retry_span(case.spec.retry_policy):
         return
     description = (
         f"Retries over {format_duration(span)} would have saved {saved[span]} of {failure_count} "
@@ -129,18 +129,18 @@ def _other_retries(case: Case) -> Iterator[Repair]:
         initial_interval_us=span // STEPS,
         max_interval_us=8 * span // STEPS,
     )
-    change = {"retry_policy": _document(policy)}
+    change = {"retry_policy": _policy_to_dict(policy)}
     yield Repair(
         "Retry for longer", description, "retries", "high", saved[span], failure_count, change
     )
 
 
-def _usual_gap(runs: Runs) -> float:
+def _median_fire_interval(runs: Runs) -> float:
     """Return the median time between fire times, or infinity if the job fired only once."""
     return float(np.median(np.diff(runs.at_us))) if len(runs) > 1 else math.inf
 
 
-def _document(policy: RetryPolicy) -> dict[str, Any]:
+def _policy_to_dict(policy: RetryPolicy) -> dict[str, Any]:
     return {
         "max_attempts": policy.max_attempts,
         "initial_interval": format_duration(policy.initial_interval_us),
@@ -149,7 +149,7 @@ def _document(policy: RetryPolicy) -> dict[str, Any]:
     }
 
 
-def _span(policy: RetryPolicy) -> float:
+def _retry_span(policy: RetryPolicy) -> float:
     """Return the total wait between a retry policy's first and last attempt."""
     waits = (
         min(policy.initial_interval_us * policy.multiplier**number, policy.max_interval_us)
@@ -158,14 +158,14 @@ def _span(policy: RetryPolicy) -> float:
     return sum(waits)
 
 
-def _more_time(case: Case) -> Iterator[Repair]:
+def _suggest_longer_timeout(case: FailingJob) -> Iterator[Repair]:
     """Suggest a longer timeout if some runs time out and successful runs come close to it."""
-    slow = [failure for failure in case.failures if _is_late(failure)]
+    slow = [failure for failure in case.failures if _is_timeout(failure)]
     took = case.runs.duration_ms[case.runs.succeeded & (case.runs.attempts == 1)]
     if not slow or not len(took):
         return
     longest_us, limit_us = float(np.quantile(took, 0.99)) * 1e3, case.spec.timeout_us
-    if longest_us < NEAR_ITS_LIMIT * limit_us:
+    if longest_us < NEAR_TIMEOUT_FRACTION * limit_us:
         return
     description = (
         f"{len(slow)} of {len(case.failures)} failures reached the timeout of "
@@ -178,15 +178,17 @@ def _more_time(case: Case) -> Iterator[Repair]:
     )
 
 
-def _is_late(failure: Failed) -> bool:
+def _is_timeout(failure: FailureRecovery) -> bool:
     cause = cause_of(failure.status_code, failure.error)
     return cause is not None and cause.category == "time"
 
 
-def _by_cause(case: Case) -> Iterator[Repair]:
+def _suggest_by_cause(case: FailingJob) -> Iterator[Repair]:
     """Suggest fixes based on the status codes and error messages of the failures."""
     failure_count = len(case.failures)
-    for cause, count in counted((failure.status_code, failure.error) for failure in case.failures):
+    for cause, count in count_causes(
+        (failure.status_code, failure.error) for failure in case.failures
+    ):
         description = (
             f"{cause.description} {count} of {failure_count} failures point to this cause."
         )
@@ -195,9 +197,9 @@ def _by_cause(case: Case) -> Iterator[Repair]:
 
 
 _PRIORITIES: Final = ("high", "medium", "low")
-_RULES: Final[tuple[Callable[[Case], Iterator[Repair]], ...]] = (
-    _since_version,
-    _other_retries,
-    _more_time,
-    _by_cause,
+_RULES: Final[tuple[Callable[[FailingJob], Iterator[Repair]], ...]] = (
+    _suggest_rollback,
+    _suggest_retry_policy,
+    _suggest_longer_timeout,
+    _suggest_by_cause,
 )

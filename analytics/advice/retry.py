@@ -14,16 +14,16 @@ from engine.model.job import RetryPolicy
 
 LEAST: Final = 30
 """Minimum number of failed first attempts needed to recommend a retry policy."""
-_RARE: Final = 0.05
+_RARE_RECOVERY_RATE: Final = 0.05
 """A retry is not worthwhile if the upper confidence bound of its success rate is below this."""
-_COMMON: Final = 0.2
-_LEFT_LEAST: Final = 10
+_COMMON_RECOVERY_RATE: Final = 0.2
+_MIN_REMAINING_FAILURES: Final = 10
 _ATTEMPTS_MAX: Final = 10
-_LONGER: Final = 4
+_WAIT_FACTOR: Final = 4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Cure:
+class AttemptRecovery:
     """How many runs reached a given attempt number, and how many of them succeeded on it."""
 
     attempt: int
@@ -42,7 +42,7 @@ class RetryAdvice:
     """
 
     policy: RetryPolicy | None
-    cures: tuple[Cure, ...]
+    cures: tuple[AttemptRecovery, ...]
     why: str
 
 
@@ -52,20 +52,20 @@ def suggest_retry(runs: Runs, policy: RetryPolicy) -> RetryAdvice:
     Runs that failed before the policy's last attempt are ignored. They ran under another policy or
     in another system, so they are no evidence about this one.
     """
-    cures = tuple(_cures(runs, policy.max_attempts))
-    suggested, reason = _verdict(runs, policy)
+    cures = tuple(_recoveries_by_attempt(runs, policy.max_attempts))
+    suggested, reason = _choose_policy(runs, policy)
     if suggested is None:
         return RetryAdvice(policy=None, cures=cures, why=reason)
-    if any(_verdict(part, policy, LEAST // 3)[0] != suggested for part in split(runs)):
+    if any(_choose_policy(part, policy, LEAST // 3)[0] != suggested for part in split(runs)):
         reason = "the earlier and the later runs suggest different retry policies"
         return RetryAdvice(policy=None, cures=cures, why=reason)
     return RetryAdvice(policy=suggested, cures=cures, why=reason)
 
 
-def _cures(runs: Runs, most: int) -> list[Cure]:
+def _recoveries_by_attempt(runs: Runs, most: int) -> list[AttemptRecovery]:
     tells = ~runs.failed | (runs.attempts >= most)
     return [
-        Cure(
+        AttemptRecovery(
             attempt=attempt,
             tried=int((tells & (runs.attempts >= attempt)).sum()),
             cured=int((tells & ~runs.failed & (runs.attempts == attempt)).sum()),
@@ -74,57 +74,61 @@ def _cures(runs: Runs, most: int) -> list[Cure]:
     ]
 
 
-def _verdict(runs: Runs, policy: RetryPolicy, least: int = LEAST) -> tuple[RetryPolicy | None, str]:
+def _choose_policy(
+    runs: Runs, policy: RetryPolicy, least: int = LEAST
+) -> tuple[RetryPolicy | None, str]:
     most = policy.max_attempts
-    cures = _cures(runs, most)
+    cures = _recoveries_by_attempt(runs, most)
     if not cures:
         return None, "failed runs are not retried, so there is no data on second attempts"
     tried = cures[0].tried
     if tried < least:
         return None, f"only {tried} runs reached a second attempt; {LEAST} are needed"
-    useless = [cure.attempt for cure in cures if _is_rare(cures, cure.attempt, least)]
+    useless = [cure.attempt for cure in cures if _rarely_recovers(cures, cure.attempt, least)]
     if useless and useless[0] <= most:
         useful_attempts = useless[0] - 1
         outcome = "rarely cured" if np.sum([cure.cured for cure in cures]) else "never cured"
         reason = (
             f"failures are {outcome} by retries from attempt {useless[0]} on: they are permanent"
         )
-        return _with(policy, attempts=useful_attempts), reason
+        return _adjust_policy(policy, attempts=useful_attempts), reason
     first, last = cures[0], cures[-1]
     later = sum(cure.cured for cure in cures[1:])
-    if first is not last and wilson(first.cured, first.tried)[1] < _COMMON:
-        if wilson(later, cures[1].tried)[0] > _COMMON:
+    if first is not last and wilson(first.cured, first.tried)[1] < _COMMON_RECOVERY_RATE:
+        if wilson(later, cures[1].tried)[0] > _COMMON_RECOVERY_RATE:
             reason = "the second attempt comes too early: most recoveries happen on later attempts"
-            return _with(policy, wait=_LONGER), reason
+            return _adjust_policy(policy, wait=_WAIT_FACTOR), reason
         return None, "few retries succeed, and no attempt does better than the others"
     still_failing = last.tried - last.cured
     if (
-        still_failing >= _LEFT_LEAST
-        and wilson(last.cured, last.tried)[0] > _COMMON
+        still_failing >= _MIN_REMAINING_FAILURES
+        and wilson(last.cured, last.tried)[0] > _COMMON_RECOVERY_RATE
         and most < _ATTEMPTS_MAX
     ):
         reason = (
             f"the last attempt still succeeds for {last.cured} of {last.tried} runs: the "
             "failures are transient"
         )
-        return _with(policy, attempts=min(_ATTEMPTS_MAX, most + 2)), reason
+        return _adjust_policy(policy, attempts=min(_ATTEMPTS_MAX, most + 2)), reason
     return None, "the current policy already recovers the failures that retries can fix"
 
 
-def _is_rare(cures: list[Cure], attempt: int, least: int) -> bool:
+def _rarely_recovers(cures: list[AttemptRecovery], attempt: int, least: int) -> bool:
     """Return whether retries from the given attempt number on almost never succeed."""
     beyond = [cure for cure in cures if cure.attempt >= attempt]
     share = sum(cure.cured for cure in beyond)
     tried = beyond[0].tried
-    return tried >= least and wilson(share, tried)[1] < max(_RARE, _upper_of_none(tried))
+    return tried >= least and wilson(share, tried)[1] < max(
+        _RARE_RECOVERY_RATE, _upper_bound_for_zero(tried)
+    )
 
 
-def _upper_of_none(tried: int) -> float:
+def _upper_bound_for_zero(tried: int) -> float:
     """Return just above the upper confidence bound for zero successes in `tried` tries."""
     return wilson(0, tried)[1] + 1e-9
 
 
-def _with(policy: RetryPolicy, *, attempts: int = 0, wait: int = 1) -> RetryPolicy:
+def _adjust_policy(policy: RetryPolicy, *, attempts: int = 0, wait: int = 1) -> RetryPolicy:
     initial = policy.initial_interval_us * wait
     return RetryPolicy(
         max_attempts=attempts or policy.max_attempts,

@@ -17,11 +17,11 @@ from engine.timing.shift import hours_of, with_hours
 
 CHANCE_MAX: Final = 0.001 / 48
 """P-value threshold. Two tests for each of 24 hours give at most one false alarm per 1,000 jobs."""
-SLOWER_LEAST: Final = 1.25
+MIN_SLOWDOWN: Final = 1.25
 """Minimum slowdown factor for an hour to justify a schedule change."""
-FAILING_LEAST: Final = 0.05
+MIN_FAILURE_RATE_INCREASE: Final = 0.05
 """Minimum increase in the failure rate for an hour to justify a schedule change."""
-_DENSE: Final = 12
+_DENSE_SCHEDULE_HOURS: Final = 12
 """A job that runs in at least this many hours of the day may skip a bad hour."""
 
 
@@ -70,9 +70,9 @@ def compare(
     base = float(np.median(other_times)) if has_both else 0.0
     slower = float(np.median(chosen_times)) / base if base > 0 else float("nan")
     failing = failures[0] / max(1, counts[0]) - failures[1] / max(1, counts[1])
-    is_slow = slower >= SLOWER_LEAST and chance_of_larger(chosen_times, other_times) <= chance_max
+    is_slow = slower >= MIN_SLOWDOWN and chance_of_larger(chosen_times, other_times) <= chance_max
     is_failing = (
-        failing >= FAILING_LEAST
+        failing >= MIN_FAILURE_RATE_INCREASE
         and chance_of_more(failures[0], counts[0], failures[1], counts[1]) <= chance_max
     )
     return Comparison(slower=slower, failing=failing, is_worse=bool(is_slow or is_failing))
@@ -97,8 +97,8 @@ def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> Sched
             else "no hour is significantly worse than the others"
         )
         return ScheduleAdvice(why=reason)
-    if len(today) >= _DENSE:
-        return _without(timing, today, bad[: len(today) // 4])
+    if len(today) >= _DENSE_SCHEDULE_HOURS:
+        return _drop_hours(timing, today, bad[: len(today) // 4])
     free = [slot.hour for slot in slots if slot.hour not in today]
     moved: dict[int, int] = {}
     for hour in bad:
@@ -107,11 +107,13 @@ def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> Sched
             moved[hour] = better[0]
             free.remove(better[0])
     if not moved:
-        names = _clock(bad)
+        names = _format_hours(bad)
         reason = f"{names} is worse than the others, but no free hour is known to be better"
         return ScheduleAdvice(why=reason)
     after = sorted(moved.get(hour, hour) for hour in today)
-    reason = ", ".join(f"{_clock([old])} moves to {_clock([new])}" for old, new in moved.items())
+    reason = ", ".join(
+        f"{_format_hours([old])} moves to {_format_hours([new])}" for old, new in moved.items()
+    )
     return ScheduleAdvice(schedule=with_hours(timing, after).text, moved=moved, why=reason)
 
 
@@ -119,15 +121,13 @@ def _is_bad(runs: Runs, hours: NDArray[np.int64], hour: int) -> bool:
     return compare(runs, hours == hour, hours != hour).is_worse
 
 
-def _without(timing: Timing, today: list[int], bad: list[int]) -> ScheduleAdvice:
+def _drop_hours(timing: Timing, today: list[int], bad: list[int]) -> ScheduleAdvice:
     remaining = [hour for hour in today if hour not in bad]
-    reason = (
-        f"{_clock(bad)} is left out; the job would run at {len(remaining)} hours, not {len(today)}"
-    )
+    reason = f"{_format_hours(bad)} is left out; the job would run at {len(remaining)} hours, not {len(today)}"
     return ScheduleAdvice(
         schedule=with_hours(timing, remaining).text, dropped=tuple(bad), why=reason
     )
 
 
-def _clock(hours: Sequence[int]) -> str:
+def _format_hours(hours: Sequence[int]) -> str:
     return ", ".join(f"{hour:02}:00" for hour in hours)

@@ -16,11 +16,19 @@ from urllib.parse import parse_qs, parse_qsl, unquote_plus, urlencode
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.signatures import AGE_S_MAX, SCHEMES, Hook, Said, Scheme, equal, is_fresh
+from engine.model.signatures import (
+    AGE_S_MAX,
+    SCHEMES,
+    Hook,
+    Scheme,
+    SignatureParts,
+    constant_time_equal,
+    is_fresh,
+)
 
-TRIED_BYTES_MAX: Final = 1 << 20
+MAX_BODY_BYTES_FOR_VARIANTS: Final = 1 << 20
 """Largest body for which alternative encodings are tried when diagnosing a signature."""
-MILLISECONDS: Final = 13
+MILLISECOND_TIMESTAMP_DIGITS: Final = 13
 """Number of digits in a Unix timestamp in milliseconds."""
 
 
@@ -44,7 +52,7 @@ class Diagnosis(NamedTuple):
     age_s: int | None = None
 
 
-class Guess(NamedTuple):
+class SigningMistake(NamedTuple):
     """The key or body that a common signing mistake would use, with a description and a fix."""
 
     value: bytes
@@ -64,8 +72,8 @@ def diagnose(sender: str, secret: str, hook: Hook, now: Instant, computed: str =
     """
     scheme = SCHEMES[sender]
     signature = scheme.said(hook)
-    reasons = [*_headers(sender, scheme, hook, signature)]
-    age_s = now // SECOND_US - int(signature.at) if _is_time(signature.at) else None
+    reasons = [*_header_problems(sender, scheme, hook, signature)]
+    age_s = now // SECOND_US - int(signature.at) if _is_unix_seconds(signature.at) else None
     try:
         key = scheme.key(secret)
     except ValueError:
@@ -73,14 +81,18 @@ def diagnose(sender: str, secret: str, hook: Hook, now: Instant, computed: str =
         reasons.append(Reason("secret", "the secret is not a base64-encoded key", remedy))
         key = b""
     expected = scheme.digest(key, scheme.message(signature, hook.body)) if key else ""
-    is_right = any(equal(digest, expected) for digest in signature.digests) and bool(expected)
+    is_right = any(constant_time_equal(digest, expected) for digest in signature.digests) and bool(
+        expected
+    )
     if signature.digests and not is_right:
-        mistake = _explained(scheme, secret, hook, signature, signature.digests)
-        reasons.append(mistake or _unknown(hook))
+        mistake = _find_mistake(scheme, secret, hook, signature, signature.digests)
+        reasons.append(mistake or _unexplained_mismatch(hook))
     if age_s is not None and not is_fresh(signature.at, now):
-        reasons.append(_clock(age_s))
+        reasons.append(_clock_problem(age_s))
     if computed:
-        reasons += _own(scheme, secret, hook, signature, computed.strip(), expected)
+        reasons += _check_computed_signature(
+            scheme, secret, hook, signature, computed.strip(), expected
+        )
     written = f"{scheme.prefix}{expected}" if expected else ""
     is_signed = is_right and (not scheme.at or is_fresh(signature.at, now))
     return Diagnosis(is_signed, tuple(reasons), written, age_s)
@@ -94,7 +106,9 @@ def senders_of(hook: Hook) -> list[str]:
 # ---- headers -------------------------------------------------------------------------------------
 
 
-def _headers(sender: str, scheme: Scheme, hook: Hook, signature: Said) -> Iterator[Reason]:
+def _header_problems(
+    sender: str, scheme: Scheme, hook: Hook, signature: SignatureParts
+) -> Iterator[Reason]:
     """Yield the signature problems that can be found from the request headers alone."""
     text = hook.said(scheme.header.lower())
     other_senders = [SCHEMES[name].title for name in senders_of(hook) if name != sender]
@@ -134,19 +148,19 @@ def _headers(sender: str, scheme: Scheme, hook: Hook, signature: Said) -> Iterat
             yield Reason(
                 "header", problem, "make sure that all of the sender's headers are forwarded"
             )
-    if scheme.at and signature.at and not _is_time(signature.at):
+    if scheme.at and signature.at and not _is_unix_seconds(signature.at):
         problem = f"the timestamp {signature.at[:40]!r} is not in seconds since 1970"
-        is_fine = signature.at.isdecimal() and len(signature.at) == MILLISECONDS
+        is_fine = signature.at.isdecimal() and len(signature.at) == MILLISECOND_TIMESTAMP_DIGITS
         yield Reason(
             "clock", problem + (", but in milliseconds" if is_fine else ""), "send seconds"
         )
 
 
-def _is_time(text: str) -> bool:
-    return text.isascii() and text.isdecimal() and len(text) < MILLISECONDS
+def _is_unix_seconds(text: str) -> bool:
+    return text.isascii() and text.isdecimal() and len(text) < MILLISECOND_TIMESTAMP_DIGITS
 
 
-def _clock(age_s: int) -> Reason:
+def _clock_problem(age_s: int) -> Reason:
     if age_s < 0:
         problem = (
             f"the request's timestamp is {-age_s:,} s in the future, according to this "
@@ -167,20 +181,24 @@ def _clock(age_s: int) -> Reason:
 # ---- common mistakes -----------------------------------------------------------------------------
 
 
-def _explained(
-    scheme: Scheme, secret: str, hook: Hook, signature: Said, digests: tuple[str, ...]
+def _find_mistake(
+    scheme: Scheme, secret: str, hook: Hook, signature: SignatureParts, digests: tuple[str, ...]
 ) -> Reason | None:
     """Return the signing mistake that produces one of `digests`, or None.
 
     Single mistakes are tried before combinations of a key mistake and a body mistake.
     """
-    keys = [*_keys(scheme, secret)]
-    bodies = [*_bodies(hook)] if len(hook.body) <= TRIED_BYTES_MAX else [Guess(hook.body)]
+    keys = [*_key_variants(scheme, secret)]
+    bodies = (
+        [*_body_variants(hook)]
+        if len(hook.body) <= MAX_BODY_BYTES_FOR_VARIANTS
+        else [SigningMistake(hook.body)]
+    )
     pairs = sorted(
         ((key, body) for key in keys for body in bodies),
         key=lambda pair: bool(pair[0].what) + bool(pair[1].what),
     )
-    bare_digests = {_plain(digest) for digest in digests}
+    bare_digests = {_strip_prefix(digest) for digest in digests}
     for key, body in pairs:
         message = scheme.message(signature, body.value)
         mac = hmac.digest(key.value, message, "sha256")
@@ -197,44 +215,44 @@ def _explained(
     return None
 
 
-def _plain(digest: str) -> str:
+def _strip_prefix(digest: str) -> str:
     """Remove any signature scheme prefix from a digest."""
     for scheme in SCHEMES.values():
         digest = digest.removeprefix(scheme.prefix) if scheme.prefix else digest
     return digest
 
 
-def _keys(scheme: Scheme, secret: str) -> Iterator[Guess]:
+def _key_variants(scheme: Scheme, secret: str) -> Iterator[SigningMistake]:
     """Yield the correct signing key, then the keys that common mistakes would derive."""
     exact_copy_remedy = "use the secret exactly as the sender shows it"
     with suppress(ValueError):
-        yield Guess(scheme.key(secret))
+        yield SigningMistake(scheme.key(secret))
     trimmed = secret.strip().strip("\"'")
     if trimmed != secret:
         problem = (
             "this secret has spaces, a line break or quotes around it that the sender's "
             "secret does not have"
         )
-        yield Guess(trimmed.encode(), problem, exact_copy_remedy)
-    yield Guess(
+        yield SigningMistake(trimmed.encode(), problem, exact_copy_remedy)
+    yield SigningMistake(
         f"{secret}\n".encode(), "the signer's secret ends in a line break", exact_copy_remedy
     )
     bare = trimmed.removeprefix("whsec_")
     if scheme.is_packed:
         problem = "the text of the secret was used as the key"
         remedy = "base64-decode the part after whsec_ and use those bytes as the key"
-        yield Guess(trimmed.encode(), problem, remedy)
-        yield Guess(bare.encode(), f"{problem}, without whsec_", remedy)
+        yield SigningMistake(trimmed.encode(), problem, remedy)
+        yield SigningMistake(bare.encode(), f"{problem}, without whsec_", remedy)
         return
     if bare != trimmed:
         problem = "the secret was used without whsec_"
-        yield Guess(
+        yield SigningMistake(
             bare.encode(), problem, f"{scheme.title} signs with the whole secret, including whsec_"
         )
     remedy = f"{scheme.title} signs with the text of the secret, without decoding it"
     for name, decode in _DECODERS.items():
         try:
-            yield Guess(decode(bare), f"the secret was decoded from {name} first", remedy)
+            yield SigningMistake(decode(bare), f"the secret was decoded from {name} first", remedy)
         except ValueError:
             continue
 
@@ -243,8 +261,10 @@ _DECODERS: Final[Mapping[str, Callable[[str], bytes]]] = {
     "base64": lambda text: b64decode(text + "=" * (-len(text) % 4), validate=True),
     "hexadecimal": bytes.fromhex,
 }
-_ANEW: Final = "sign and verify the raw bytes of the body, before anything parses or rewrites them"
-_DUMPS: Final[Mapping[str, Mapping[str, Any]]] = {
+_USE_RAW_BODY: Final = (
+    "sign and verify the raw bytes of the body, before anything parses or rewrites them"
+)
+_JSON_STYLES: Final[Mapping[str, Mapping[str, Any]]] = {
     "without spaces": {"separators": (",", ":"), "ensure_ascii": False},
     "without spaces, and with \\u escapes": {"separators": (",", ":")},
     "with spaces": {"ensure_ascii": False},
@@ -257,14 +277,14 @@ _DUMPS: Final[Mapping[str, Mapping[str, Any]]] = {
 """JSON formatting styles used by the libraries of common languages."""
 
 
-def _bodies(hook: Hook) -> Iterator[Guess]:
+def _body_variants(hook: Hook) -> Iterator[SigningMistake]:
     """Yield the request body, then the variants of it that may have been signed by mistake."""
     body = hook.body
-    yield Guess(body)
+    yield SigningMistake(body)
     if not body:
         return
     read = "the body had already been read, so nothing was left of it"
-    yield Guess(
+    yield SigningMistake(
         b"",
         f"an empty body was signed: {read}",
         "save the bytes when the body is first read, and reuse them",
@@ -279,20 +299,20 @@ def _bodies(hook: Hook) -> Iterator[Guess]:
         ("after its invalid UTF-8 bytes were replaced", body.decode(errors="replace").encode()),
     ):
         if form != body:
-            yield Guess(form, f"the body was signed {variant}", _ANEW)
+            yield SigningMistake(form, f"the body was signed {variant}", _USE_RAW_BODY)
     if "urlencoded" in hook.said("content-type"):
-        yield from _forms(body.decode(errors="replace"))
+        yield from _form_variants(body.decode(errors="replace"))
     try:
         value = json.loads(body)
     except (ValueError, RecursionError):
         return
-    for style, options in _DUMPS.items():
+    for style, options in _JSON_STYLES.items():
         text = json.dumps(value, **options)
         variant = f"the body was signed after its JSON was parsed and reserialized, {style}"
-        yield Guess(text.encode(errors="replace"), variant, _ANEW)
+        yield SigningMistake(text.encode(errors="replace"), variant, _USE_RAW_BODY)
 
 
-def _forms(text: str) -> Iterator[Guess]:
+def _form_variants(text: str) -> Iterator[SigningMistake]:
     """Yield the variants of a URL-encoded form body that parsing it may have produced."""
     inner = parse_qs(text).get("payload", [""])[0]
     for variant, form in (
@@ -301,15 +321,17 @@ def _forms(text: str) -> Iterator[Guess]:
         ("it was parsed and re-encoded before it was", urlencode(parse_qsl(text))),
     ):
         if form != text:
-            yield Guess(form.encode(), f"the body is a form, and {variant} signed", _ANEW)
+            yield SigningMistake(
+                form.encode(), f"the body is a form, and {variant} signed", _USE_RAW_BODY
+            )
 
 
-def _unknown(hook: Hook) -> Reason:
+def _unexplained_mismatch(hook: Hook) -> Reason:
     """Return the likely reason for a signature mismatch that no common mistake explains."""
     length = hook.said("content-length")
     if length.isdecimal() and int(length) != len(hook.body):
         problem = f"the body has {len(hook.body):,} bytes, but {int(length):,} were sent"
-        return Reason("body", problem, _ANEW)
+        return Reason("body", problem, _USE_RAW_BODY)
     problem = "the request is signed with another secret, or its body was modified in transit"
     remedy = (
         "compare the secret with the one that the sender shows for this endpoint: each "
@@ -318,11 +340,11 @@ def _unknown(hook: Hook) -> Reason:
     return Reason("secret", problem, remedy)
 
 
-def _own(
-    scheme: Scheme, secret: str, hook: Hook, signature: Said, computed: str, expected: str
+def _check_computed_signature(
+    scheme: Scheme, secret: str, hook: Hook, signature: SignatureParts, computed: str, expected: str
 ) -> Iterator[Reason]:
     """Yield the mistakes that explain the signature computed by the user's own program."""
-    if expected and equal(_plain(computed), expected):
+    if expected and constant_time_equal(_strip_prefix(computed), expected):
         if computed != f"{scheme.prefix}{expected}":
             problem = f"your program computes the correct digest, but {scheme.header} writes it "
             yield Reason(
@@ -331,12 +353,12 @@ def _own(
                 "compare both values in the same format",
             )
         return
-    mistake = _explained(scheme, secret, hook, signature, (computed,))
+    mistake = _find_mistake(scheme, secret, hook, signature, (computed,))
     if mistake is None and scheme.before:
         alone = scheme._replace(before="")
-        mistake = _explained(alone, secret, hook, signature, (computed,))
+        mistake = _find_mistake(alone, secret, hook, signature, (computed,))
         body_digest = alone.digest(scheme.key(secret), hook.body) if expected else ""
-        if mistake or equal(_plain(computed), body_digest):
+        if mistake or constant_time_equal(_strip_prefix(computed), body_digest):
             problem = "only the body is signed" + (f", and {mistake.what}" if mistake else "")
             before = scheme.before.format(at="TIME", identity="ID")
             mistake = Reason("program", problem, f"sign {before}BODY")

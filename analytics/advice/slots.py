@@ -15,11 +15,11 @@ from analytics.stats.hours import hours_of_week
 
 LEAST: Final = 8
 """Minimum number of runs that an hour of the day needs in order to be scored."""
-_SPEED: Final = 0.4
+_SPEED_WEIGHT: Final = 0.4
 """Fraction of an hour's score that depends on run time. The rest depends only on success."""
-_QUIET: Final = 0.05
+_LOAD_WEIGHT: Final = 0.05
 """Fraction of the score that is deducted in the cluster's busiest hour."""
-HALF_DAYS: Final = 30.0
+HALF_LIFE_DAYS: Final = 30.0
 """Half-life of a run's weight when hours are scored, in days."""
 _DAY_US: Final = 86_400_000_000
 
@@ -70,10 +70,10 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
         runs: the runs of one job.
         load: cluster-wide starts per minute for each hour of the day, in the job's time zone.
     """
-    hours, took, weight = hours_of_day(runs), turnaround_ms(runs), _weights(runs)
+    hours, took, weight = hours_of_day(runs), turnaround_ms(runs), _recency_weights(runs)
     groups = [(hour, hours == hour) for hour in range(24)]
     groups = [(hour, chosen) for hour, chosen in groups if chosen.sum() >= LEAST]
-    medians = {hour: _median(took[chosen], weight[chosen]) for hour, chosen in groups}
+    medians = {hour: _weighted_median(took[chosen], weight[chosen]) for hour, chosen in groups}
     finite_medians = [value for value in medians.values() if np.isfinite(value)]
     fastest, busiest = min(finite_medians, default=0.0), max(load, default=0.0)
     slots = []
@@ -89,7 +89,11 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
         speed = fastest / medians[hour] if medians[hour] > 0 else 1.0
         speed = speed if np.isfinite(speed) else 0.0
         quiet = 1 - load[hour] / busiest if busiest else 1.0
-        score = low * (1 - _SPEED + _SPEED * speed) * (1 - _QUIET + _QUIET * quiet)
+        score = (
+            low
+            * (1 - _SPEED_WEIGHT + _SPEED_WEIGHT * speed)
+            * (1 - _LOAD_WEIGHT + _LOAD_WEIGHT * quiet)
+        )
         slots.append(
             Slot(
                 hour=hour,
@@ -97,8 +101,8 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
                 failures=failures,
                 success_rate=rate,
                 success_low=low,
-                duration_ms=_median(runs.duration_ms[chosen], hour_weights),
-                lateness_ms=_median(runs.lateness_ms[chosen], hour_weights),
+                duration_ms=_weighted_median(runs.duration_ms[chosen], hour_weights),
+                lateness_ms=_weighted_median(runs.lateness_ms[chosen], hour_weights),
                 load=load[hour],
                 score=score,
             )
@@ -106,13 +110,13 @@ def score_slots(runs: Runs, load: Sequence[float] = (0.0,) * 24) -> list[Slot]:
     return sorted(slots, key=lambda slot: (-slot.score, slot.hour))
 
 
-def _weights(runs: Runs) -> NDArray[np.float64]:
+def _recency_weights(runs: Runs) -> NDArray[np.float64]:
     """Return each run's weight, which is 1 for the newest run and decays with age."""
     age_days = (runs.at_us.max(initial=0) - runs.at_us) / _DAY_US
-    return np.asarray(0.5 ** (age_days / HALF_DAYS), dtype=np.float64)
+    return np.asarray(0.5 ** (age_days / HALF_LIFE_DAYS), dtype=np.float64)
 
 
-def _median(values: NDArray[np.float64], weight: NDArray[np.float64]) -> float:
+def _weighted_median(values: NDArray[np.float64], weight: NDArray[np.float64]) -> float:
     """Return the weighted median of the finite values, or NaN if there are none."""
     is_finite = np.isfinite(values)
     values, weight = values[is_finite], weight[is_finite]

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Final
 from zoneinfo import ZoneInfo
 
-NIGHT: Final = timedelta(days=2)
+MAX_FIXED_OFFSET_SPAN: Final = timedelta(days=2)
 """Longest time axis that keeps a fixed UTC offset. On longer axes, one hour is not noticeable."""
 
 
@@ -22,12 +22,12 @@ def moment(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
 
 
-def zoned(text: str | None, zone: str) -> str:
+def format_in_zone(text: str | None, zone: str) -> str:
     """Format a timestamp in a time zone, followed by the zone's abbreviation.
 
     Only the abbreviation distinguishes the two repeated hours when daylight saving time ends.
 
-    >>> [zoned(f"2026-10-25T0{hour}:30:00Z", "Europe/Berlin") for hour in (0, 1)]
+    >>> [format_in_zone(f"2026-10-25T0{hour}:30:00Z", "Europe/Berlin") for hour in (0, 1)]
     ['2026-10-25 02:30:00 CEST', '2026-10-25 02:30:00 CET']
     """
     parsed = moment(text)
@@ -53,13 +53,13 @@ class ChartClock:
 
     def words(self, text: str) -> str:
         """Format a timestamp in the chart's time zone, followed by the zone's abbreviation."""
-        return zoned(text, self.zone)
+        return format_in_zone(text, self.zone)
 
 
-def clock_of(moments: Iterable[str], zone: str) -> ChartClock:
+def chart_clock_for(moments: Iterable[str], zone: str) -> ChartClock:
     """Return the time axis converter for a chart that shows the given timestamps.
 
-    >>> clock_of(["2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"], "America/New_York").title
+    >>> chart_clock_for(["2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"], "America/New_York").title
     'times in EDT, as before the clock change'
     """
     tz = ZoneInfo(zone)
@@ -69,6 +69,10 @@ def clock_of(moments: Iterable[str], zone: str) -> ChartClock:
     # compare in UTC: local times in the repeated hour compare as equal
     first, last = min(times), max(times)
     before, offset = first.astimezone(tz), first.astimezone(tz).utcoffset()
-    if offset is None or last.astimezone(tz).utcoffset() == offset or last - first > NIGHT:
+    if (
+        offset is None
+        or last.astimezone(tz).utcoffset() == offset
+        or last - first > MAX_FIXED_OFFSET_SPAN
+    ):
         return ChartClock(zone, tz)
     return ChartClock(zone, timezone(offset), f"times in {before:%Z}, as before the clock change")

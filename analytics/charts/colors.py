@@ -18,6 +18,6 @@ GREY: Final = "#7C8794"
 GRID: Final = "#7C879422"
 BAND: Final = "rgba(124, 135, 148, 0.18)"
 ACCENT: Final = "#6366F1"
-AHEAD: Final = "rgba(99, 102, 241, 0.2)"
+FORECAST_FILL: Final = "rgba(99, 102, 241, 0.2)"
 TONES: Final = {"calm": ACCENT, "bad": STATUS_COLOR["failed"], "good": STATUS_COLOR["success"]}
 """Series colors, keyed by the tone that a report assigns to each series."""

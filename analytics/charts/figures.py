@@ -10,21 +10,21 @@ from collections.abc import Mapping, Sequence
 from datetime import date, datetime, timedelta
 from typing import Final
 
-from analytics.charts.clock import ChartClock, clock_of, moment
-from analytics.charts.colors import ACCENT, AHEAD, BAND, GREY, STATUS_COLOR, TONES
+from analytics.charts.clock import ChartClock, chart_clock_for, moment
+from analytics.charts.colors import ACCENT, BAND, FORECAST_FILL, GREY, STATUS_COLOR, TONES
 from analytics.charts.parts import (
     Figure,
     Json,
     band,
+    category_figure,
     count_axis,
     curve,
     day_axis,
-    dots,
-    inert,
+    escape_for_plotly,
     layout,
-    over_labels,
-    over_time,
     rule,
+    run_markers,
+    time_figure,
 )
 from analytics.charts.units import milliseconds, unit_of
 
@@ -32,7 +32,7 @@ SPIKE_SHARE: Final = 0.3
 """Failure rate above which a job is considered to have a failure spike."""
 BEST_SHOWN: Final = 3
 """Number of hours that are highlighted as the best."""
-_SIDES: Final = {"today": STATUS_COLOR["unknown"], "suggested": STATUS_COLOR["success"]}
+_COMPARISON_COLORS: Final = {"today": STATUS_COLOR["unknown"], "suggested": STATUS_COLOR["success"]}
 _AXES: Final = {
     "share": {"tickformat": ".0%", "hoverformat": ".2%"},
     "count": {"hoverformat": ",d"},
@@ -42,13 +42,13 @@ _AXES: Final = {
 
 def durations(runs: Sequence[Json], zone: str) -> Figure:
     """Build a scatter chart of a job's run durations, colored by status."""
-    clock = clock_of((run["scheduled_time"] for run in runs), zone)
+    clock = chart_clock_for((run["scheduled_time"] for run in runs), zone)
     size, unit = unit_of(max((run["duration_ms"] for run in runs), default=0.0))
     traces = []
     for status in sorted({run["status"] for run in runs}):
         matching = [run for run in runs if run["status"] == status]
         traces.append(
-            dots(
+            run_markers(
                 status,
                 [clock.place(run["scheduled_time"]) for run in matching],
                 [run["duration_ms"] / size for run in matching],
@@ -60,12 +60,12 @@ def durations(runs: Sequence[Json], zone: str) -> Figure:
                 ],
             )
         )
-    return over_time(traces, clock, unit, height=280)
+    return time_figure(traces, clock, unit, height=280)
 
 
 def failure_rates(points: Sequence[Json], zone: str) -> Figure:
     """Build a chart of a job's rolling failure rate, with a line at the spike threshold."""
-    clock = clock_of((point["scheduled_time"] for point in points), zone)
+    clock = chart_clock_for((point["scheduled_time"] for point in points), zone)
     line = {
         "type": "scatter",
         "mode": "lines",
@@ -76,19 +76,19 @@ def failure_rates(points: Sequence[Json], zone: str) -> Figure:
         "hovertemplate": "%{text}<br>%{y:.0%}<extra></extra>",
         "showlegend": False,
     }
-    figure = over_time([line], clock, "", height=190)
+    figure = time_figure([line], clock, "", height=190)
     figure["layout"]["yaxis"] |= {"range": [0, 1], "tickformat": ".0%"}
     figure["layout"]["shapes"] = [rule(y=SPIKE_SHARE, color=GREY)]
     return figure
 
 
-def judged(data: Json, zone: str) -> Figure:
+def runs_with_expected_range(data: Json, zone: str) -> Figure:
     """Build a chart of a job's runs and their expected range, highlighting the anomalies."""
     runs = [run for run in data["runs"] if run["value"] is not None]
     size, unit = 1, str(data["unit"])
     if unit == "ms":
         size, unit = unit_of(max((run["value"] for run in runs), default=0.0))
-    clock = clock_of((run["scheduled_time"] for run in runs or data["runs"]), zone)
+    clock = chart_clock_for((run["scheduled_time"] for run in runs or data["runs"]), zone)
     x = [clock.place(run["scheduled_time"]) for run in runs]
 
     def scaled(name: str) -> list[float | None]:
@@ -98,17 +98,17 @@ def judged(data: Json, zone: str) -> Figure:
     for flagged, name, color in ((False, "usual", GREY), (True, "unusual", STATUS_COLOR["failed"])):
         matching = [run for run in runs if bool(run["flagged"]) is flagged]
         traces.append(
-            dots(
+            run_markers(
                 name,
                 [clock.place(run["scheduled_time"]) for run in matching],
                 [run["value"] / size for run in matching],
                 color=color,
                 ids=[run["execution_id"] for run in matching],
-                words=[_expected(run, clock, size, unit) for run in matching],
+                words=[_run_hover_text(run, clock, size, unit) for run in matching],
                 size=9 if flagged else 5,
             )
         )
-    figure = over_time(traces, clock, unit, height=340)
+    figure = time_figure(traces, clock, unit, height=340)
     # Scale the axis to the runs. After a volatile period the band is wide and would flatten them.
     values = [run["value"] / size for run in runs] or [1.0]
     padding = 0.25 * (max(values) - min(0.0, *values))
@@ -126,7 +126,7 @@ def judged(data: Json, zone: str) -> Figure:
     return figure
 
 
-def _expected(run: Json, clock: ChartClock, size: float, unit: str) -> str:
+def _run_hover_text(run: Json, clock: ChartClock, size: float, unit: str) -> str:
     text = f"{clock.words(run['scheduled_time'])}<br>{run['value'] / size:.3g} {unit}"
     if run["low"] is None or run["high"] is None:
         return text
@@ -139,32 +139,34 @@ def load(measure: Json, zone: str) -> Figure:
     last = max((point["at"] for point in measure["history"] if point["value"]), default="")
     past = [point for point in measure["history"] if point["at"] <= last]
     ahead = [point for point in measure["points"] if point["at"] > last]
-    clock = clock_of((point["at"] for point in (*past, *ahead)), zone)
+    clock = chart_clock_for((point["at"] for point in (*past, *ahead)), zone)
     history = curve(
         [clock.place(point["at"]) for point in past], [point["value"] for point in past], GREY
     )
     history |= {"name": "was", "showlegend": True, "hoverinfo": "x+y+name", "mode": "lines"}
-    return over_time([*_ahead(ahead, clock, 1), history], clock, measure["unit"], height=300)
+    return time_figure(
+        [*_forecast_traces(ahead, clock, 1), history], clock, measure["unit"], height=300
+    )
 
 
-def coming(runs: Sequence[Json], zone: str) -> Figure:
+def duration_forecast(runs: Sequence[Json], zone: str) -> Figure:
     """Build a chart of the forecast durations of upcoming runs, with 90% intervals."""
-    clock = clock_of((run["at"] for run in runs), zone)
+    clock = chart_clock_for((run["at"] for run in runs), zone)
     size, unit = unit_of(max((run["high"] for run in runs), default=0.0))
-    return over_time(_ahead(runs, clock, size), clock, unit, height=240)
+    return time_figure(_forecast_traces(runs, clock, size), clock, unit, height=240)
 
 
 def workers(points: Sequence[Json], zone: str) -> Figure:
     """Build a chart of the planned worker count and the forecast need with its 90% band."""
-    clock = clock_of((point["at"] for point in points), zone)
+    clock = chart_clock_for((point["at"] for point in points), zone)
     x = [clock.place(point["at"]) for point in points]
     steps = curve(x, [point["workers"] for point in points], GREY)
     steps |= {"name": "asked for", "showlegend": True, "hoverinfo": "x+y+name"}
     steps["line"] |= {"shape": "hv"}
-    return over_time([*_ahead(points, clock, 1), steps], clock, "workers", height=300)
+    return time_figure([*_forecast_traces(points, clock, 1), steps], clock, "workers", height=300)
 
 
-def _ahead(points: Sequence[Json], clock: ChartClock, size: float) -> list[Figure]:
+def _forecast_traces(points: Sequence[Json], clock: ChartClock, size: float) -> list[Figure]:
     x = [clock.place(point["at"]) for point in points]
     low, mean, high = ([point[name] / size for point in points] for name in ("low", "mean", "high"))
     line = curve(x, mean, ACCENT) | {"name": "expected", "showlegend": True}
@@ -179,26 +181,26 @@ def _ahead(points: Sequence[Json], clock: ChartClock, size: float) -> list[Figur
         "hovertemplate": "%{text}<extra></extra>",
         "hoverinfo": "text",
     }
-    return [*band(x, low, high, AHEAD), line]
+    return [*band(x, low, high, FORECAST_FILL), line]
 
 
-def night(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
+def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
     """Build a timeline of a batch, with one bar per job.
 
     Each bar runs from the job's first start to its median finish, and on to its 90th percentile
     finish.
     """
-    clock = clock_of((job[name] for job in ends for name in ("begins", "p90")), zone)
+    clock = chart_clock_for((job[name] for job in ends for name in ("begins", "p90")), zone)
     # Show the number of runs. Otherwise two short runs would look like one that takes hours.
     runs = [f", {job['fires']} runs" if job["fires"] > 1 else "" for job in ends]
     names = [
-        inert(f"{job['job_name']} ({job['namespace']}{run_count})")
+        escape_for_plotly(f"{job['job_name']} ({job['namespace']}{run_count})")
         for job, run_count in zip(ends, runs, strict=True)
     ]
     traces = []
     for name, since, until, color in (
         ("median", "begins", "p50", ACCENT),
-        ("90th percentile", "p50", "p90", AHEAD),
+        ("90th percentile", "p50", "p90", FORECAST_FILL),
     ):
         traces.append(
             {
@@ -214,7 +216,7 @@ def night(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
                 "hovertemplate": "%{y}<br>%{text}<extra></extra>",
             }
         )
-    figure = over_time(traces, clock, "", height=90 + 24 * len(names))
+    figure = time_figure(traces, clock, "", height=90 + 24 * len(names))
     figure["layout"] |= {"barmode": "overlay", "bargap": 0.35}
     figure["layout"]["yaxis"] |= {"autorange": "reversed", "type": "category"}
     if by is not None:
@@ -257,16 +259,16 @@ def slots(advice: Json) -> Figure:
         "x": [f"{slot['hour']:02}" for slot in hours],
         "y": [slot["score"] for slot in hours],
         "marker": {"color": colors},
-        "text": [_fares(slot) for slot in hours],
+        "text": [_slot_hover_text(slot) for slot in hours],
         "textposition": "none",
         "hovertemplate": "%{text}<extra></extra>",
     }
-    figure = over_labels([bars], height=240)
+    figure = category_figure([bars], height=240)
     figure["layout"]["yaxis"] |= {"range": [0, 1], "title": {"text": "score"}}
     return figure
 
 
-def _fares(slot: Json) -> str:
+def _slot_hover_text(slot: Json) -> str:
     return (
         f"score {slot['score']:.2f}, {slot['runs']:,} runs<br>{slot['success_rate']:.1%} succeeded"
         f"<br>takes {milliseconds(slot['duration_ms'])}, {milliseconds(slot['lateness_ms'])} late"
@@ -276,12 +278,12 @@ def _fares(slot: Json) -> str:
 def what_if(preview: Json) -> Figure:
     """Build a chart of 30 days of fire times by hour, for the current and suggested schedule."""
     hours = [f"{hour:02}" for hour in range(24)]
-    sides = [(name, preview[name]["by_hour"], color) for name, color in _SIDES.items()]
+    sides = [(name, preview[name]["by_hour"], color) for name, color in _COMPARISON_COLORS.items()]
     bars = [
         {"type": "bar", "name": name, "x": hours, "y": list(fires), "marker": {"color": color}}
         for name, fires, color in sides
     ]
-    figure = over_labels(bars, height=200)
+    figure = category_figure(bars, height=200)
     most = max(max(fires) for _, fires, _ in sides)
     figure["layout"]["yaxis"] |= count_axis(most) | {"title": {"text": "fires"}}
     return figure
@@ -291,7 +293,7 @@ def herd(plan: Json) -> Figure:
     """Build a chart of job starts per minute of a UTC day, before and after balancing."""
     day = datetime.fromisoformat(plan["day"])
     bars = []
-    for (name, color), side in zip(_SIDES.items(), ("before", "after"), strict=True):
+    for (name, color), side in zip(_COMPARISON_COLORS.items(), ("before", "after"), strict=True):
         busy = [
             (minute, starts) for minute, starts in enumerate(plan[side]["per_minute"]) if starts
         ]
@@ -316,36 +318,36 @@ def herd(plan: Json) -> Figure:
     return {"data": bars, "layout": frame}
 
 
-def reported(chart: Json) -> Figure:
+def report_chart(chart: Json) -> Figure:
     """Build a report's chart as stacked bars or lines, over days or other labels."""
     series, unit, size = chart["series"], chart["unit"], 1
     most = max((value or 0 for values in series.values() for value in values), default=0)
     if unit == "ms":
         size, unit = unit_of(most)
-    labels = [inert(label) for label in chart["labels"]]
+    labels = [escape_for_plotly(label) for label in chart["labels"]]
     line = {"type": "scatter", "mode": "lines+markers", "cliponaxis": False}
     style = {"type": "bar"} if chart["shape"] == "bars" else line
     traces = [
         {
             **style,
-            "name": inert(name),
+            "name": escape_for_plotly(name),
             "x": labels,
             "y": [None if value is None else value / size for value in values],
             "marker": {"color": TONES[tone]},
         }
         for (name, values), tone in zip(series.items(), chart["tones"], strict=True)
     ]
-    figure = over_labels(traces, height=260)
+    figure = category_figure(traces, height=260)
     figure["layout"] |= {"barmode": "stack", "showlegend": len(traces) > 1}
     figure["layout"]["yaxis"] |= _AXES.get(unit, {"title": {"text": unit}, "hoverformat": ".3~g"})
     if unit == "count":
         figure["layout"]["yaxis"] |= count_axis(most)
-    if days := _days(labels):
+    if days := _parse_day_labels(labels):
         figure["layout"]["xaxis"] |= day_axis(min(days), max(days))
     return figure
 
 
-def _days(labels: Sequence[str]) -> list[date]:
+def _parse_day_labels(labels: Sequence[str]) -> list[date]:
     """Parse chart labels as ISO dates, or return an empty list if any label is not a date."""
     try:
         days = [date.fromisoformat(label) for label in labels]

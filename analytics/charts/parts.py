@@ -29,13 +29,13 @@ LEGEND: Final = {
     "traceorder": "normal",
 }
 DAY_MS: Final = 86_400_000
-DAYS_MARKED: Final = 5
+MAX_DAYS_WITH_DAILY_TICKS: Final = 5
 """Time spans of up to this many days get one tick per day. Plotly picks ticks for longer spans."""
-_QUIET: Final = ("success", "usual")
+_MUTED_SERIES: Final = ("success", "usual")
 """Series that are drawn semi-transparent, so that the others stand out."""
 
 
-def inert(text: str) -> str:
+def escape_for_plotly(text: str) -> str:
     """Escape user-supplied text so that Plotly does not interpret tags and links in it."""
     return escape(text, quote=False)
 
@@ -54,7 +54,7 @@ def layout(height: int) -> Figure:
     }
 
 
-def over_time(traces: list[Figure], clock: ChartClock, unit: str, *, height: int) -> Figure:
+def time_figure(traces: list[Figure], clock: ChartClock, unit: str, *, height: int) -> Figure:
     """Build a figure whose x-axis is time."""
     frame = layout(height)
     frame["xaxis"]["type"] = "date"
@@ -64,7 +64,7 @@ def over_time(traces: list[Figure], clock: ChartClock, unit: str, *, height: int
     return {"data": traces, "layout": frame}
 
 
-def over_labels(traces: list[Figure], *, height: int) -> Figure:
+def category_figure(traces: list[Figure], *, height: int) -> Figure:
     """Build a figure with a categorical x-axis and one combined tooltip per category."""
     frame = layout(height) | {"hovermode": "x unified", "bargap": 0.3}
     frame["xaxis"] |= {"type": "category", "showgrid": False, "showspikes": False}
@@ -75,7 +75,7 @@ def over_labels(traces: list[Figure], *, height: int) -> Figure:
 def day_axis(first: date, last: date) -> Figure:
     """Return axis settings for whole days. Over a few days, Plotly would otherwise mark hours."""
     axis: Figure = {"type": "date", "hoverformat": "%a %-d %b %Y"}
-    return axis | ({"dtick": DAY_MS} if (last - first).days < DAYS_MARKED else {})
+    return axis | ({"dtick": DAY_MS} if (last - first).days < MAX_DAYS_WITH_DAILY_TICKS else {})
 
 
 def count_axis(most: float) -> Figure:
@@ -83,7 +83,7 @@ def count_axis(most: float) -> Figure:
     return {"tickformat": ",d"} | ({"dtick": 1} if most < 5 else {})
 
 
-def dots(
+def run_markers(
     name: str,
     x: list[str],
     y: list[float],
@@ -100,7 +100,7 @@ def dots(
         "name": name,
         "x": x,
         "y": y,
-        "marker": {"color": color, "size": size, "opacity": 0.55 if name in _QUIET else 1},
+        "marker": {"color": color, "size": size, "opacity": 0.55 if name in _MUTED_SERIES else 1},
         "customdata": [[execution_id] for execution_id in ids],
         "text": words,
         "hovertemplate": "%{text}<extra></extra>",

@@ -9,7 +9,7 @@ from typing import Any, Final
 import orjson
 
 from analytics.cost.ledger import Ledger
-from analytics.cost.money import DOLLAR, exact
+from analytics.cost.money import DOLLAR, exact_decimal
 from analytics.cost.periods import Period
 from analytics.cost.prices import Service
 from engine.core.clock import SECOND_US, to_datetime
@@ -27,7 +27,7 @@ PROVIDERS: Final = {
     "gcp": "Google Cloud",
     "azure": "Microsoft",
 }
-OWN: Final = "Own rates"
+CUSTOM_PROVIDER: Final = "Own rates"
 COLUMNS: Final = (
     *("AvailabilityZone", "BilledCost", "BillingAccountId", "BillingAccountName"),
     *("BillingAccountType", "BillingCurrency", "BillingPeriodEnd", "BillingPeriodStart"),
@@ -60,10 +60,10 @@ def focus_rows(
         "BillingAccountName": cluster,
         "BillingAccountType": "Cluster",
         "BillingCurrency": "USD",
-        "BillingPeriodStart": _time(period.since),
-        "BillingPeriodEnd": _time(period.until),
-        "ChargePeriodStart": _time(day.since),
-        "ChargePeriodEnd": _time(day.until + SECOND_US - 1),  # round up to a whole second
+        "BillingPeriodStart": _format_time(period.since),
+        "BillingPeriodEnd": _format_time(period.until),
+        "ChargePeriodStart": _format_time(day.since),
+        "ChargePeriodEnd": _format_time(day.until + SECOND_US - 1),  # round up to a whole second
         "ChargeCategory": "Usage",
         "ChargeFrequency": "Usage-Based",
         "ServiceCategory": "Compute",
@@ -73,7 +73,7 @@ def focus_rows(
         ran, rate, sums = day.ran[key], day.prices[key].rate, day.jobs[key]
         name = f"{ran.namespace}/{ran.name}"
         about = common | {
-            **_service(rate.name, rate.spec.service, services),
+            **_service_columns(rate.name, rate.spec.service, services),
             "ResourceId": ran.job_id,
             "ResourceName": name,
             "ResourceType": "Job",
@@ -84,19 +84,23 @@ def focus_rows(
         }
         for part, description in CHARGES.items():
             if amount := getattr(sums, part):
-                listed = 1 - exact(rate.spec.discount if rate.spec.service else 0) / 100
-                yield about | _charged(
+                listed = 1 - exact_decimal(rate.spec.discount if rate.spec.service else 0) / 100
+                yield about | _charge_columns(
                     amount, f"{description} {name}", f"{rate.name}/{part}", listed
                 )
     for name, amount in sorted(day.idle.items()):
         if amount:
-            about = common | _service(name, "", services) | {"Tags": "{}"}
-            yield about | _charged(amount, f"Machines of {name} without work", f"{name}/idle")
+            about = common | _service_columns(name, "", services) | {"Tags": "{}"}
+            yield about | _charge_columns(
+                amount, f"Machines of {name} without work", f"{name}/idle"
+            )
 
 
-def _service(rate: str, service: str, services: Mapping[str, Sequence[Service]]) -> dict[str, str]:
+def _service_columns(
+    rate: str, service: str, services: Mapping[str, Sequence[Service]]
+) -> dict[str, str]:
     versions = services.get(service)
-    provider = PROVIDERS.get(service.partition("/")[0], OWN)
+    provider = PROVIDERS.get(service.partition("/")[0], CUSTOM_PROVIDER)
     return {
         "ProviderName": provider,
         "PublisherName": provider,
@@ -106,15 +110,15 @@ def _service(rate: str, service: str, services: Mapping[str, Sequence[Service]])
     }
 
 
-def _charged(
+def _charge_columns(
     amount: int, description: str, sku: str, listed: Decimal = Decimal(1)
 ) -> dict[str, str]:
     """Return the FOCUS cost columns for one charge.
 
     A day's usage counts as one unit, so that price times quantity equals the cost exactly.
     """
-    cost = _plain(Decimal(amount) / DOLLAR)
-    before = _plain(Decimal(amount) / DOLLAR / listed) if listed else cost
+    cost = _format_decimal(Decimal(amount) / DOLLAR)
+    before = _format_decimal(Decimal(amount) / DOLLAR / listed) if listed else cost
     return {
         "BilledCost": cost,
         "EffectiveCost": cost,
@@ -132,15 +136,15 @@ def _charged(
     }
 
 
-def _plain(number: Decimal) -> str:
+def _format_decimal(number: Decimal) -> str:
     """Format a decimal number without an exponent.
 
-    >>> _plain(Decimal("1E-7")), _plain(Decimal("2.500"))
+    >>> _format_decimal(Decimal("1E-7")), _format_decimal(Decimal("2.500"))
     ('0.0000001', '2.5')
     """
     text = f"{number:.15f}".rstrip("0")
     return text + "0" if text.endswith(".") else text
 
 
-def _time(instant: Instant) -> str:
+def _format_time(instant: Instant) -> str:
     return to_datetime(instant // SECOND_US * SECOND_US).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -9,19 +9,26 @@ from datetime import date
 from itertools import pairwise
 from typing import Final
 
-from analytics.cost.money import DOLLAR, exact
-from analytics.cost.periods import EPOCH, spans, written
-from analytics.cost.prices import Priced, Rate, Service, priced
+from analytics.cost.money import DOLLAR, exact_decimal
+from analytics.cost.periods import EPOCH, day_spans, format_day
+from analytics.cost.prices import PricedVersion, Rate, Service, price_versions
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.costs import Key, PoolDay, Ran, Sums, ran_in, sums_of
+from engine.history.costs import (
+    CostSums,
+    JobVersionKey,
+    JobVersionUsage,
+    PoolDay,
+    sum_costs,
+    versions_run_in,
+)
 from engine.history.readable import Readable
 from engine.model.workflow import workflow_id
 from engine.timing.local_days import DAY_US
 from engine.timing.zones import find_zone
 
 HOUR_US: Final = 3_600_000_000
-NOBODY: Final = "(none)"
+UNGROUPED: Final = "(none)"
 
 
 @dataclass(slots=True)
@@ -40,15 +47,15 @@ class Ledger:
     since: Instant
     until: Instant
     zone: str
-    jobs: dict[Key, Sums] = field(default_factory=dict)
-    ran: dict[Key, Ran] = field(default_factory=dict)
-    prices: dict[Key, Priced] = field(default_factory=dict)
+    jobs: dict[JobVersionKey, CostSums] = field(default_factory=dict)
+    ran: dict[JobVersionKey, JobVersionUsage] = field(default_factory=dict)
+    prices: dict[JobVersionKey, PricedVersion] = field(default_factory=dict)
     days: dict[int, int] = field(default_factory=lambda: defaultdict(int))
     idle: dict[str, int] = field(default_factory=lambda: defaultdict(int))
     unpriced: dict[JobId, int] = field(default_factory=lambda: defaultdict(int))
 
     @property
-    def runs(self) -> Sums:
+    def runs(self) -> CostSums:
         """Combined cost of all runs."""
         return total_of(self.jobs.values())
 
@@ -57,18 +64,18 @@ class Ledger:
         """Total cost of all runs and idle machines."""
         return self.runs.total + sum(self.idle.values())
 
-    def by(self, group: Callable[[Ran], str]) -> dict[str, Sums]:
+    def by(self, group: Callable[[JobVersionUsage], str]) -> dict[str, CostSums]:
         """Sum the run costs by the group that `group` assigns to each job version."""
-        groups: dict[str, Sums] = defaultdict(Sums)
+        groups: dict[str, CostSums] = defaultdict(CostSums)
         for key, sums in self.jobs.items():
-            name = group(self.ran[key]) or NOBODY
+            name = group(self.ran[key]) or UNGROUPED
             groups[name] = groups[name].and_also(sums)
         return dict(groups)
 
 
-def total_of(parts: Iterable[Sums]) -> Sums:
+def total_of(parts: Iterable[CostSums]) -> CostSums:
     """Add up several cost breakdowns."""
-    return Sums(*map(sum, zip(*parts, strict=True))) if (parts := [*parts]) else Sums()
+    return CostSums(*map(sum, zip(*parts, strict=True))) if (parts := [*parts]) else CostSums()
 
 
 def ledger(
@@ -94,7 +101,7 @@ def ledger(
         until: the exclusive end of the window. Must not be in the future.
         zone: the time zone that defines days.
         rates: all defined rates.
-        services: the prices of cloud services, as in `priced`.
+        services: the prices of cloud services, as in `price_versions`.
         jobs: include only these jobs and their inline steps, and omit the daily totals.
         executions: include only these runs.
         has_idle: whether to include idle machines. Pass False for callers who may see only some
@@ -104,20 +111,20 @@ def ledger(
     # all jobs share the machines
     job_filter = None if any(rate.spec.machine_hour for rate in rates) else jobs
     has_idle = has_idle and jobs is None and executions is None
-    for begin, end, shift in _stretches(since, until, zone, rates, services):
-        day = written(begin // DAY_US)
-        by_key, without, pools = priced(
-            ran_in(history, begin, end, job_filter), rates, services, day
+    for begin, end, shift in _constant_price_spans(since, until, zone, rates, services):
+        day = format_day(begin // DAY_US)
+        by_key, without, pools = price_versions(
+            versions_run_in(history, begin, end, job_filter), rates, services, day
         )
         for unpriced in without:
             result.unpriced[unpriced.job_id] += unpriced.runs
-        paid = [*_paid(pools, begin, end, zone)]
+        paid = [*_machine_costs_by_day(pools, begin, end, zone)]
         charges = {key: pricing.charge for key, pricing in by_key.items()}
-        costs = sums_of(history, begin, end, shift, charges, paid, executions=executions)
+        costs = sum_costs(history, begin, end, shift, charges, paid, executions=executions)
         for key, sums in costs.jobs.items():
             if jobs is not None and key[0] not in jobs and workflow_id(key[0]) not in jobs:
                 continue
-            result.jobs[key] = result.jobs.get(key, Sums()).and_also(sums)
+            result.jobs[key] = result.jobs.get(key, CostSums()).and_also(sums)
             result.ran[key], result.prices[key] = by_key[key].ran, by_key[key]
         for number, sums in costs.days.items() if jobs is None else ():
             result.days[number] += sums.total - (sums.machines if has_idle else 0)
@@ -131,7 +138,7 @@ def ledger(
     return result
 
 
-def _stretches(
+def _constant_price_spans(
     since: Instant,
     until: Instant,
     zone: str,
@@ -158,11 +165,13 @@ def _stretches(
                 yield opening, closing, shift * SECOND_US
 
 
-def _paid(pools: Sequence[Rate], since: Instant, until: Instant, zone: str) -> Iterator[PoolDay]:
+def _machine_costs_by_day(
+    pools: Sequence[Rate], since: Instant, until: Instant, zone: str
+) -> Iterator[PoolDay]:
     """Yield the cost of each machine pool on each day of a time window."""
-    for day, begin, end in spans(zone, since, until) if pools else ():
+    for day, begin, end in day_spans(zone, since, until) if pools else ():
         for pool_index, rate in enumerate(pools):
             spec = rate.spec
-            hour = exact(spec.machine_hour or 0) * spec.machines * DOLLAR
+            hour = exact_decimal(spec.machine_hour or 0) * spec.machines * DOLLAR
             room_ms = (end - begin) // 1_000 * spec.machines * spec.at_once
             yield PoolDay(pool_index, day, int(hour * (end - begin) / HOUR_US), room_ms)

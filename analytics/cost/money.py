@@ -8,31 +8,31 @@ from typing import Final
 
 DOLLAR: Final = 10**15
 CENT: Final = DOLLAR // 100
-FINE: Final = DOLLAR // 10**6
+MICRODOLLAR: Final = DOLLAR // 10**6
 """Rounding unit for amounts of less than a dollar."""
 
 
-def exact(dollars: float | str) -> Decimal:
+def exact_decimal(dollars: float | str) -> Decimal:
     """Convert a number to the decimal that the user wrote, without binary rounding error.
 
-    >>> exact(0.1) * 3
+    >>> exact_decimal(0.1) * 3
     Decimal('0.3')
     """
     return Decimal(str(dollars))
 
 
-def unit_of(total: int) -> int:
+def rounding_unit(total: int) -> int:
     """Return the unit to which an amount and its parts are rounded."""
-    return CENT if abs(total) >= DOLLAR else FINE
+    return CENT if abs(total) >= DOLLAR else MICRODOLLAR
 
 
-def rounded(parts: Sequence[int], unit: int, whole: int | None = None) -> list[int]:
+def round_preserving_sum(parts: Sequence[int], unit: int, whole: int | None = None) -> list[int]:
     """Round each part to whole units so that the results add up to the rounded total.
 
     Leftover units go to the parts that lost the most by rounding down. Pass `whole` if the total
     was already rounded as part of a larger sum.
 
-    >>> rounded([333, 333, 334], 100), rounded([250, 250], 100, 5), rounded([249, 250], 100, 4)
+    >>> round_preserving_sum([333, 333, 334], 100), round_preserving_sum([250, 250], 100, 5), round_preserving_sum([249, 250], 100, 4)
     ([3, 3, 4], [3, 2], [2, 2])
     """
     if whole is None:
@@ -50,5 +50,5 @@ def in_dollars(parts: Sequence[int], unit: int, whole: float | None = None) -> l
     `whole`, the already rounded total, is also in dollars.
     """
     size = DOLLAR // unit
-    units = rounded(parts, unit, None if whole is None else round(whole * size))
+    units = round_preserving_sum(parts, unit, None if whole is None else round(whole * size))
     return [count / size for count in units]

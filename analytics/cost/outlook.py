@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from analytics.cost.ledger import Ledger, total_of
-from analytics.cost.periods import spans
+from analytics.cost.periods import day_spans
 from engine.core.ids import Instant, JobId
-from engine.history.costs import Sums
+from engine.history.costs import CostSums
 from engine.model.job import Job
 from engine.timing.local_days import DAY_US
 from engine.timing.schedule import Schedule
@@ -30,19 +30,19 @@ class Outlook(NamedTuple):
     exceeded_on: int | None
 
 
-class Usual(NamedTuple):
+class AverageCost(NamedTuple):
     """A job's average cost per run and its average number of runs per day."""
 
     cost: int
     a_day: float
 
 
-def usual_costs(past: Ledger, *, with_machines: bool) -> dict[JobId, Usual]:
+def average_costs(past: Ledger, *, with_machines: bool) -> dict[JobId, AverageCost]:
     """Return each job's average run cost and runs per day.
 
     Pass `with_machines=False` if always-on machines are added to the forecast separately.
     """
-    by_job: dict[JobId, list[Sums]] = defaultdict(list)
+    by_job: dict[JobId, list[CostSums]] = defaultdict(list)
     for (job_id, _), sums in past.jobs.items():
         by_job[job_id].append(sums)
     days = max((past.until - past.since) / DAY_US, 1.0)
@@ -50,13 +50,13 @@ def usual_costs(past: Ledger, *, with_machines: bool) -> dict[JobId, Usual]:
     for job_id, parts in by_job.items():
         sums = total_of(parts)
         paid = sums.total - (0 if with_machines else sums.machines)
-        averages[job_id] = Usual(paid // sums.runs, sums.runs / days)
+        averages[job_id] = AverageCost(paid // sums.runs, sums.runs / days)
     return averages
 
 
-def coming_costs(
+def forecast_costs(
     jobs: Sequence[Job],
-    usual: Mapping[JobId, Usual],
+    usual: Mapping[JobId, AverageCost],
     schedule: Callable[[Job], Schedule],
     since: Instant,
     until: Instant,
@@ -73,7 +73,7 @@ def coming_costs(
         until: the end of the forecast.
         zone: the time zone that defines days.
     """
-    days = spans(zone, since, until)
+    days = day_spans(zone, since, until)
     daily_costs: dict[int, int] = defaultdict(int)
     for job in jobs:
         average = usual.get(job.id)

@@ -8,12 +8,12 @@ from typing import Final, NamedTuple
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.timing.local_days import DAY_US, day_at, landing
+from engine.timing.local_days import DAY_US, day_at, first_instant_showing
 from engine.timing.zones import find_zone
 
 EPOCH: Final = date(1970, 1, 1)
-NAMES: Final = ("day", "week", "month", "quarter", "year")
-_WRITTEN: Final = re.compile(r"(\d{4})(?:-(\d\d))?(?:-(\d\d))?")
+PERIOD_KINDS: Final = ("day", "week", "month", "quarter", "year")
+_DATE_PATTERN: Final = re.compile(r"(\d{4})(?:-(\d\d))?(?:-(\d\d))?")
 
 
 class Period(NamedTuple):
@@ -30,12 +30,12 @@ class Period(NamedTuple):
     @property
     def since(self) -> Instant:
         """Start of the period."""
-        return starts(self.zone, self.first)
+        return day_start(self.zone, self.first)
 
     @property
     def until(self) -> Instant:
         """End of the period, which is the start of the next one."""
-        return starts(self.zone, self.end)
+        return day_start(self.zone, self.end)
 
     @property
     def name(self) -> str:
@@ -50,41 +50,41 @@ class Period(NamedTuple):
     @property
     def before(self) -> Period:
         """The previous period of the same kind."""
-        return _around(self.kind, EPOCH + timedelta(self.first - 1), self.zone)
+        return _period_containing(self.kind, EPOCH + timedelta(self.first - 1), self.zone)
 
     def days(self, since: Instant) -> list[tuple[int, Instant, Instant]]:
         """Return the period's remaining days from `since` on, each as (day, start, end)."""
-        return spans(self.zone, since, self.until)
+        return day_spans(self.zone, since, self.until)
 
     def day_of(self, instant: Instant) -> int:
         """Return the day that contains an instant, in days since 1970 in the period's time zone."""
         return day_at(find_zone(self.zone), instant)
 
 
-def spans(zone: str, since: Instant, until: Instant) -> list[tuple[int, Instant, Instant]]:
+def day_spans(zone: str, since: Instant, until: Instant) -> list[tuple[int, Instant, Instant]]:
     """Split a time window into local days, each as (days since 1970, start, end)."""
     if since >= until:
         return []
     first, last = (day_at(find_zone(zone), instant) for instant in (since, until - 1))
     days = (
-        (day, max(since, starts(zone, day)), min(until, starts(zone, day + 1)))
+        (day, max(since, day_start(zone, day)), min(until, day_start(zone, day + 1)))
         for day in range(first, last + 1)
     )
     return [span for span in days if span[1] < span[2]]
 
 
-def written(day: int) -> str:
+def format_day(day: int) -> str:
     """Format a number of days since 1970 as an ISO date.
 
-    >>> written(20_600)
+    >>> format_day(20_600)
     '2026-05-27'
     """
     return (EPOCH + timedelta(day)).isoformat()
 
 
-def starts(zone: str, day: int) -> Instant:
+def day_start(zone: str, day: int) -> Instant:
     """Return a local day's first instant, even if a clock change skips its midnight."""
-    return landing(find_zone(zone), day * DAY_US)
+    return first_instant_showing(find_zone(zone), day * DAY_US)
 
 
 def period_of(text: str, zone: str, now: Instant) -> Period:
@@ -98,22 +98,22 @@ def period_of(text: str, zone: str, now: Instant) -> Period:
         InvalidDocument: the text is not a period, or the time zone does not exist.
     """
     today = EPOCH + timedelta(day_at(find_zone(zone), now))
-    if text in NAMES:
-        return _around(text, today, zone)
-    match = _WRITTEN.fullmatch(text)
+    if text in PERIOD_KINDS:
+        return _period_containing(text, today, zone)
+    match = _DATE_PATTERN.fullmatch(text)
     kind = "day" if match and match[3] else "month" if match and match[2] else "year"
     try:
         if match:
             begin = date(int(match[1]), int(match[2] or 1), int(match[3] or 1))
             if 1970 <= begin.year <= today.year + 100:
-                return _around(kind, begin, zone)
+                return _period_containing(kind, begin, zone)
     except ValueError:
         pass
-    hint = f"use one of {', '.join(NAMES)}, or a date such as 2026, 2026-11 or 2026-11-30"
+    hint = f"use one of {', '.join(PERIOD_KINDS)}, or a date such as 2026, 2026-11 or 2026-11-30"
     raise InvalidDocument([Problem("period", f"{text[:40]!r} is not a valid period", hint)])
 
 
-def _around(kind: str, day: date, zone: str) -> Period:
+def _period_containing(kind: str, day: date, zone: str) -> Period:
     """Return the period of the given kind that contains a day."""
     if kind == "day":
         first, end = day, day + timedelta(1)

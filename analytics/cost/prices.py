@@ -7,14 +7,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
-from analytics.cost.money import DOLLAR, exact
-from engine.history.costs import Charge, Key, Ran
+from analytics.cost.money import DOLLAR, exact_decimal
+from engine.history.costs import Charge, JobVersionKey, JobVersionUsage
 from engine.model.kinds.rate import RateSpec
 from engine.model.selecting import selects
 
 HOUR_MS: Final = 3_600_000
 MIB: Final = Decimal(1024)
-_CLUSTERS_OWN: Final = frozenset({"STEPS", "WRITE", "PING", "TELL"})
+_UNPRICED_METHODS: Final = frozenset({"STEPS", "WRITE", "PING", "TELL"})
 """Methods without a cost: their runs start other runs, are only reported, or run on the nodes."""
 _QUANTITY: Final = re.compile(r"([0-9.]+)(m|Ki|Mi|Gi|Ti|k|M|G|T)?")
 _SIZES: Final[dict[str, Decimal | int]] = {
@@ -64,17 +64,20 @@ class Rate(NamedTuple):
         return not self.spec.jobs, not self.spec.tags, not self.spec.protocols
 
 
-class Priced(NamedTuple):
+class PricedVersion(NamedTuple):
     """A job version with its charge and the rate from which the charge was derived."""
 
-    ran: Ran
+    ran: JobVersionUsage
     charge: Charge
     rate: Rate
 
 
-def priced(
-    ran: Iterable[Ran], rates: Iterable[Rate], services: Mapping[str, Sequence[Service]], day: str
-) -> tuple[dict[Key, Priced], list[Ran], list[Rate]]:
+def price_versions(
+    ran: Iterable[JobVersionUsage],
+    rates: Iterable[Rate],
+    services: Mapping[str, Sequence[Service]],
+    day: str,
+) -> tuple[dict[JobVersionKey, PricedVersion], list[JobVersionUsage], list[Rate]]:
     """Price job versions for a given day.
 
     Returns the priced versions, the versions without a price, and the rates that define machine
@@ -94,27 +97,29 @@ def priced(
     pool_indexes = {rate.name: index for index, rate in enumerate(pools)}
     by_version, without = {}, []
     for version in ran:
-        if version.method in _CLUSTERS_OWN:
+        if version.method in _UNPRICED_METHODS:
             continue
         rate = next((rate for rate in now if _covers(rate.spec, version)), None)
-        service = _on(services, rate.spec.service, day) if rate else None
+        service = _service_on_day(services, rate.spec.service, day) if rate else None
         if rate is None or (rate.spec.service and service is None):
             without.append(version)
             continue
         charge = charge_of(rate.spec, service, version.dispatch)._replace(
             pool=pool_indexes.get(rate.name, -1)
         )
-        by_version[version.job_id, version.version] = Priced(version, charge, rate)
+        by_version[version.job_id, version.version] = PricedVersion(version, charge, rate)
     return by_version, without, pools
 
 
-def _covers(spec: RateSpec, ran: Ran) -> bool:
+def _covers(spec: RateSpec, ran: JobVersionUsage) -> bool:
     if spec.protocols and ran.protocol not in spec.protocols:
         return False
     return selects(spec.jobs, spec.tags, ran.job_id, f"{ran.namespace}/{ran.name}", ran.tags)
 
 
-def _on(services: Mapping[str, Sequence[Service]], name: str, day: str) -> Service | None:
+def _service_on_day(
+    services: Mapping[str, Sequence[Service]], name: str, day: str
+) -> Service | None:
     """Return a cloud service's prices on a day, or the oldest known prices for earlier days."""
     versions = services.get(name, ())
     return next(
@@ -125,12 +130,12 @@ def _on(services: Mapping[str, Sequence[Service]], name: str, day: str) -> Servi
 
 def charge_of(spec: RateSpec, service: Service | None, dispatch: Mapping[str, Any]) -> Charge:
     """Return the unit charges for a run under a rate, using the job's declared CPU and memory."""
-    off = 1 - exact(spec.discount) / 100
+    off = 1 - exact_decimal(spec.discount) / 100
 
     def price(override: float | None, name: str, per: int = 1) -> Decimal:
         """Return a price in dollars: the rate's own, or the service's multiplied by `per`."""
         if override is not None:
-            return exact(override)
+            return exact_decimal(override)
         published = service.prices.get(name) if service else None
         return published.usd * per * off if published else Decimal(0)
 
@@ -139,24 +144,24 @@ def charge_of(spec: RateSpec, service: Service | None, dispatch: Mapping[str, An
         price(spec.cpu_hour, "cpu_second", 3_600),
         price(spec.gib_hour, "gib_second", 3_600),
     )
-    hour = cpu_hour * (cpus or exact(spec.cpus)) + gib_hour * (mib or spec.memory) / MIB
+    hour = cpu_hour * (cpus or exact_decimal(spec.cpus)) + gib_hour * (mib or spec.memory) / MIB
     return Charge(
-        per_ms=_whole(hour / HOUR_MS),
-        per_call=_whole(price(spec.call, "call")),
-        per_out=_whole(price(spec.gb_out, "gb_out") * exact(spec.egress) / 1_000),
-        per_late_ms=_whole(price(spec.late_hour, "") / HOUR_MS),
+        per_ms=_to_money_units(hour / HOUR_MS),
+        per_call=_to_money_units(price(spec.call, "call")),
+        per_out=_to_money_units(price(spec.gb_out, "gb_out") * exact_decimal(spec.egress) / 1_000),
+        per_late_ms=_to_money_units(price(spec.late_hour, "") / HOUR_MS),
         step_ms=service.step_ms if service else 1,
         least_ms=service.least_ms if service else 0,
     )
 
 
-def alone(version: Priced) -> Charge:
+def single_run_charge(version: PricedVersion) -> Charge:
     """Return the charge for a single run. On shared machines it pays for the slot it uses."""
     spec = version.rate.spec
     if spec.machine_hour is None:
         return version.charge
-    per_ms = exact(spec.machine_hour) / spec.at_once / HOUR_MS
-    return version.charge._replace(per_ms=_whole(per_ms), pool=-1)
+    per_ms = exact_decimal(spec.machine_hour) / spec.at_once / HOUR_MS
+    return version.charge._replace(per_ms=_to_money_units(per_ms), pool=-1)
 
 
 def size_of(dispatch: Mapping[str, Any]) -> tuple[Decimal | None, Decimal | None]:
@@ -169,12 +174,12 @@ def size_of(dispatch: Mapping[str, Any]) -> tuple[Decimal | None, Decimal | None
     if dispatch.get("type") == "kubernetes":
         resources = options.get("resources") or {}
         declared = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
-        memory = _quantity(declared.get("memory"))
-        return _quantity(declared.get("cpu")), memory and memory / 2**20
+        memory = _parse_quantity(declared.get("memory"))
+        return _parse_quantity(declared.get("cpu")), memory and memory / 2**20
     cpus, memory = options.get("cpus"), options.get("memory")
     return (
-        exact(cpus) if isinstance(cpus, int | float) else None,
-        exact(memory) if isinstance(memory, int | float) else None,
+        exact_decimal(cpus) if isinstance(cpus, int | float) else None,
+        exact_decimal(memory) if isinstance(memory, int | float) else None,
     )
 
 
@@ -196,15 +201,15 @@ def with_memory(dispatch: Mapping[str, Any], mib: int) -> dict[str, Any]:
     return {**dispatch, "container": {**dispatch["container"], "memory": mib}}
 
 
-def _quantity(text: Any) -> Decimal | None:
+def _parse_quantity(text: Any) -> Decimal | None:
     """Parse a Kubernetes resource quantity, or return None if it is invalid.
 
-    >>> _quantity("500m"), _quantity("1Gi"), _quantity("much")
+    >>> _parse_quantity("500m"), _parse_quantity("1Gi"), _parse_quantity("much")
     (Decimal('0.500'), Decimal('1073741824'), None)
     """
     match = _QUANTITY.fullmatch(str(text))
     return Decimal(match[1]) * _SIZES.get(match[2] or "", 1) if match else None
 
 
-def _whole(dollars: Decimal) -> int:
+def _to_money_units(dollars: Decimal) -> int:
     return round(dollars * DOLLAR)

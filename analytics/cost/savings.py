@@ -5,20 +5,20 @@ from __future__ import annotations
 import math
 from typing import Final, NamedTuple
 
-from analytics.advice.backtest import tested_schedule
+from analytics.advice.backtest import suggest_and_backtest_schedule
 from analytics.advice.retry import suggest_retry
 from analytics.models.runs import Runs
 from engine.core.ids import JobId
-from engine.history.costs import Sums
+from engine.history.costs import CostSums
 from engine.model.job import RetryPolicy
 from engine.timing.parse import Timing
 
-FAILED_LEAST: Final = 10
+MIN_FAILURES: Final = 10
 """Failures, with no success, after which a job is considered unnecessary."""
 
-MEASURED_LEAST: Final = 20
+MIN_MEASURED_RUNS: Final = 20
 """Minimum number of runs with measured memory use, in each of the two periods."""
-MARGIN: Final = 1.5
+MEMORY_MARGIN: Final = 1.5
 """Safety factor on the highest measured memory use, because sampling can miss short peaks."""
 MEMORY_STEP: Final = 64
 
@@ -36,7 +36,7 @@ class Saving(NamedTuple):
     tested: str
 
 
-class Outcomes(NamedTuple):
+class RunOutcomeCounts(NamedTuple):
     """A job's total and successful run counts in an earlier and a later period."""
 
     job_id: JobId
@@ -46,7 +46,7 @@ class Outcomes(NamedTuple):
     well: int
 
 
-class Memory(NamedTuple):
+class MemoryUsage(NamedTuple):
     """A job's measured runs and peak memory use in MiB, in an earlier and a later period."""
 
     job_id: JobId
@@ -56,19 +56,21 @@ class Memory(NamedTuple):
     most: int
 
 
-def enough_memory(usage: Memory, limit_mib: int) -> int | None:
+def recommended_memory(usage: MemoryUsage, limit_mib: int) -> int | None:
     """Return a smaller memory limit in MiB that would suffice for a job, or None.
 
-    >>> enough_memory(Memory("a", 40, 100, 40, 120), 1024)
+    >>> recommended_memory(MemoryUsage("a", 40, 100, 40, 120), 1024)
     192
     """
-    if min(usage.runs_before, usage.runs) < MEASURED_LEAST:
+    if min(usage.runs_before, usage.runs) < MIN_MEASURED_RUNS:
         return None
-    enough = math.ceil(usage.most_before * MARGIN / MEMORY_STEP) * MEMORY_STEP
+    enough = math.ceil(usage.most_before * MEMORY_MARGIN / MEMORY_STEP) * MEMORY_STEP
     return enough if usage.most < enough < limit_mib else None
 
 
-def smaller_container(usage: Memory, limit_mib: int, enough: int, amount: int) -> Saving | None:
+def smaller_container(
+    usage: MemoryUsage, limit_mib: int, enough: int, amount: int
+) -> Saving | None:
     """Return the saving from lowering a container's memory limit to what it needs."""
     description = (
         f"used {max(usage.most_before, usage.most)} of {limit_mib} MiB; {enough} are enough"
@@ -77,7 +79,7 @@ def smaller_container(usage: Memory, limit_mib: int, enough: int, amount: int) -
     return Saving("size", usage.job_id, amount, description, tested) if amount > 0 else None
 
 
-def fewer_retries(job_id: JobId, runs: Runs, policy: RetryPolicy, cost: Sums) -> Saving | None:
+def fewer_retries(job_id: JobId, runs: Runs, policy: RetryPolicy, cost: CostSums) -> Saving | None:
     """Return the saving from dropping retries that almost never succeed."""
     advice = suggest_retry(runs, policy)
     if advice.policy is None or advice.policy.max_attempts >= policy.max_attempts:
@@ -91,9 +93,11 @@ def fewer_retries(job_id: JobId, runs: Runs, policy: RetryPolicy, cost: Sums) ->
     return Saving("retries", job_id, amount, description, tested) if amount else None
 
 
-def better_slot(job_id: JobId, runs: Runs, timing: Timing, cost: Sums, seed: int) -> Saving | None:
+def better_slot(
+    job_id: JobId, runs: Runs, timing: Timing, cost: CostSums, seed: int
+) -> Saving | None:
     """Return the saving from moving a job out of the hours in which it runs slower."""
-    advice, test = tested_schedule(runs, [0.0] * 24, timing, seed)
+    advice, test = suggest_and_backtest_schedule(runs, [0.0] * 24, timing, seed)
     if advice.schedule is None or test is None or not test.holds or test.time_saved <= 0:
         return None
     amount = (cost.compute + cost.waiting) * round(test.time_saved * 10_000) // 10_000
@@ -104,13 +108,15 @@ def better_slot(job_id: JobId, runs: Runs, timing: Timing, cost: Sums, seed: int
     return Saving("slot", job_id, amount, description, tested) if amount else None
 
 
-def needless(outcomes: list[Outcomes], costs: dict[JobId, Sums]) -> list[Saving]:
+def always_failing_savings(
+    outcomes: list[RunOutcomeCounts], costs: dict[JobId, CostSums]
+) -> list[Saving]:
     """Return the savings from disabling jobs that always fail and have not been fixed.
 
     As a backtest, this checks how many jobs that always failed in the earlier period have succeeded
     since.
     """
-    before = [job for job in outcomes if job.ran_before >= FAILED_LEAST and not job.well_before]
+    before = [job for job in outcomes if job.ran_before >= MIN_FAILURES and not job.well_before]
     recovered = sum(job.well > 0 for job in before)
     if not before or 2 * recovered > len(before):
         return []
@@ -127,5 +133,5 @@ def needless(outcomes: list[Outcomes], costs: dict[JobId, Sums]) -> list[Saving]
             tested,
         )
         for job in outcomes
-        if job.ran >= FAILED_LEAST and not job.well and costs.get(job.job_id, Sums()).total
+        if job.ran >= MIN_FAILURES and not job.well and costs.get(job.job_id, CostSums()).total
     ]

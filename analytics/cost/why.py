@@ -8,13 +8,13 @@ from typing import Final, NamedTuple
 
 from analytics.charts.units import milliseconds
 from analytics.cost.ledger import Ledger, total_of
-from analytics.reports.wording import counted
-from engine.history.costs import Ran, Sums
+from analytics.reports.wording import count_with_noun
+from engine.history.costs import CostSums, JobVersionUsage
 
 IDLE: Final = "machines without work"
 
 
-class Cause(NamedTuple):
+class CostChangeCause(NamedTuple):
     """One cause of a cost change, with its description and amount. Savings are negative."""
 
     kind: str
@@ -22,7 +22,7 @@ class Cause(NamedTuple):
     words: str
 
 
-class Reason(NamedTuple):
+class JobCostChange(NamedTuple):
     """The change in one job's cost, with causes that add up to it, largest first."""
 
     job_id: str
@@ -30,7 +30,7 @@ class Reason(NamedTuple):
     namespace: str
     before: int
     now: int
-    causes: tuple[Cause, ...]
+    causes: tuple[CostChangeCause, ...]
 
     @property
     def difference(self) -> int:
@@ -38,7 +38,7 @@ class Reason(NamedTuple):
         return self.now - self.before
 
 
-def reasons(now: Ledger, before: Ledger) -> list[Reason]:
+def explain_cost_changes(now: Ledger, before: Ledger) -> list[JobCostChange]:
     """Return each job's contribution to the cost change between two periods, largest first."""
     new, old = _by_job(now), _by_job(before)
     changes = []
@@ -46,39 +46,43 @@ def reasons(now: Ledger, before: Ledger) -> list[Reason]:
         ran, after = new.get(job_id) or (old[job_id][0], [])
         earlier = old.get(job_id, (ran, []))[1]
         sums, sums_before = total_of(after), total_of(earlier)
-        causes = tuple(sorted(_causes(sums, sums_before), key=lambda cause: -abs(cause.amount)))
-        reason = Reason(job_id, ran.name, ran.namespace, sums_before.total, sums.total, causes)
+        causes = tuple(
+            sorted(_split_cost_change(sums, sums_before), key=lambda cause: -abs(cause.amount))
+        )
+        reason = JobCostChange(
+            job_id, ran.name, ran.namespace, sums_before.total, sums.total, causes
+        )
         changes.append(reason)
     for rate in now.idle.keys() | before.idle.keys():
         spent, spent_before = now.idle.get(rate, 0), before.idle.get(rate, 0)
         description = "had less work" if spent > spent_before else "had more work"
-        cause = Cause("idle", spent - spent_before, description)
-        changes.append(Reason("", f"{IDLE}: {rate}", "", spent_before, spent, (cause,)))
+        cause = CostChangeCause("idle", spent - spent_before, description)
+        changes.append(JobCostChange("", f"{IDLE}: {rate}", "", spent_before, spent, (cause,)))
     return sorted(
         (change for change in changes if change.difference),
         key=lambda change: (-abs(change.difference), change.namespace, change.name),
     )
 
 
-def _by_job(ledger: Ledger) -> dict[str, tuple[Ran, list[Sums]]]:
+def _by_job(ledger: Ledger) -> dict[str, tuple[JobVersionUsage, list[CostSums]]]:
     """Return each job's latest version and the costs of all its versions."""
-    version_sums: dict[str, list[Sums]] = defaultdict(list)
-    latest: dict[str, Ran] = {}
+    version_sums: dict[str, list[CostSums]] = defaultdict(list)
+    latest: dict[str, JobVersionUsage] = {}
     for key in sorted(ledger.jobs):
         version_sums[key[0]].append(ledger.jobs[key])
         latest[key[0]] = ledger.ran[key]
     return {job_id: (latest[job_id], sums) for job_id, sums in version_sums.items()}
 
 
-def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
+def _split_cost_change(now: CostSums, before: CostSums) -> Iterator[CostChangeCause]:
     """Split a job's cost change into causes that add up to it exactly."""
     if not before.runs or not now.runs:
         description = (
-            f"ran {counted(now.runs, 'time')}, and not at all before"
+            f"ran {count_with_noun(now.runs, 'time')}, and not at all before"
             if now.runs
             else ("no longer ran")
         )
-        yield Cause("new" if now.runs else "gone", now.total - before.total, description)
+        yield CostChangeCause("new" if now.runs else "gone", now.total - before.total, description)
         return
     own_before = before.total - before.retries - before.waiting
     runs = own_before * (now.runs - before.runs) // before.runs
@@ -89,7 +93,7 @@ def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
     remainder = now.total - before.total - runs - longer - retries - waiting
     took, took_before = (sums.busy_ms / sums.runs for sums in (now, before))
     for kind, amount, description in (
-        ("runs", runs, f"ran {counted(now.runs, 'time')} instead of {before.runs:,}"),
+        ("runs", runs, f"ran {count_with_noun(now.runs, 'time')} instead of {before.runs:,}"),
         (
             "duration",
             longer,
@@ -99,7 +103,7 @@ def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
             "retries",
             retries,
             (
-                f"was retried {counted(now.attempts - now.runs, 'time')} instead of "
+                f"was retried {count_with_noun(now.attempts - now.runs, 'time')} instead of "
                 f"{before.attempts - before.runs:,}"
             ),
         ),
@@ -107,4 +111,4 @@ def _causes(now: Sums, before: Sums) -> Iterator[Cause]:
         ("price", remainder, "its size or price changed"),
     ):
         if amount:
-            yield Cause(kind, amount, description)
+            yield CostChangeCause(kind, amount, description)

@@ -49,14 +49,14 @@ def synthetic_history(end_us: Instant, days: int = facts.DAYS) -> list[FinishedR
 def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[FinishedRun]:
     day, minute = _fires(job)
     random = np.random.default_rng([facts.SEED, number])
-    median, lateness, failing = _planted(job, day, minute, first_day)
+    median, lateness, failing = _planted_parameters(job, day, minute, first_day)
     duration_s = median * np.exp(facts.SPREAD * random.standard_normal(len(day)))
     late_s = lateness + random.exponential(facts.LATENESS_S, len(day))
     failed = random.random(len(day)) < failing
     scheduled = ((first_day + day) * _MINUTES_A_DAY + minute) * MINUTE_US
     started = scheduled + np.asarray(late_s * 1e6, dtype=np.int64)
     completed = started + np.asarray(duration_s * 1e6, dtype=np.int64)
-    errors = _errors(job, failing)
+    errors = _error_messages(job, failing)
     return [
         FinishedRun(
             namespace=facts.NAMESPACE,
@@ -65,7 +65,7 @@ def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[Fi
             started_us=int(started[index]),
             completed_us=int(completed[index]),
             status=Status.FAILED if failed[index] else Status.SUCCESS,
-            status_code=_code(errors[index]) if failed[index] else 200,
+            status_code=_status_code(errors[index]) if failed[index] else 200,
             error=errors[index] if failed[index] else "",
         )
         for index in np.flatnonzero(day >= skipped)
@@ -75,21 +75,22 @@ def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[Fi
 def _fires(job: DemoJob) -> tuple[Ints, Ints]:
     """Return the day and the minute of the day of each of a demo job's fire times."""
     minutes, hours = (
-        _field(text, size) for text, size in zip(job.schedule.split(), (60, 24), strict=False)
+        _expand_cron_field(text, size)
+        for text, size in zip(job.schedule.split(), (60, 24), strict=False)
     )
     daily = np.array([hour * 60 + minute for hour in hours for minute in minutes], dtype=np.int64)
     day = np.repeat(np.arange(facts.DAYS, dtype=np.int64), len(daily))
     return day, np.tile(daily, facts.DAYS)
 
 
-def _field(text: str, size: int) -> list[int]:
+def _expand_cron_field(text: str, size: int) -> list[int]:
     """Expand one cron field into its values. Supports only the syntax that demo jobs use."""
     if text.startswith("*"):
         return list(range(0, size, int(text[2:] or 1)))
     return [int(part) for part in text.split(",")]
 
 
-def _planted(
+def _planted_parameters(
     job: DemoJob, day: Ints, minute: Ints, first_day: int
 ) -> tuple[Floats, Floats, Floats]:
     """Return the median duration, start delay and failure probability for each fire time."""
@@ -130,12 +131,12 @@ def _is_weekend(epoch_day: Ints) -> Bools:
     return np.asarray((epoch_day + _EPOCH_WEEKDAY) % 7 >= _SATURDAY, dtype=np.bool_)
 
 
-def _errors(job: DemoJob, failing: Floats) -> list[str]:
+def _error_messages(job: DemoJob, failing: Floats) -> list[str]:
     """Return the error message that a failure at each fire time would have."""
     planted = {facts.CAUSE: facts.CAUSE_ERROR, facts.DEPENDENT: facts.DEPENDENT_ERROR}.get(job)
     return [planted if planted and chance >= 1 else _GENERIC_ERROR for chance in failing]
 
 
-def _code(error: str) -> int:
+def _status_code(error: str) -> int:
     """Return the HTTP status code in an error message, or 0 if there is none."""
     return int(error[5:8]) if error.startswith("HTTP ") else 0

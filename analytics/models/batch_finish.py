@@ -24,9 +24,9 @@ from numpy.typing import NDArray
 from analytics.models.batch_fires import FIRES_MAX, HOUR_US
 from analytics.models.runs import Runs
 from engine.core.ids import Instant, JobId
-from engine.model.dependencies import in_order
+from engine.model.dependencies import sort_by_dependencies
 
-Over: TypeAlias = list[tuple[Instant, NDArray[np.float64]]]
+FinishTimes: TypeAlias = list[tuple[Instant, NDArray[np.float64]]]
 """For each fire time, when a job's runs up to then finish in each simulation (microseconds UTC)."""
 DRAWS: Final = 2_000
 RUNS_MIN: Final = 10
@@ -56,7 +56,7 @@ class BatchJob:
 
 
 @dataclass(frozen=True, slots=True)
-class Decider:
+class LastFinisher:
     """A job and the fraction of simulations in which it was the last of its batch to finish."""
 
     job_id: JobId
@@ -98,7 +98,7 @@ class BatchFinish:
     p50: Instant
     p90: Instant
     by_share: float | None
-    deciders: tuple[Decider, ...]
+    deciders: tuple[LastFinisher, ...]
     unknown: tuple[JobId, ...]
     jobs: int
     fires: int
@@ -110,15 +110,15 @@ def batch_finish(
 ) -> BatchFinish | None:
     """Forecast when a batch finishes, or return None if no due job has enough past runs."""
     due = [job for job in batch if job.fires or job.open_us is not None]
-    with_history = [job for job in due if _has_enough(job.runs)]
+    with_history = [job for job in due if _has_enough_runs(job.runs)]
     if not with_history:
         return None
     chance = np.random.default_rng(seed)
-    over: dict[JobId, Over] = {}
+    over: dict[JobId, FinishTimes] = {}
     by_id = {job.job_id: job for job in with_history}
     awaited = {name for job in with_history for name in job.after}
-    for name in in_order({job.job_id: job.after for job in with_history})[0]:
-        finish_times = _ends(by_id[name], chance, now_us, over)
+    for name in sort_by_dependencies({job.job_id: job.after for job in with_history})[0]:
+        finish_times = _simulate_finish_times(by_id[name], chance, now_us, over)
         over[name] = finish_times if name in awaited else finish_times[-1:]
     ends = np.stack([over[job.job_id][-1][1] for job in with_history])
     last = ends.max(axis=0)
@@ -130,22 +130,23 @@ def batch_finish(
         p90=int(np.quantile(last, 0.9)),
         by_share=None if by_us is None else float((last <= by_us).mean()),
         deciders=tuple(
-            Decider(with_history[index].job_id, float(counts[index] / DRAWS))
+            LastFinisher(with_history[index].job_id, float(counts[index] / DRAWS))
             for index in order
             if counts[index]
         ),
-        unknown=tuple(job.job_id for job in due if not _has_enough(job.runs)),
+        unknown=tuple(job.job_id for job in due if not _has_enough_runs(job.runs)),
         jobs=len(with_history),
         fires=sum(job.count for job in with_history),
         ends=tuple(
             sorted(
-                map(_end, with_history, ends), key=lambda job_end: (job_end.begins, job_end.job_id)
+                map(_summarize_job, with_history, ends),
+                key=lambda job_end: (job_end.begins, job_end.job_id),
             )
         ),
     )
 
 
-def _end(job: BatchJob, ends: NDArray[np.float64]) -> JobEnd:
+def _summarize_job(job: BatchJob, ends: NDArray[np.float64]) -> JobEnd:
     late_ms = float(np.nanmedian(np.maximum(0.0, job.runs.lateness_ms)))
     return JobEnd(
         job_id=job.job_id,
@@ -156,13 +157,13 @@ def _end(job: BatchJob, ends: NDArray[np.float64]) -> JobEnd:
     )
 
 
-def _has_enough(runs: Runs) -> bool:
+def _has_enough_runs(runs: Runs) -> bool:
     return int(np.isfinite(runs.duration_ms).sum()) >= RUNS_MIN
 
 
-def _ends(
-    job: BatchJob, chance: np.random.Generator, now_us: Instant, others: Mapping[JobId, Over]
-) -> Over:
+def _simulate_finish_times(
+    job: BatchJob, chance: np.random.Generator, now_us: Instant, others: Mapping[JobId, FinishTimes]
+) -> FinishTimes:
     """Simulate when a job's runs finish. `others` has the results of its dependencies."""
     free = np.full(DRAWS, -np.inf)
     if job.open_us is not None:
@@ -172,8 +173,8 @@ def _ends(
         free = begun_us + chance.choice(pool, DRAWS)
     over = [(0, free)]
     for fire in job.fires[-FIRES_MAX:]:
-        late_us, took_us = _drawn(job.runs, fire, chance)
-        awaited = [_over_by(others[name], fire) for name in job.after if name in others]
+        late_us, took_us = _sample_runs(job.runs, fire, chance)
+        awaited = [_finish_time_at(others[name], fire) for name in job.after if name in others]
         if awaited and len(awaited) == len(job.after):
             late_us[:] = 0  # past start delays were caused by waiting for these jobs
         end = np.maximum.reduce([fire + late_us, np.full(DRAWS, now_us), *awaited]) + took_us
@@ -183,12 +184,12 @@ def _ends(
     return over
 
 
-def _over_by(runs: Over, fire: Instant) -> NDArray[np.float64]:
+def _finish_time_at(runs: FinishTimes, fire: Instant) -> NDArray[np.float64]:
     """Return the simulated finish times of a job's latest run at or before a fire time."""
     return runs[max(0, bisect_right(runs, fire, key=itemgetter(0)) - 1)][1]
 
 
-def _drawn(
+def _sample_runs(
     runs: Runs, fire: Instant, chance: np.random.Generator
 ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Sample (start delay, duration) pairs from a job's earlier runs, in microseconds."""

@@ -30,7 +30,7 @@ def runs_all_day(fires: Schedule, since_us: Instant) -> bool:
     )
 
 
-def some_fires(schedule: Schedule, since_us: Instant, until_us: Instant) -> list[Instant]:
+def batch_fire_times(schedule: Schedule, since_us: Instant, until_us: Instant) -> list[Instant]:
     """Return the first fire time in (since, until] and the last ones that a forecast needs."""
     length = LAST_FIRES_US
     while True:

@@ -19,7 +19,7 @@ from analytics.models.runs import Runs
 from engine.core.ids import Instant
 from engine.core.registry import Registry
 
-RUNS: Final = 500
+DEFAULT_LOOKBACK_RUNS: Final = 500
 """Number of recent runs from which most detectors learn what is normal."""
 
 
@@ -33,7 +33,7 @@ class Signal(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Lasting:
+class SustainedAnomaly:
     """A persistent anomaly whose start and end are tracked by the detector itself.
 
     Attributes:
@@ -68,7 +68,7 @@ class Judgement:
     low: NDArray[np.float64]
     high: NDArray[np.float64]
     score: NDArray[np.float64]
-    lasting: tuple[Lasting, ...] | None = None
+    lasting: tuple[SustainedAnomaly, ...] | None = None
 
     @property
     def flagged(self) -> NDArray[np.bool_]:
@@ -96,7 +96,7 @@ class Judgement:
     def _with(
         self,
         change: Callable[[NDArray[np.float64]], NDArray[np.float64]],
-        lasting: tuple[Lasting, ...] | None,
+        lasting: tuple[SustainedAnomaly, ...] | None,
     ) -> Judgement:
         return Judgement(
             unit=self.unit,
@@ -146,9 +146,11 @@ def judge(name: str, runs: Runs) -> Judgement:
     return detector().judge(runs.only(successful)).spread(successful, len(runs))
 
 
-def runs_of(name: str) -> int:
+def lookback_runs(name: str) -> int:
     """Return how many recent runs the named detector examines."""
-    return int(getattr(detectors.get(name), "runs", RUNS))  # third-party detectors may not set it
+    return int(
+        getattr(detectors.get(name), "runs", DEFAULT_LOOKBACK_RUNS)
+    )  # third-party detectors may not set it
 
 
 def banded(
@@ -172,7 +174,7 @@ def banded(
     )
 
 
-def in_log(judgement: Judgement, value: NDArray[np.float64]) -> Judgement:
+def from_log_scale(judgement: Judgement, value: NDArray[np.float64]) -> Judgement:
     """Convert a detector result computed on log(1 + value) back to the value's own unit."""
     return Judgement(
         unit=judgement.unit,

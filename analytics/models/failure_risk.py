@@ -16,7 +16,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.risk_features import COLUMNS, in_words
+from analytics.models.risk_features import COLUMNS, describe_feature
 
 Floats = NDArray[np.float64]
 Bools = NDArray[np.bool_]
@@ -30,11 +30,11 @@ FOLDS: Final = 5
 FIRST_SHARE: Final = 0.4
 CALIBRATION_SHARE: Final = 0.25
 CALIBRATION_EVENTS_MIN: Final = 5
-STRENGTH: Final = 1.0
+INVERSE_REGULARIZATION: Final = 1.0
 """Inverse regularization strength (scikit-learn's C)."""
 SKILL_MIN: Final = 0.03
 """Minimum relative improvement of the Brier score over that of the base rate."""
-CERTAINTY: Final = 1.0
+MIN_STANDARD_ERRORS: Final = 1.0
 """The improvement must also exceed this many standard errors. Chance rarely passes both tests."""
 BLOCKS: Final = 20
 """Number of blocks used for the standard error, because consecutive runs are correlated."""
@@ -71,10 +71,10 @@ class Weights:
     def to_numbers(self) -> dict[str, list[float]]:
         """Serialize the weights for storage in a model card."""
         return {
-            "intercept": [_short(self.intercept)],
-            "weights": [_short(weight) for weight in self.weights],
-            "centre": [_short(value) for value in self.centre],
-            "calibration": [_short(self.slope), _short(self.shift)],
+            "intercept": [_round_significant(self.intercept)],
+            "weights": [_round_significant(weight) for weight in self.weights],
+            "centre": [_round_significant(value) for value in self.centre],
+            "calibration": [_round_significant(self.slope), _round_significant(self.shift)],
         }
 
     @classmethod
@@ -91,7 +91,7 @@ class Weights:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Tested:
+class ValidatedModel:
     """A fitted risk model and the results of validating it on held-out runs.
 
     Attributes:
@@ -116,7 +116,7 @@ class Tested:
     counts: tuple[int, ...]
 
 
-def model_of(table: Floats, happened: Bools) -> Tested | None:
+def train_and_validate(table: Floats, happened: Bools) -> ValidatedModel | None:
     """Fit a risk model and validate it forward in time. None if there is too little data.
 
     Args:
@@ -125,7 +125,7 @@ def model_of(table: Floats, happened: Bools) -> Tested | None:
     """
     table, happened = table[-RUNS_MAX:], happened[-RUNS_MAX:]
     size = len(happened)
-    if size < RUNS_MIN or _events(happened) < EVENTS_MIN:
+    if size < RUNS_MIN or _minority_count(happened) < EVENTS_MIN:
         return None
     edges = np.linspace(FIRST_SHARE, 1.0, FOLDS + 1) * size
     predictions, base, outcomes = [], [], []
@@ -146,12 +146,12 @@ def model_of(table: Floats, happened: Bools) -> Tested | None:
     final = fit(table, happened)
     assert final is not None  # both outcomes occur often enough
     bins = _reliability(predicted, truth)
-    return Tested(
+    return ValidatedModel(
         weights=final,
         brier=float(((predicted - truth) ** 2).mean()),
         base_brier=float(((floor - truth) ** 2).mean()),
         base_rate=float(happened.mean()),
-        beats_base=_is_certain(gain, floor - truth),
+        beats_base=_is_significant_gain(gain, floor - truth),
         runs=len(truth),
         predicted=tuple(bucket[0] for bucket in bins),
         observed=tuple(bucket[1] for bucket in bins),
@@ -170,9 +170,11 @@ def fit(table: Floats, happened: Bools) -> Weights | None:
     slope, shift = 1.0, 0.0
     cut = int(len(happened) * (1 - CALIBRATION_SHARE))
     later = happened[cut:]
-    if _events(later) >= CALIBRATION_EVENTS_MIN and _events(happened[:cut]) > 0:
-        slope, shift = _platt(_fitted(table[:cut], happened[:cut]).logits(table[cut:]), later)
-    model = _fitted(table, happened)
+    if _minority_count(later) >= CALIBRATION_EVENTS_MIN and _minority_count(happened[:cut]) > 0:
+        slope, shift = _platt(
+            _fit_uncalibrated(table[:cut], happened[:cut]).logits(table[cut:]), later
+        )
+    model = _fit_uncalibrated(table, happened)
     return Weights(
         intercept=model.intercept,
         weights=model.weights,
@@ -182,15 +184,15 @@ def fit(table: Floats, happened: Bools) -> Weights | None:
     )
 
 
-def _events(happened: Bools) -> int:
+def _minority_count(happened: Bools) -> int:
     return int(min(happened.sum(), len(happened) - happened.sum()))
 
 
-def _fitted(table: Floats, happened: Bools) -> Weights:
+def _fit_uncalibrated(table: Floats, happened: Bools) -> Weights:
     centre = table.mean(axis=0)
     from sklearn.linear_model import LogisticRegression  # slow import, only needed for training
 
-    model = LogisticRegression(C=STRENGTH, max_iter=300)
+    model = LogisticRegression(C=INVERSE_REGULARIZATION, max_iter=300)
     with warnings.catch_warnings():
         # Ignore convergence warnings: the weights are validated like any others.
         warnings.simplefilter("ignore")
@@ -215,7 +217,7 @@ def _platt(logits: Floats, happened: Bools) -> tuple[float, float]:
     return (slope, float(model.intercept_[0])) if slope > 0 else (1.0, 0.0)
 
 
-def _is_certain(gain: Floats, missed: Floats) -> bool:
+def _is_significant_gain(gain: Floats, missed: Floats) -> bool:
     """Return whether a model beats the base rate both materially and significantly.
 
     Significance is measured over blocks of consecutive runs.
@@ -227,15 +229,15 @@ def _is_certain(gain: Floats, missed: Floats) -> bool:
     means = np.array([part.mean() for part in np.array_split(gain, BLOCKS)])
     error = means.std(ddof=1) / math.sqrt(len(means))
     skill = gain.mean() / (missed**2).mean()
-    return bool(skill >= SKILL_MIN and means.mean() > CERTAINTY * error)
+    return bool(skill >= SKILL_MIN and means.mean() > MIN_STANDARD_ERRORS * error)
 
 
 def _reliability(predicted: Floats, outcomes: Bools) -> list[tuple[float, float, int]]:
     bin_indexes = np.clip(np.digitize(predicted, BINS) - 1, 0, len(BINS) - 2)
     return [
         (
-            _short(float(predicted[bin_indexes == index].mean())),
-            _short(float(outcomes[bin_indexes == index].mean())),
+            _round_significant(float(predicted[bin_indexes == index].mean())),
+            _round_significant(float(outcomes[bin_indexes == index].mean())),
             int((bin_indexes == index).sum()),
         )
         for index in range(len(BINS) - 1)
@@ -244,14 +246,14 @@ def _reliability(predicted: Floats, outcomes: Bools) -> list[tuple[float, float,
 
 
 @dataclass(frozen=True, slots=True)
-class Reason:
+class RiskFactor:
     """A factor behind a predicted probability: its description and its effect on the log-odds."""
 
     text: str
     weight: float
 
 
-def reasons(weights: Weights, row: Floats, fire_hour: int) -> list[Reason]:
+def risk_factors(weights: Weights, row: Floats, fire_hour: int) -> list[RiskFactor]:
     """Return the factors that most raise or lower a run's risk, strongest first.
 
     Effects are relative to an average run of the job.
@@ -262,20 +264,24 @@ def reasons(weights: Weights, row: Floats, fire_hour: int) -> list[Reason]:
         fire_hour: the hour of the week of the run's fire time, in the job's time zone.
     """
     parts = weights.slope * np.array(weights.weights) * (row - np.array(weights.centre))
-    factors: list[Reason] = []
+    factors: list[RiskFactor] = []
     for index in np.argsort(-np.abs(parts)):
         name, value = COLUMNS[index], float(row[index])
         if abs(parts[index]) < REASON_MIN or len(factors) == REASONS_MAX:
             break
-        factors.append(Reason(in_words(name, value, fire_hour), _short(float(parts[index]))))
+        factors.append(
+            RiskFactor(
+                describe_feature(name, value, fire_hour), _round_significant(float(parts[index]))
+            )
+        )
     return factors
 
 
-def _short(value: float) -> float:
+def _round_significant(value: float) -> float:
     return float(f"{value:.5g}")
 
 
-def numbers_of(tested: Tested) -> dict[str, list[float]]:
+def numbers_of(tested: ValidatedModel) -> dict[str, list[float]]:
     """Return a model's weights and calibration data, for storage in its model card."""
     return tested.weights.to_numbers() | {
         "reliability_predicted": list(tested.predicted),

@@ -48,7 +48,7 @@ class Outcome(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Habits:
+class TimeEffects:
     """How often an outcome occurs per hour of the day and per weekday, as relative log-odds."""
 
     hours: Floats
@@ -56,7 +56,7 @@ class Habits:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Known:
+class RiskFeatures:
     """The features and outcome of each run, and the time effects after the last run.
 
     Attributes:
@@ -68,29 +68,31 @@ class Known:
 
     table: Floats
     happened: NDArray[np.bool_]
-    habits: Habits
+    habits: TimeEffects
 
 
-def known_of(runs: Runs, outcome: Outcome) -> Known:
+def features_of_runs(runs: Runs, outcome: Outcome) -> RiskFeatures:
     """Return the features known before each run, together with the run's outcome."""
     streaks = _streaks(runs)
     happened = runs.failed if outcome is Outcome.FAILS else streaks.slow
     hour = hours_of_week(runs.at_us, runs.timezone)
     table = np.zeros((len(runs), len(COLUMNS)))
-    table[:, 0], hours = _habit(hour % 24, happened, 24)
-    table[:, 1], weekdays = _habit(hour // 24, happened, 7)
+    table[:, 0], hours = _time_effect(hour % 24, happened, 24)
+    table[:, 1], weekdays = _time_effect(hour // 24, happened, 7)
     table[1:, 2:] = streaks.table[:-1]
-    return Known(table=table, happened=happened, habits=Habits(hours=hours, weekdays=weekdays))
+    return RiskFeatures(
+        table=table, happened=happened, habits=TimeEffects(hours=hours, weekdays=weekdays)
+    )
 
 
-def known_of_next(runs: Runs, habits: Habits, fire_us: Instant) -> Floats:
+def features_of_next_run(runs: Runs, habits: TimeEffects, fire_us: Instant) -> Floats:
     """Return the features of the next run, at `fire_us`. `runs` must not be empty."""
     hour = int(hours_of_week(np.array([fire_us]), runs.timezone)[0])
     first = [habits.hours[hour % 24], habits.weekdays[hour // 24]]
     return np.array([*first, *_streaks(runs).table[-1]], dtype=np.float64)
 
 
-def _habit(
+def _time_effect(
     slot: NDArray[np.int64], happened: NDArray[np.bool_], slots: int
 ) -> tuple[Floats, Floats]:
     """Return the log-odds of each run's time slot relative to all earlier runs.
@@ -140,9 +142,9 @@ def _streaks(runs: Runs) -> _Streaks:
     columns = (
         runs.failed.astype(float),
         _in_a_row(runs.failed),
-        _recent(runs.failed),
+        _recent_rate(runs.failed),
         slow.astype(float),
-        _recent(slow),
+        _recent_rate(slow),
         np.nan_to_num(np.log(np.maximum(ratio, 1e-3))),
         np.log(np.maximum(runs.attempts, 1).astype(float)),
         is_new,
@@ -157,7 +159,7 @@ def _in_a_row(flags: NDArray[np.bool_]) -> Floats:
     return np.minimum(indexes - last_clear, IN_A_ROW_MAX).astype(float)
 
 
-def _recent(flags: NDArray[np.bool_]) -> Floats:
+def _recent_rate(flags: NDArray[np.bool_]) -> Floats:
     """Return the fraction of true flags among the last 20, or fewer, at each index."""
     sums = np.cumsum(flags.astype(float))
     before = np.concatenate((np.zeros(min(RECENT, len(sums))), sums[:-RECENT]))
@@ -165,7 +167,7 @@ def _recent(flags: NDArray[np.bool_]) -> Floats:
     return np.asarray((sums - before) / counted, dtype=np.float64)
 
 
-def in_words(column: str, value: float, fire_hour: int) -> str:
+def describe_feature(column: str, value: float, fire_hour: int) -> str:
     """Describe a feature's value for a run in words.
 
     Args:
@@ -173,7 +175,7 @@ def in_words(column: str, value: float, fire_hour: int) -> str:
         value: the feature's value for the run.
         fire_hour: the hour of the week of the run's fire time, in the job's time zone.
 
-    >>> in_words("hour", 1.2, 14), in_words("failures_in_a_row", 3.0, 0)
+    >>> describe_feature("hour", 1.2, 14), describe_feature("failures_in_a_row", 3.0, 0)
     ('it happens more often from 14:00 to 15:00', '3 failures in a row before this run')
     """
     hour = f"{fire_hour % 24:02}:00 to {(fire_hour + 1) % 24:02}:00"
@@ -182,7 +184,7 @@ def in_words(column: str, value: float, fire_hour: int) -> str:
         "hour": f"it happens {often} often from {hour}",
         "weekday": f"it happens {often} often on {_DAYS[fire_hour // 24]}s",
         "last_failed": "the previous run failed" if value else "the previous run succeeded",
-        "failures_in_a_row": _counted(value),
+        "failures_in_a_row": _describe_failure_streak(value),
         "recent_failures": f"{value:.0%} of the last {RECENT} runs failed",
         "last_slow": "the previous run was slow or late"
         if value
@@ -197,7 +199,7 @@ def in_words(column: str, value: float, fire_hour: int) -> str:
     return descriptions[column]
 
 
-def _counted(value: float) -> str:
+def _describe_failure_streak(value: float) -> str:
     count = round(value)
     suffix = " or more" if count == IN_A_ROW_MAX else ""
     return (

@@ -59,7 +59,7 @@ class Runs:
         """Build the arrays from the result of the history's `job_runs` query."""
 
         def column(name: str, kind: type) -> NDArray[Any]:
-            parts = [_numbers(part) for part in table.column(name).cast(pa.float64()).chunks]
+            parts = [_to_float_array(part) for part in table.column(name).cast(pa.float64()).chunks]
             return np.concatenate(parts or [np.empty(0)]).astype(kind)
 
         return cls(
@@ -91,7 +91,7 @@ class Runs:
         )
 
 
-def _numbers(values: pa.Array) -> NDArray[np.float64]:
+def _to_float_array(values: pa.Array) -> NDArray[np.float64]:
     """Convert an Arrow array to floats, with NaN for null.
 
     This avoids `to_numpy`, which imports pandas and would cost a node half a second.

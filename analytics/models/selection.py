@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import RUNS, Signal, detectors, judge
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Signal, detectors, judge
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 
 RUNS_MIN = 60
-PLANTED = 12
+INJECTED_ANOMALIES = 12
 FACTORS = (2.0, 3.0, 5.0)
 ALARM_COST = 20.0
 """Penalty for false alarms: a rate of 1% costs as much as missing 20% of injected anomalies."""
@@ -32,7 +32,7 @@ REGULAR_RATE = 0.5
 
 DEFAULT = "duration_outlier"
 CANDIDATES = ("duration_outlier", "duration_seasonal")
-LASTING = ("lasting_change", "failing_hour")
+SUSTAINED_DETECTORS = ("lasting_change", "failing_hour")
 """Detectors of persistent anomalies, used regardless of which single-run detector is selected."""
 
 BASELINE = "duration_spike"
@@ -61,19 +61,19 @@ class BackTest:
 
 def back_test(runs: Runs, seed: int) -> list[BackTest]:
     """Backtest the duration detectors on a job's runs, best first. Empty below 60 runs."""
-    runs = runs.only(slice(-RUNS, None))
+    runs = runs.only(slice(-DEFAULT_LOOKBACK_RUNS, None))
     if len(runs) < RUNS_MIN:
         return []
     chance = np.random.default_rng(seed)
     later = np.arange(len(runs) // 2, len(runs))
     later = later[runs.succeeded[later]]
-    if len(later) < PLANTED:
+    if len(later) < INJECTED_ANOMALIES:
         return []
-    injected = np.sort(chance.choice(later, PLANTED, replace=False))
+    injected = np.sort(chance.choice(later, INJECTED_ANOMALIES, replace=False))
     spoiled = runs.duration_ms.copy()
-    spoiled[injected] *= chance.choice(FACTORS, PLANTED)
+    spoiled[injected] *= chance.choice(FACTORS, INJECTED_ANOMALIES)
     faulty = replace(runs, duration_ms=spoiled)
-    tests = [_test(name, runs, faulty, injected) for name in (*CANDIDATES, BASELINE)]
+    tests = [_backtest_detector(name, runs, faulty, injected) for name in (*CANDIDATES, BASELINE)]
     return sorted(tests, key=lambda test: test.score, reverse=True)
 
 
@@ -93,10 +93,10 @@ def detectors_for(runs: Runs, seed: int) -> list[str]:
         for name in detectors.names()
         if detectors.get(name).signal != Signal.DURATION or detectors.is_added(name)
     ]
-    return list(dict.fromkeys([best_detector(runs, seed), *LASTING, *others]))
+    return list(dict.fromkeys([best_detector(runs, seed), *SUSTAINED_DETECTORS, *others]))
 
 
-def _test(name: str, runs: Runs, spoiled: Runs, injected: np.ndarray) -> BackTest:
+def _backtest_detector(name: str, runs: Runs, spoiled: Runs, injected: np.ndarray) -> BackTest:
     half = len(runs) // 2
     flagged = judge(name, runs).flagged
     flagged[:half] = False

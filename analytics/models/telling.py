@@ -9,10 +9,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from analytics.models.failure_risk import ALGORITHM, Reason, Weights, reasons
+from analytics.models.failure_risk import ALGORITHM, RiskFactor, Weights, risk_factors
 from analytics.models.forecast.duration import DAY_US, step_of
 from analytics.models.forecast.load import HOUR_US
-from analytics.models.risk_features import Habits, known_of_next
+from analytics.models.risk_features import TimeEffects, features_of_next_run
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from engine.core.ids import Instant
@@ -20,7 +20,7 @@ from engine.model.model_card import ModelCard, Verdict
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Expected:
+class PointForecast:
     """A forecast value with its 90% interval, for an instant in microseconds UTC."""
 
     at_us: Instant
@@ -35,32 +35,32 @@ class Risk:
 
     probability: float
     base_rate: float
-    reasons: tuple[Reason, ...]
+    reasons: tuple[RiskFactor, ...]
 
 
-def load_ahead(card: ModelCard, since_us: Instant, until_us: Instant) -> list[Expected]:
+def forecast_load(card: ModelCard, since_us: Instant, until_us: Instant) -> list[PointForecast]:
     """Return a load model's forecasts for the hours that begin in [since, until)."""
     first = card.until_us // HOUR_US
     return [
-        _expected(card, step, (first + step) * HOUR_US)
+        _point_forecast(card, step, (first + step) * HOUR_US)
         for step in range(len(card.numbers.get("mean", ())))
         if since_us <= (first + step) * HOUR_US < until_us
     ]
 
 
-def duration_at(card: ModelCard, fire_us: Instant) -> Expected | None:
+def duration_at(card: ModelCard, fire_us: Instant) -> PointForecast | None:
     """Return a run's forecast duration in milliseconds, or None if the model has none for it."""
-    if not card.is_told:
+    if not card.has_visible_predictions:
         return None
     minutes = np.array(card.numbers["slots"], dtype=np.int64)
     step = step_of(minutes, card.until_us // DAY_US, fire_us)
     if not 0 <= step < len(card.numbers["mean"]):
         return None
-    return _expected(card, step, fire_us)
+    return _point_forecast(card, step, fire_us)
 
 
-def _expected(card: ModelCard, step: int, at_us: Instant) -> Expected:
-    return Expected(
+def _point_forecast(card: ModelCard, step: int, at_us: Instant) -> PointForecast:
+    return PointForecast(
         at_us=at_us,
         mean=card.numbers["mean"][step],
         low=card.numbers["low"][step],
@@ -79,13 +79,13 @@ def risk_of_next(card: ModelCard, runs: Runs, fire_us: Instant) -> Risk | None:
     if card.verdict is not Verdict.SHOWN or card.algorithm != ALGORITHM or not len(runs):
         return None
     weights = Weights.of_numbers(card.numbers)
-    habits = Habits(
+    habits = TimeEffects(
         hours=np.array(card.numbers["hours"]), weekdays=np.array(card.numbers["weekdays"])
     )
-    row = known_of_next(runs, habits, fire_us)
+    row = features_of_next_run(runs, habits, fire_us)
     hour = int(hours_of_week(np.array([fire_us]), runs.timezone)[0])
     return Risk(
         probability=float(weights.probabilities(row[None])[0]),
         base_rate=card.metrics["base_rate"],
-        reasons=tuple(reasons(weights, row, hour)),
+        reasons=tuple(risk_factors(weights, row, hour)),
     )

@@ -12,12 +12,18 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.failure_risk import ALGORITHM, EVENTS_MIN, model_of, numbers_of
+from analytics.models.failure_risk import ALGORITHM, EVENTS_MIN, numbers_of, train_and_validate
 from analytics.models.failure_risk import RUNS_MIN as RISK_RUNS_MIN
 from analytics.models.forecast.back_test import POINTS_MIN, Forecast
-from analytics.models.forecast.duration import DAY_US, DAYS_MIN, Slots, duration_forecast, slots_of
-from analytics.models.forecast.load import DAY, HOURS_MIN, WEEK, Hours, load_forecast
-from analytics.models.risk_features import Outcome, known_of
+from analytics.models.forecast.duration import (
+    DAY_US,
+    DAYS_MIN,
+    DurationGrid,
+    duration_forecast,
+    duration_grid,
+)
+from analytics.models.forecast.load import DAY, HOURS_MIN, WEEK, HourlySeries, load_forecast
+from analytics.models.risk_features import Outcome, features_of_runs
 from analytics.models.runs import Runs
 from engine.core.ids import Instant, JobId, model_id
 from engine.model.model_card import ModelCard, ModelKind, Verdict
@@ -28,20 +34,22 @@ POINTS_MAX: Final = 336
 DAYS_AHEAD: Final = 14
 STALE_US: Final = 7 * DAY_US
 """No forecast is made if nothing has run for this long."""
-NAMES: Final = {
+BASELINE_NAMES: Final = {
     "seasonal_naive": "a repeat of the previous season",
     "median": "the median of the last 200 values",
     "slot_mean": "the mean for each hour",
 }
 
 
-def cluster_cards(runs: Hours, busy: Hours, now_us: Instant) -> Iterator[ModelCard]:
+def cluster_cards(runs: HourlySeries, busy: HourlySeries, now_us: Instant) -> Iterator[ModelCard]:
     """Train the cluster's hourly load models, one for run counts and one for busy seconds."""
     yield _load_card(ModelKind.LOAD_RUNS, "", runs, now_us)
     yield _load_card(ModelKind.LOAD_BUSY, "", busy, now_us)
 
 
-def job_cards(job_id: JobId, busy: Hours, runs: Runs, now_us: Instant) -> Iterator[ModelCard]:
+def job_cards(
+    job_id: JobId, busy: HourlySeries, runs: Runs, now_us: Instant
+) -> Iterator[ModelCard]:
     """Train one job's models: load, duration, failure risk and slow-run risk."""
     yield _load_card(ModelKind.LOAD_BUSY, job_id, busy, now_us)
     yield _duration_card(job_id, runs, now_us)
@@ -49,7 +57,7 @@ def job_cards(job_id: JobId, busy: Hours, runs: Runs, now_us: Instant) -> Iterat
         yield _risk_card(kind, outcome, job_id, runs, now_us)
 
 
-def _load_card(kind: ModelKind, job_id: JobId, hours: Hours, now_us: Instant) -> ModelCard:
+def _load_card(kind: ModelKind, job_id: JobId, hours: HourlySeries, now_us: Instant) -> ModelCard:
     size = len(hours.values)
     since_us, until_us = (hours.since_us, hours.until_us) if size else (0, 0)
     steps = STEPS_JOB if job_id else STEPS_CLUSTER
@@ -69,14 +77,14 @@ def _load_card(kind: ModelKind, job_id: JobId, hours: Hours, now_us: Instant) ->
         rows=size,
         algorithm=prediction.method if prediction else "",
         verdict=_verdict(prediction),
-        why=_why(prediction) if prediction else reason,
+        why=_explain_forecast(prediction) if prediction else reason,
         metrics=_metrics(prediction) if prediction else {},
-        numbers=_path(prediction) if prediction else {},
+        numbers=_forecast_numbers(prediction) if prediction else {},
     )
 
 
 def _duration_card(job_id: JobId, runs: Runs, now_us: Instant) -> ModelCard:
-    slots = slots_of(runs)
+    slots = duration_grid(runs)
     prediction = None
     reason = (
         f"not enough data: {DAYS_MIN} days and {POINTS_MIN} runs at recurring times of "
@@ -97,23 +105,23 @@ def _duration_card(job_id: JobId, runs: Runs, now_us: Instant) -> ModelCard:
         rows=int(np.isfinite(slots.values).sum()) if slots else len(runs),
         algorithm=prediction.method if prediction else "",
         verdict=_verdict(prediction),
-        why=_why(prediction) if prediction else reason,
+        why=_explain_forecast(prediction) if prediction else reason,
         metrics=_metrics(prediction) if prediction else {},
-        numbers=_path(prediction) | {"slots": _numbers(slots.minutes)}
+        numbers=_forecast_numbers(prediction) | {"slots": _json_numbers(slots.minutes)}
         if prediction and slots
         else {},
     )
 
 
-def _first_day_ahead(slots: Slots) -> int:
+def _first_day_ahead(slots: DurationGrid) -> int:
     return slots.first_day + slots.days
 
 
 def _risk_card(
     kind: ModelKind, outcome: Outcome, job_id: JobId, runs: Runs, now_us: Instant
 ) -> ModelCard:
-    features = known_of(runs, outcome)
-    tested = model_of(features.table, features.happened)
+    features = features_of_runs(runs, outcome)
+    tested = train_and_validate(features.table, features.happened)
     events = int(features.happened.sum())
     outcome_text = "failed" if outcome is Outcome.FAILS else "were slow or late"
     verdict, metrics, numbers = Verdict.NOT_ENOUGH_DATA, dict[str, float](), {}
@@ -137,8 +145,8 @@ def _risk_card(
             "tested": float(tested.runs),
         }
         habits = {
-            "hours": _numbers(features.habits.hours),
-            "weekdays": _numbers(features.habits.weekdays),
+            "hours": _json_numbers(features.habits.hours),
+            "weekdays": _json_numbers(features.habits.weekdays),
         }
         numbers = numbers_of(tested) | habits
     return ModelCard(
@@ -163,10 +171,10 @@ def _verdict(prediction: Forecast | None) -> Verdict:
     return Verdict.SHOWN if prediction.beats_naive else Verdict.BASELINE
 
 
-def _why(prediction: Forecast) -> str:
+def _explain_forecast(prediction: Forecast) -> str:
     if prediction.naive_mase == 0.0:
         return "the history repeats exactly, so the forecast repeats the previous season"
-    floor = NAMES[prediction.floor]
+    floor = BASELINE_NAMES[prediction.floor]
     scores = f"MASE {prediction.mase:.2f} against {prediction.naive_mase:.2f}"
     if prediction.beats_naive:
         return f"the weighted mean of all methods beats the best baseline, {floor}: {scores}"
@@ -186,14 +194,14 @@ def _metrics(prediction: Forecast) -> dict[str, float]:
     }
 
 
-def _path(prediction: Forecast) -> dict[str, list[float]]:
+def _forecast_numbers(prediction: Forecast) -> dict[str, list[float]]:
     return {
-        "mean": _numbers(prediction.mean),
-        "low": _numbers(prediction.low),
-        "high": _numbers(prediction.high),
+        "mean": _json_numbers(prediction.mean),
+        "low": _json_numbers(prediction.low),
+        "high": _json_numbers(prediction.high),
     }
 
 
-def _numbers(values: NDArray[np.float64] | NDArray[np.int64]) -> list[float]:
+def _json_numbers(values: NDArray[np.float64] | NDArray[np.int64]) -> list[float]:
     """Round values to four significant digits for JSON, replacing NaN and infinity with 0."""
     return [float(f"{value:.4g}") if np.isfinite(value) else 0.0 for value in values]

@@ -12,10 +12,10 @@ from engine.core.ids import Instant
 _SPANS: Final = ((86_400.0, "d"), (3_600.0, "h"), (60.0, "min"), (1.0, "s"))
 
 
-def in_words(value: float, unit: str) -> str:
+def format_with_unit(value: float, unit: str) -> str:
     """Format a value with its unit, scaling durations to a readable one.
 
-    >>> in_words(1532.0, "ms"), in_words(7260.0, "s"), in_words(0.35, "share")
+    >>> format_with_unit(1532.0, "ms"), format_with_unit(7260.0, "s"), format_with_unit(0.35, "share")
     ('1.5 s', '2.0 h', '35 %')
     """
     if math.isnan(value):
@@ -27,24 +27,24 @@ def in_words(value: float, unit: str) -> str:
     if unit not in ("ms", "s"):
         return f"{value:.2f} {unit}"
     seconds = value / 1000 if unit == "ms" else value
-    size, name = _span_of(seconds)
+    size, name = _duration_unit(seconds)
     return f"{seconds / size:.{0 if name == 'ms' else 1}f} {name}"
 
 
-def from_to(before_ms: float, after_ms: float) -> str:
+def format_duration_change(before_ms: float, after_ms: float) -> str:
     """Format two durations as "A to B", in the unit of the longer one.
 
-    >>> from_to(120_000, 192_000), from_to(80, 1_500), from_to(80, 150)
+    >>> format_duration_change(120_000, 192_000), format_duration_change(80, 1_500), format_duration_change(80, 150)
     ('2.0 to 3.2 min', '0.1 to 1.5 s', '80 to 150 ms')
     """
-    size, name = _span_of(max(before_ms, after_ms) / 1000)
+    size, name = _duration_unit(max(before_ms, after_ms) / 1000)
     before, after = (
         f"{value / 1000 / size:.{0 if name == 'ms' else 1}f}" for value in (before_ms, after_ms)
     )
     return f"{before} to {after} {name}"
 
 
-def _span_of(seconds: float) -> tuple[float, str]:
+def _duration_unit(seconds: float) -> tuple[float, str]:
     """Return the most readable unit for a duration, as (size in seconds, name)."""
     for size, name in _SPANS:
         if abs(seconds) >= size * (1 if name == "s" else 2):
@@ -52,10 +52,10 @@ def _span_of(seconds: float) -> tuple[float, str]:
     return 0.001, "ms"
 
 
-def day_of(at_us: Instant, timezone: str, seen_us: Instant) -> str:
+def format_local_day(at_us: Instant, timezone: str, seen_us: Instant) -> str:
     """Format a date in a time zone, adding the year if it differs from that of `seen_us`.
 
-    >>> day_of(0, "UTC", 86_400_000_000), day_of(0, "UTC", 365 * 86_400_000_000)
+    >>> format_local_day(0, "UTC", 86_400_000_000), format_local_day(0, "UTC", 365 * 86_400_000_000)
     ('1 January', '1 January 1970')
     """
     zone = ZoneInfo(timezone)

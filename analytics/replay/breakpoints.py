@@ -14,7 +14,7 @@ from itertools import islice
 from typing import Final, Literal
 
 from analytics.replay.expression import Expression, ExpressionError, parse
-from analytics.replay.recording import KINDS, Recording, tells_error
+from analytics.replay.recording import KINDS, Recording, is_error_step
 from analytics.replay.state import EMPTY, evolve
 from analytics.replay.view import View, views
 from engine.core.errors import InvalidDocument, Problem
@@ -45,7 +45,7 @@ class Breakpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Hit:
+class BreakpointHit:
     """A breakpoint that was hit. `fault` is set if its condition could not be evaluated.
 
     A condition that raises an error stops the replay. Otherwise it would look like a condition that
@@ -84,16 +84,18 @@ def parse_breakpoint(text: str, field: str = "breakpoint") -> Breakpoint:
         raise InvalidDocument([error.problem(field)]) from None
 
 
-def hits(view: View, breakpoints: Iterable[Breakpoint]) -> tuple[Hit, ...]:
+def hits(view: View, breakpoints: Iterable[Breakpoint]) -> tuple[BreakpointHit, ...]:
     """Return the breakpoints that are hit at a step. None is hit before the first step."""
-    return tuple(hit for point in breakpoints if view.step and (hit := _hit(point, view)))
+    return tuple(
+        hit for point in breakpoints if view.step and (hit := _check_breakpoint(point, view))
+    )
 
 
 def next_stop(
     recording: Recording, breakpoints: Sequence[Breakpoint], cursor: int, last: int
 ) -> int:
     """Return the next position after `cursor` where a breakpoint is hit, or else `last`."""
-    indexed_stops = [_next_known(recording, point, cursor) for point in breakpoints]
+    indexed_stops = [_next_indexed_stop(recording, point, cursor) for point in breakpoints]
     limit = min([max(cursor, last), *(number for number in indexed_stops if number is not None)])
     conditions = [point for point in breakpoints if point.condition is not None]
     if not conditions:
@@ -104,7 +106,7 @@ def next_stop(
         if adds_up:
             state = evolve(state, step)
         view = View(recording, step, state)
-        if any(_hit(point, view) for point in conditions):
+        if any(_check_breakpoint(point, view) for point in conditions):
             return step.number
     return limit
 
@@ -119,10 +121,10 @@ def stops(recording: Recording, point: Breakpoint) -> Sequence[int]:
     step_views: Iterable[View] = (View(recording, step, EMPTY) for step in recording.steps)
     if point.condition.adds_up:
         step_views = islice(views(recording), 1, None)
-    return [number for number, view in enumerate(step_views, 1) if _hit(point, view)]
+    return [number for number, view in enumerate(step_views, 1) if _check_breakpoint(point, view)]
 
 
-def _next_known(recording: Recording, point: Breakpoint, cursor: int) -> int | None:
+def _next_indexed_stop(recording: Recording, point: Breakpoint, cursor: int) -> int | None:
     """Return a breakpoint's next hit, if it can be found without evaluating each step."""
     if point.on == "step":
         return point.step if point.step > cursor else None
@@ -135,17 +137,17 @@ def _next_known(recording: Recording, point: Breakpoint, cursor: int) -> int | N
     return numbers[index] if index < len(numbers) else None
 
 
-def _hit(point: Breakpoint, view: View) -> Hit | None:
+def _check_breakpoint(point: Breakpoint, view: View) -> BreakpointHit | None:
     step = view.step
     assert step is not None
     if point.condition is not None:
         try:
-            return Hit(point) if point.condition.holds(view) else None
+            return BreakpointHit(point) if point.condition.holds(view) else None
         except ExpressionError as error:
-            return Hit(point, error)
+            return BreakpointHit(point, error)
     stops = {
         "step": step.number == point.step,
         "kind": step.kind == point.kind,
-        "error": point.on == "error" and tells_error(step),
+        "error": point.on == "error" and is_error_step(step),
     }
-    return Hit(point) if stops[point.on] else None
+    return BreakpointHit(point) if stops[point.on] else None

@@ -110,7 +110,7 @@ class Comparison:
                 "field": row.differences[0].field,
                 "left": row.differences[0].left,
                 "right": row.differences[0].right,
-                "words": words(row),
+                "words": describe_difference(row),
             }
         return {
             "rows": [row.document() for row in self.rows],
@@ -126,7 +126,7 @@ def compare(left: Recording, right: Recording) -> Comparison:
     return Comparison(rows, first)
 
 
-def words(row: Row) -> str:
+def describe_difference(row: Row) -> str:
     """Describe the first difference in a comparison row."""
     first = row.differences[0]
     if row.left is None and row.right is None and first.field == "attempt":
@@ -134,8 +134,8 @@ def words(row: Row) -> str:
         return f"attempt {row.attempt} is on the {side} side only"
     if first.field == "step":
         side = "left" if row.right is None else "right"
-        return f"attempt {row.attempt} has {_a(row.kind)} step on the {side} side only"
-    values = f"{_short(first.left)} on the left, {_short(first.right)} on the right"
+        return f"attempt {row.attempt} has {_with_article(row.kind)} step on the {side} side only"
+    values = f"{_truncate(first.left)} on the left, {_truncate(first.right)} on the right"
     return f"attempt {row.attempt}, {row.kind}, {first.field}: {values}"
 
 
@@ -150,7 +150,7 @@ def _rows(left: Recording, right: Recording) -> Iterator[Row]:
         ):
             yield _row(left, right, left_step, right_step)
         if number in left_steps and number in right_steps:
-            yield _ending(left, right, number)
+            yield _outcome_row(left, right, number)
 
 
 def _by_attempt(recording: Recording) -> dict[int, list[Step]]:
@@ -197,7 +197,11 @@ def _row(left: Recording, right: Recording, left_step: Step | None, right_step: 
             right_step.number if right_step else None,
         )
         return Row(step.attempt, step.kind, left_step, right_step, (Difference("step", *numbers),))
-    differences = list(differing("", _told(left, left_step), _told(right, right_step), 0))
+    differences = list(
+        find_differences(
+            "", _comparable_detail(left, left_step), _comparable_detail(right, right_step), 0
+        )
+    )
     around = tuple(
         difference for difference in differences if difference.field.lower() in CIRCUMSTANCES
     )
@@ -211,17 +215,17 @@ def _row(left: Recording, right: Recording, left_step: Step | None, right_step: 
     )
 
 
-def _told(recording: Recording, step: Step) -> Mapping[str, Any]:
+def _comparable_detail(recording: Recording, step: Step) -> Mapping[str, Any]:
     """Return a step's detail for comparison, adding the response body and parsing JSON."""
     detail = dict(step.detail)
     if step.kind == "response":
         detail["body"] = recording.attempt(step.attempt).response
     if isinstance(body := detail.get("body"), str):
-        detail["body"] = _said(body)
+        detail["body"] = _parse_json_body(body)
     return detail
 
 
-def _said(body: str) -> Any:
+def _parse_json_body(body: str) -> Any:
     if body[:1] != "{":
         return body
     try:
@@ -230,7 +234,7 @@ def _said(body: str) -> Any:
         return body
 
 
-def _ending(left: Recording, right: Recording, number: int) -> Row:
+def _outcome_row(left: Recording, right: Recording, number: int) -> Row:
     left_attempt, right_attempt = left.attempt(number), right.attempt(number)
     differences = []
     if left_attempt.outcome != right_attempt.outcome:
@@ -240,24 +244,24 @@ def _ending(left: Recording, right: Recording, number: int) -> Row:
     return Row(number, "outcome", None, None, tuple(differences))
 
 
-def differing(path: str, left: Any, right: Any, depth: int) -> Iterator[Difference]:
+def find_differences(path: str, left: Any, right: Any, depth: int) -> Iterator[Difference]:
     """Yield the most deeply nested differences between two values, ignoring timing fields."""
     if isinstance(left, Mapping) and isinstance(right, Mapping) and depth < DEPTH_MAX:
         for key in dict.fromkeys([*left, *right]):
             if key in TIMINGS:
                 continue
             inner = f"{path}.{key}" if path else str(key)
-            yield from differing(inner, left.get(key), right.get(key), depth + 1)
+            yield from find_differences(inner, left.get(key), right.get(key), depth + 1)
     elif left != right:
         yield Difference(path, left, right)
 
 
-def _short(value: Any) -> str:
+def _truncate(value: Any) -> str:
     if value is None:
         return "nothing"
     text = str(value)
     return text if len(text) <= 60 else text[:57] + "..."
 
 
-def _a(kind: str) -> str:
+def _with_article(kind: str) -> str:
     return f"an {kind}" if kind[0] in "aeiou" else f"a {kind}"

@@ -20,7 +20,7 @@ from analytics.replay.breakpoints import BREAKPOINTS_MAX, Breakpoint, hits, pars
 from analytics.replay.recording import FACTS, KINDS, Recording, assemble, attempt_of
 from analytics.replay.session import Session
 from analytics.replay.view import views
-from analytics.replay.watches import WATCHES_MAX, watched
+from analytics.replay.watches import WATCHES_MAX, evaluate_watch
 from engine.core.errors import InvalidDocument, Problem
 
 FORMAT: Final = "chronos-replay"
@@ -80,7 +80,7 @@ def read_session(document: Any, *, field: str = "") -> Session:
             [Problem(f"{prefix}version", reason, "export it again with this version of Chronos")]
         )
     problems: list[Problem] = []
-    recording = _recording(document, prefix, problems)
+    recording = _read_recording(document, prefix, problems)
     breakpoints = read_breakpoints(
         document.get("breakpoints", []), f"{prefix}breakpoints", problems
     )
@@ -95,7 +95,7 @@ def read_session(document: Any, *, field: str = "") -> Session:
 def read_breakpoints(value: Any, field: str, problems: list[Problem]) -> tuple[Breakpoint, ...]:
     """Parse a list of breakpoint strings, appending any errors to `problems`."""
     breakpoints = []
-    for name, text in _texts(value, field, BREAKPOINTS_MAX, "breakpoints", problems):
+    for name, text in _read_strings(value, field, BREAKPOINTS_MAX, "breakpoints", problems):
         try:
             breakpoints.append(parse_breakpoint(text, name))
         except InvalidDocument as error:
@@ -105,7 +105,7 @@ def read_breakpoints(value: Any, field: str, problems: list[Problem]) -> tuple[B
 
 def read_watches(value: Any, field: str, problems: list[Problem]) -> tuple[str, ...]:
     """Read a list of watch expressions. Syntax errors are reported when a watch is shown."""
-    return tuple(text for _, text in _texts(value, field, WATCHES_MAX, "watches", problems))
+    return tuple(text for _, text in _read_strings(value, field, WATCHES_MAX, "watches", problems))
 
 
 def read_cursor(value: Any, total: int, field: str, problems: list[Problem]) -> int:
@@ -117,7 +117,7 @@ def read_cursor(value: Any, total: int, field: str, problems: list[Problem]) -> 
     return 0
 
 
-def _texts(
+def _read_strings(
     value: Any, field: str, most: int, noun: str, problems: list[Problem]
 ) -> list[tuple[str, str]]:
     if not isinstance(value, list):
@@ -135,7 +135,7 @@ def _texts(
     return [(name, item) for name, item in named if isinstance(item, str)]
 
 
-def _recording(
+def _read_recording(
     document: Mapping[str, Any], prefix: str, problems: list[Problem]
 ) -> Recording | None:
     execution = document.get("execution")
@@ -147,14 +147,14 @@ def _recording(
         for name in FACTS
         if not isinstance(execution.get(name), str | int | float | None)
     ]
-    attempts = _checked(document, "attempts", prefix, _ATTEMPT, problems)
-    steps = _checked(document, "steps", prefix, _STEP, problems)
+    attempts = _read_objects(document, "attempts", prefix, _ATTEMPT, problems)
+    steps = _read_objects(document, "steps", prefix, _STEP, problems)
     if problems:
         return None
     return assemble(execution, [attempt_of(row) for row in attempts], steps)
 
 
-def _checked(
+def _read_objects(
     document: Mapping[str, Any],
     name: str,
     prefix: str,
@@ -176,7 +176,7 @@ def _checked(
             problems.append(Problem(path, "is not an object", _HINT))
             continue
         problems += [
-            Problem(f"{path}.{key}", f"is {_shown(row.get(key))}", hint)
+            Problem(f"{path}.{key}", f"is {_describe_value(row.get(key))}", hint)
             for key, (is_right, hint) in shape.items()
             if not is_right(row.get(key))
         ]
@@ -185,7 +185,7 @@ def _checked(
     return rows
 
 
-def _shown(value: Any) -> str:
+def _describe_value(value: Any) -> str:
     if isinstance(value, list | dict):
         return "a list" if isinstance(value, list) else "an object"
     return "missing" if value is None else repr(value)[:40]
@@ -195,7 +195,7 @@ def _is_attempt(value: Any) -> bool:
     return isinstance(value, int) and not isinstance(value, bool) and 0 < value <= STEPS_MAX
 
 
-def _is_moment(value: Any) -> bool:
+def _is_timestamp(value: Any) -> bool:
     if value is None:
         return True
     try:
@@ -218,23 +218,23 @@ def _is_text(value: Any) -> bool:
 
 
 def _is_detail(value: Any) -> bool:
-    return isinstance(value, Mapping) and _nesting(value, NESTING_MAX)
+    return isinstance(value, Mapping) and _is_within_depth(value, NESTING_MAX)
 
 
-def _nesting(value: Any, max_depth: int) -> bool:
+def _is_within_depth(value: Any, max_depth: int) -> bool:
     if not isinstance(value, Mapping | list):
         return True
     inner = value.values() if isinstance(value, Mapping) else value
-    return max_depth > 0 and all(_nesting(item, max_depth - 1) for item in inner)
+    return max_depth > 0 and all(_is_within_depth(item, max_depth - 1) for item in inner)
 
 
-_MOMENT: Final = (_is_moment, "an RFC 3339 timestamp with a UTC offset, or null")
+_TIMESTAMP: Final = (_is_timestamp, "an RFC 3339 timestamp with a UTC offset, or null")
 _TEXT: Final = (_is_text, "a text")
 _NUMBER: Final = (_is_attempt, "a whole number of at least 1")
 _ATTEMPT: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = {
     "attempt": _NUMBER,
-    "started_at": _MOMENT,
-    "completed_at": _MOMENT,
+    "started_at": _TIMESTAMP,
+    "completed_at": _TIMESTAMP,
     "node_id": _TEXT,
     "outcome": _TEXT,
     "error": _TEXT,
@@ -244,7 +244,7 @@ _ATTEMPT: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = {
 _STEP: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = {
     "attempt": _NUMBER,
     "kind": (lambda value: value in KINDS, "one of " + ", ".join(KINDS)),
-    "at": _MOMENT,
+    "at": _TIMESTAMP,
     "offset_ms": (_is_offset, "milliseconds since the attempt's start"),
     "detail": (_is_detail, f"an object, nested at most {NESTING_MAX} deep"),
 }
@@ -259,9 +259,9 @@ def session_html(session: Session) -> str:
     States, watch values and breakpoint hits are computed here, so the page only has to display
     them.
     """
-    document = session_document(session) | _computed(session)
+    document = session_document(session) | _precompute_steps(session)
     data = json.dumps(document, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
-    style, script, body = _player()
+    style, script, body = _player_assets()
     name = session.recording.execution.get("job_name") or session.recording.execution.get("id")
     title = html.escape(f"{name} · replay")
     policy = f"default-src 'none'; style-src {digest(style)}; script-src {digest(script)}"
@@ -276,7 +276,7 @@ def session_html(session: Session) -> str:
     )
 
 
-def _computed(session: Session) -> dict[str, Any]:
+def _precompute_steps(session: Session) -> dict[str, Any]:
     """Precompute each step's state changes, watch values and breakpoint hits."""
     recording = session.recording
     previous_summary: dict[str, Any] = {}
@@ -293,7 +293,7 @@ def _computed(session: Session) -> dict[str, Any]:
                 if previous_summary.get(key, ...) != value
             }
         )
-        now = [watched(expression, view).document() for expression in session.watches]
+        now = [evaluate_watch(expression, view).document() for expression in session.watches]
         values.append(now if now != previous_watches else None)
         previous_summary, previous_watches = summary, now
         if stopping := hits(view, session.breakpoints):
@@ -303,7 +303,7 @@ def _computed(session: Session) -> dict[str, Any]:
 
 
 @lru_cache(maxsize=1)
-def _player() -> tuple[str, str, str]:
+def _player_assets() -> tuple[str, str, str]:
     """Load the CSS, JavaScript and HTML body of the replay player."""
     directory = files("analytics.replay") / "player"
     style, script, body = (

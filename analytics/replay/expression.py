@@ -48,7 +48,7 @@ _TOKEN: Final = re.compile(
 )
 _ESCAPE: Final = re.compile(r"\\(.)", re.DOTALL)
 _ESCAPED: Final = {"n": "\n", "t": "\t"}
-_OTHER_LANGUAGES: Final = {
+_SYNTAX_HINTS: Final = {
     "=": "== compares",
     "&": "write and",
     "|": "write or",
@@ -56,7 +56,7 @@ _OTHER_LANGUAGES: Final = {
     '"': "close the text with the quote that opened it",
     "'": "close the text with the quote that opened it",
 }
-_NAMES_OF_OTHERS: Final = {"None": "null", "nil": "null", "True": "true", "False": "false"}
+_LITERAL_HINTS: Final = {"None": "null", "nil": "null", "True": "true", "False": "false"}
 _ORDER: Final[Mapping[str, Callable[[Any, Any], bool]]] = {
     "<": operator.lt,
     "<=": operator.le,
@@ -139,7 +139,7 @@ def _tokens(text: str) -> Iterator[_Token]:
     while offset < len(text):
         match = _TOKEN.match(text, offset)
         if match is None:
-            hint = _OTHER_LANGUAGES.get(
+            hint = _SYNTAX_HINTS.get(
                 text[offset],
                 'use names, numbers, "text" and the operators and, or, not, ==, <, + and ( )',
             )
@@ -271,7 +271,7 @@ class _Parser:
         if sign is None:
             return self._operand()
         inner = self._nested(self._sign)
-        return lambda view: _computed(sign, 0, inner(view))
+        return lambda view: _arithmetic(sign, 0, inner(view))
 
     def _operand(self) -> Reader:
         token = self._next
@@ -298,7 +298,7 @@ class _Parser:
         if following.kind == "name" and following.position == token.position + len(token.text):
             reason = f"{following.text!r} cannot directly follow a number"
             raise ExpressionError(following.position, reason, "no units: offset_ms > 1500")
-        value = _bounded(float(token.text) if "." in token.text else _whole(token.text))
+        value = _bounded(float(token.text) if "." in token.text else _parse_number(token.text))
         if value is None:
             raise ExpressionError(token.position, "is too large a number", "below 1e308")
         return value
@@ -320,9 +320,9 @@ class _Parser:
             self.adds_up |= token.text == "state"
         else:
             known_names = f"one of {', '.join(sorted([*OBJECTS, *VALUES]))}"
-            hint = _NAMES_OF_OTHERS.get(token.text, known_names)
+            hint = _LITERAL_HINTS.get(token.text, known_names)
             raise ExpressionError(token.position, f"{token.text!r} is not a known name", hint)
-        return self._inner(reader)
+        return self._subscripts(reader)
 
     def _known_field(self, owner: _Token) -> Reader:
         fields = OBJECTS[owner.text]
@@ -338,7 +338,7 @@ class _Parser:
         self._at += 1
         return fields[token.text]
 
-    def _inner(self, reader: Reader) -> Reader:
+    def _subscripts(self, reader: Reader) -> Reader:
         """Parse the field and index lookups after a name. Missing values evaluate to null."""
         keys: list[str | int] = []
         while True:
@@ -359,7 +359,7 @@ class _Parser:
             raise ExpressionError(
                 self._next.position, "function calls are not supported", "compare a value"
             )
-        return _within(reader, keys) if keys else reader
+        return _lookup(reader, keys) if keys else reader
 
     def _key(self) -> str | int:
         token = self._next
@@ -379,7 +379,7 @@ def _constant(value: Any) -> Reader:
     return lambda _view: value
 
 
-def _within(reader: Reader, keys: list[str | int]) -> Reader:
+def _lookup(reader: Reader, keys: list[str | int]) -> Reader:
     def value(view: View) -> Any:
         current = reader(view)
         for key in keys:
@@ -400,9 +400,9 @@ def _comparison(sign: _Token, left: Reader, right: Reader) -> Reader:
     if sign.text == "!=":
         return lambda view: not _equal(left(view), right(view))
     if sign.text == "in":
-        return lambda view: _holds(sign, right(view), left(view))
+        return lambda view: _contains(sign, right(view), left(view))
     if sign.text == "contains":
-        return lambda view: _holds(sign, left(view), right(view))
+        return lambda view: _contains(sign, left(view), right(view))
     return lambda view: _ordered(sign, left(view), right(view))
 
 
@@ -410,7 +410,7 @@ def _equal(left: Any, right: Any) -> bool:
     return isinstance(left, bool) == isinstance(right, bool) and bool(left == right)
 
 
-def _holds(sign: _Token, container: Any, part: Any) -> bool:
+def _contains(sign: _Token, container: Any, part: Any) -> bool:
     if container is None:
         return False
     if isinstance(container, list):
@@ -420,13 +420,13 @@ def _holds(sign: _Token, container: Any, part: Any) -> bool:
             return False
         if isinstance(part, str):
             return part in container
-        raise _mismatch(
+        raise _operator_error(
             sign,
-            f"looks for {_noun(part)} in {_noun(container)}, which is not supported",
+            f"looks for {_type_name(part)} in {_type_name(container)}, which is not supported",
             "search for a text",
         )
-    raise _mismatch(
-        sign, f"cannot search in {_noun(container)}", "search in a text, a list or an object"
+    raise _operator_error(
+        sign, f"cannot search in {_type_name(container)}", "search in a text, a list or an object"
     )
 
 
@@ -438,8 +438,8 @@ def _ordered(sign: _Token, left: Any, right: Any) -> bool:
     ):
         return _ORDER[sign.text](left, right)
     hint = "compare two numbers or two texts"
-    raise _mismatch(
-        sign, f"orders {_noun(left)} and {_noun(right)}, which cannot be compared", hint
+    raise _operator_error(
+        sign, f"orders {_type_name(left)} and {_type_name(right)}, which cannot be compared", hint
     )
 
 
@@ -447,28 +447,30 @@ def _chain(first: Reader, rest: list[tuple[_Token, Reader]]) -> Reader:
     def value(view: View) -> Any:
         total = first(view)
         for sign, part in rest:
-            total = _computed(sign, total, part(view))
+            total = _arithmetic(sign, total, part(view))
         return total
 
     return value
 
 
-def _computed(sign: _Token, left: Any, right: Any) -> Any:
+def _arithmetic(sign: _Token, left: Any, right: Any) -> Any:
     if left is None or right is None:
         return None
     if not (_is_number(left) and _is_number(right)):
         odd = right if _is_number(left) else left
-        raise _mismatch(sign, f"computes with {_noun(odd)}, which is not a number", "numbers only")
+        raise _operator_error(
+            sign, f"computes with {_type_name(odd)}, which is not a number", "numbers only"
+        )
     try:
         result = _bounded(_ARITHMETIC[sign.text](left, right))
     except ZeroDivisionError:
-        raise _mismatch(
+        raise _operator_error(
             sign, "divides by zero", "check the divisor first: x != 0 and y / x > 1"
         ) from None
     except OverflowError:
         result = None
     if result is None:
-        raise _mismatch(sign, "gives a result that is too large", "below 1e308")
+        raise _operator_error(sign, "gives a result that is too large", "below 1e308")
     return result
 
 
@@ -486,7 +488,7 @@ def _as_decimal(value: int) -> float:
         return math.inf
 
 
-def _whole(text: str) -> float:
+def _parse_number(text: str) -> float:
     return int(text) if text.isdigit() and len(text) < 20 else float(text)
 
 
@@ -494,7 +496,7 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _noun(value: Any) -> str:
+def _type_name(value: Any) -> str:
     if isinstance(value, bool):
         return "true or false"
     if isinstance(value, str):
@@ -504,7 +506,7 @@ def _noun(value: Any) -> str:
     return "a list" if isinstance(value, list) else "an object"
 
 
-def _mismatch(sign: _Token, reason: str, hint: str) -> ExpressionError:
+def _operator_error(sign: _Token, reason: str, hint: str) -> ExpressionError:
     return ExpressionError(sign.position, f"{sign.text} {reason}", hint)
 
 

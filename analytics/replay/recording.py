@@ -37,7 +37,7 @@ FACTS: Final = (
 CHECKPOINT_EVERY: Final = 256
 """Steps between state checkpoints, which limits how many steps a jump has to replay."""
 
-HTTP_FAULT: Final = 400
+MIN_ERROR_STATUS: Final = 400
 
 _PAIR: Final = re.compile(r'("((?:[^"\\]|\\.){1,100})"\s*:\s*)("(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*)')
 
@@ -103,7 +103,7 @@ class Recording:
         _ = self._checkpoints, self._numbers, self._by_number, self.numbers_of_errors
         return self
 
-    def near(self, cursor: int, most: int) -> tuple[Step, ...]:
+    def steps_around(self, cursor: int, most: int) -> tuple[Step, ...]:
         """Return up to `most` steps around a cursor position."""
         first = max(0, min(cursor - most // 2, len(self) - most))
         return self.steps[first : first + most]
@@ -115,7 +115,7 @@ class Recording:
     @cached_property
     def numbers_of_errors(self) -> list[int]:
         """Numbers of the steps that report an error, in ascending order."""
-        return [step.number for step in self.steps if tells_error(step)]
+        return [step.number for step in self.steps if is_error_step(step)]
 
     @cached_property
     def _checkpoints(self) -> list[State]:
@@ -138,12 +138,12 @@ class Recording:
         return {attempt.number: attempt for attempt in self.attempts}
 
 
-def tells_error(step: Step) -> bool:
+def is_error_step(step: Step) -> bool:
     """Return whether a step reports an error or an HTTP status of 400 or above."""
     if step.kind == "error" or step.error:
         return True
     status = step.detail.get("status")
-    return isinstance(status, int) and status >= HTTP_FAULT
+    return isinstance(status, int) and status >= MIN_ERROR_STATUS
 
 
 def recording_of(execution: Mapping[str, Any]) -> Recording:
@@ -165,8 +165,8 @@ def attempt_of(row: Mapping[str, Any]) -> Attempt:
         completed_at=row.get("completed_at"),
         outcome=row.get("outcome") or "",
         status_code=row.get("status_code"),
-        error=hidden_text(row.get("error") or ""),
-        response=hidden_text(row.get("response") or ""),
+        error=redact_recorded_text(row.get("error") or ""),
+        response=redact_recorded_text(row.get("response") or ""),
     )
 
 
@@ -190,50 +190,50 @@ def assemble(
                 at=row.get("at"),
                 offset_ms=offset,
                 elapsed_ms=round(before + offset, 3),
-                detail=hidden_detail(row.get("detail") or {}),
+                detail=redact_detail(row.get("detail") or {}),
             )
         )
     return Recording({name: facts.get(name) for name in FACTS}, all_attempts, tuple(steps))
 
 
-def hidden_detail(detail: Mapping[str, Any]) -> dict[str, Any]:
+def redact_detail(detail: Mapping[str, Any]) -> dict[str, Any]:
     """Redact everything in a step's detail that looks like a secret, at any depth.
 
-    >>> hidden_detail({"url": "http://h/?token=a", "headers": {"Cookie": "b"}, "password": "c"})
+    >>> redact_detail({"url": "http://h/?token=a", "headers": {"Cookie": "b"}, "password": "c"})
     {'url': 'http://h/?token=***', 'headers': {'Cookie': '***'}, 'password': '***'}
     """
-    return {key: _hidden(key, value) for key, value in detail.items()}
+    return {key: _redact_value(key, value) for key, value in detail.items()}
 
 
-def _hidden(key: str, value: Any) -> Any:
+def _redact_value(key: str, value: Any) -> Any:
     if isinstance(value, str):
         if key == "url":
             return redacted_url(value)
-        return HIDDEN if value and is_sensitive(key) else hidden_text(value)
+        return HIDDEN if value and is_sensitive(key) else redact_recorded_text(value)
     if isinstance(value, dict):
         if key == "headers" and all(isinstance(inner, str) for inner in value.values()):
             return redacted_headers(value)
-        return hidden_detail(value)
+        return redact_detail(value)
     if isinstance(value, list):
-        return [_hidden(key, inner) for inner in value]
+        return [_redact_value(key, inner) for inner in value]
     if isinstance(value, int | float) and not isinstance(value, bool) and is_sensitive(key):
         return HIDDEN
     return value
 
 
-def hidden_text(text: str) -> str:
+def redact_recorded_text(text: str) -> str:
     """Redact the values of sensitive keys in text, including in truncated JSON.
 
-    >>> hidden_text('{"user": "bob", "password": "s3cr')
+    >>> redact_recorded_text('{"user": "bob", "password": "s3cr')
     '{"user": "bob", "password": ***'
     """
     if len(text) < len("a=b"):
         return text
     hidden = redacted_body(text)
-    return text_of_pairs(text) if hidden == text else hidden
+    return redact_json_pairs(text) if hidden == text else hidden
 
 
-def text_of_pairs(text: str) -> str:
+def redact_json_pairs(text: str) -> str:
     """Redact the values that follow sensitive quoted keys in JSON-like text."""
     return _PAIR.sub(
         lambda match: f'{match[1]}"{HIDDEN}"' if is_sensitive(match[2]) else match[0], text

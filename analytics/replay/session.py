@@ -9,11 +9,11 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
-from analytics.replay.breakpoints import Breakpoint, Hit, hits, next_stop
-from analytics.replay.recording import Recording, tells_error
+from analytics.replay.breakpoints import Breakpoint, BreakpointHit, hits, next_stop
+from analytics.replay.recording import Recording, is_error_step
 from analytics.replay.state import State, Step
 from analytics.replay.view import View
-from analytics.replay.watches import Watched, fault_document, watched
+from analytics.replay.watches import WatchResult, evaluate_watch, expression_error_document
 
 
 class Status(StrEnum):
@@ -98,7 +98,7 @@ class Session:
         return View.at(self.recording, self.cursor)
 
     @property
-    def hits(self) -> tuple[Hit, ...]:
+    def hits(self) -> tuple[BreakpointHit, ...]:
         """The breakpoints that are hit at the cursor."""
         return hits(self.view, self.breakpoints) if self.breakpoints else ()
 
@@ -114,10 +114,10 @@ class Session:
             if name not in ALWAYS_CHANGING and before[name] != value
         )
 
-    def watched(self) -> tuple[Watched, ...]:
+    def watched(self) -> tuple[WatchResult, ...]:
         """Evaluate the session's watch expressions at the cursor."""
         view = self.view
-        return tuple(watched(expression, view) for expression in self.watches)
+        return tuple(evaluate_watch(expression, view) for expression in self.watches)
 
     # ---- navigation -----------------------------------------------------------------------------
 
@@ -182,22 +182,27 @@ class Session:
             "stopped_by": [
                 {
                     "breakpoint": hit.breakpoint.text,
-                    "error": fault_document(hit.fault) if hit.fault is not None else None,
+                    "error": expression_error_document(hit.fault)
+                    if hit.fault is not None
+                    else None,
                 }
                 for hit in self.hits
             ],
             "breakpoints": [point.text for point in self.breakpoints],
             "watches": [watch.document() for watch in self.watched()],
-            "around": [_short(nearby) for nearby in self.recording.near(self.cursor, around)],
+            "around": [
+                _timeline_entry(nearby)
+                for nearby in self.recording.steps_around(self.cursor, around)
+            ],
         }
 
 
-def _short(step: Step) -> dict[str, Any]:
+def _timeline_entry(step: Step) -> dict[str, Any]:
     """Return the summary of a step that a timeline shows."""
     return {
         "number": step.number,
         "attempt": step.attempt,
         "kind": step.kind,
         "offset_ms": step.offset_ms,
-        "failed": tells_error(step),
+        "failed": is_error_step(step),
     }

@@ -57,7 +57,7 @@ class View:
     def summary(self) -> dict[str, Any]:
         """Return the replay state as a dict, with the request and response as step numbers."""
         state = self.state
-        return {name: getattr(state, name) for name in _PLAIN} | {
+        return {name: getattr(state, name) for name in _SCALAR_FIELDS} | {
             "outcome": self.outcome,
             "request": state.request,
             "response": state.response,
@@ -81,7 +81,7 @@ def views(recording: Recording, first: int = 0, last: int | None = None) -> Iter
         yield View(recording, step, state)
 
 
-_PLAIN: Final = tuple(
+_SCALAR_FIELDS: Final = tuple(
     name for name in State._fields if name not in ("request", "response", "ended")
 )
 
@@ -103,7 +103,7 @@ OBJECTS: Final[Mapping[str, Mapping[str, Reader]]] = {
         name: _of_step(name)
         for name in ("number", "attempt", "kind", "at", "offset_ms", "elapsed_ms")
     },
-    "state": {name: _of_state(name) for name in _PLAIN}
+    "state": {name: _of_state(name) for name in _SCALAR_FIELDS}
     | {
         "outcome": lambda view: view.outcome,
         "request": lambda view: view.request,

@@ -13,7 +13,7 @@ WATCHES_MAX: Final = 50
 
 
 @dataclass(frozen=True, slots=True)
-class Watched:
+class WatchResult:
     """The result of a watch expression: its value, or the error that it raised."""
 
     expression: str
@@ -26,18 +26,18 @@ class Watched:
         return {
             "expression": self.expression,
             "value": dict(self.value) if isinstance(self.value, Mapping) else self.value,
-            "error": fault_document(error) if error is not None else None,
+            "error": expression_error_document(error) if error is not None else None,
         }
 
 
-def fault_document(error: ExpressionError) -> dict[str, Any]:
+def expression_error_document(error: ExpressionError) -> dict[str, Any]:
     """Return an expression error's position, reason and hint as a dict."""
     return {"position": error.position, "reason": error.reason, "hint": error.hint}
 
 
-def watched(expression: str, view: View) -> Watched:
+def evaluate_watch(expression: str, view: View) -> WatchResult:
     """Evaluate a watch expression. An error is returned in the result instead of raised."""
     try:
-        return Watched(expression, parse(expression).value(view))
+        return WatchResult(expression, parse(expression).value(view))
     except ExpressionError as error:
-        return Watched(expression, fault=error)
+        return WatchResult(expression, fault=error)

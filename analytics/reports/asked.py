@@ -18,7 +18,7 @@ Listed here so that a node need not import the renderers' libraries.
 """
 
 
-class Asked(msgspec.Struct, frozen=True, kw_only=True):
+class ReportParameters(msgspec.Struct, frozen=True, kw_only=True):
     """The parameters of a report.
 
     Args:

@@ -9,11 +9,11 @@ import msgspec
 
 from analytics.reports.document import Report
 from analytics.reports.renderers.html import html
-from analytics.reports.renderers.tables import csv, parquet, zipped
+from analytics.reports.renderers.tables import csv, parquet, zip_tables
 from engine.core.errors import InvalidDocument, Problem
 
 
-class Rendered(NamedTuple):
+class RenderedReport(NamedTuple):
     """A rendered report, with the media type and file suffix needed to download it."""
 
     data: bytes
@@ -21,7 +21,7 @@ class Rendered(NamedTuple):
     suffix: str
 
 
-class Form(NamedTuple):
+class ReportFormat(NamedTuple):
     """An output format that holds an entire report."""
 
     media: str
@@ -41,32 +41,34 @@ def _xlsx(report: Report) -> bytes:
 
 
 ZIP: Final = "application/zip"
-WHOLE: Final = {
-    "json": Form("application/json", msgspec.json.encode),
-    "html": Form("text/html", html),
-    "pdf": Form("application/pdf", _pdf),
-    "xlsx": Form("application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", _xlsx),
+DOCUMENT_FORMATS: Final = {
+    "json": ReportFormat("application/json", msgspec.json.encode),
+    "html": ReportFormat("text/html", html),
+    "pdf": ReportFormat("application/pdf", _pdf),
+    "xlsx": ReportFormat(
+        "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", _xlsx
+    ),
 }
-TABLES: Final = {
+TABLE_FORMATS: Final = {
     "csv": ("text/csv", csv),
     "parquet": ("application/vnd.apache.parquet", parquet),
 }
 
 
-def render(report: Report, form: str, table: str | None = None) -> Rendered:
+def render(report: Report, form: str, table: str | None = None) -> RenderedReport:
     """Render a report in a format. CSV and Parquet give one table, or a zip of all tables.
 
     Raises:
         InvalidDocument: the report has no table with that name.
     """
-    if form in WHOLE:
-        output_format = WHOLE[form]
-        return Rendered(output_format.render(report), output_format.media, form)
-    media, write = TABLES[form]
+    if form in DOCUMENT_FORMATS:
+        output_format = DOCUMENT_FORMATS[form]
+        return RenderedReport(output_format.render(report), output_format.media, form)
+    media, write = TABLE_FORMATS[form]
     tables = {entry.name: entry for entry in report.tables()}
     if table is None:
-        return Rendered(zipped(report, form, write), ZIP, f"{form}.zip")
+        return RenderedReport(zip_tables(report, form, write), ZIP, f"{form}.zip")
     if table not in tables:
         reason = f"this report has no table named {table[:60]!r}"
         raise InvalidDocument([Problem("table", reason, "one of " + ", ".join(tables))])
-    return Rendered(write(tables[table]), media, form)
+    return RenderedReport(write(tables[table]), media, form)

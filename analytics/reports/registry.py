@@ -5,10 +5,10 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import ClassVar, Final
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Report
 from engine.core.registry import Registry
-from engine.history.reader import Ask, SegmentReader
+from engine.history.reader import NamedQueryRunner, SegmentReader
 
 
 class ReportKind(ABC):
@@ -22,7 +22,7 @@ class ReportKind(ABC):
 
     @staticmethod
     @abstractmethod
-    def write(ask: Ask, asked: Asked) -> Report:
+    def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
         """Build the report's document. This must also work if there are no runs."""
 
 
@@ -34,7 +34,7 @@ kinds: Final[Registry[type[ReportKind]]] = Registry(
 )
 
 
-def report(reader: SegmentReader, kind: str, parameters: Asked) -> Report:
+def report(reader: SegmentReader, kind: str, parameters: ReportParameters) -> Report:
     """Generate a report from the exported run history.
 
     Raises:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from analytics.reports.wording import share
-from engine.history.reader import Ask
+from engine.history.reader import NamedQueryRunner
 
 
 class Totals(NamedTuple):
@@ -42,7 +42,7 @@ class Totals(NamedTuple):
         return share(self.success, self.judged)
 
 
-def totals(query: Ask) -> tuple[Totals, Totals]:
+def totals(query: NamedQueryRunner) -> tuple[Totals, Totals]:
     """Return the totals of a report's period and of the equally long period before it."""
     by_period = {row[0]: Totals(*row[1:]) for row in query("report_totals")}
     return by_period.get(True, Totals()), by_period.get(False, Totals())

@@ -9,10 +9,10 @@ from analytics.reports.document import Cell, Unit
 _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
 
 
-def shown(value: Cell, unit: Unit) -> str:
+def format_cell(value: Cell, unit: Unit) -> str:
     """Format a report value for display, according to its unit.
 
-    >>> shown(0.9912, "share"), shown(90_000, "ms"), shown(12345, "count"), shown(None, "ms")
+    >>> format_cell(0.9912, "share"), format_cell(90_000, "ms"), format_cell(12345, "count"), format_cell(None, "ms")
     ('99.12 %', '1.5 min', '12,345', '-')
     """
     if value is None:
@@ -36,17 +36,17 @@ def share(part: int, total: int) -> float | None:
     return part / total if total else None
 
 
-def compared(now: float | None, before: float | None, unit: Unit) -> str:
+def comparison_note(now: float | None, before: float | None, unit: Unit) -> str:
     """Return a note that gives a headline number's value in the previous period."""
     if now is None or before is None:
         return "no previous period to compare with"
-    return f"{shown(before, unit)} in the previous period"
+    return f"{format_cell(before, unit)} in the previous period"
 
 
-def counted(number: int, noun: str) -> str:
+def count_with_noun(number: int, noun: str) -> str:
     """Format a count with a noun in the singular or plural.
 
-    >>> counted(1, "run"), counted(2000, "run")
+    >>> count_with_noun(1, "run"), count_with_noun(2000, "run")
     ('1 run', '2,000 runs')
     """
     return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"

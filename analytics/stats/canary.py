@@ -17,13 +17,13 @@ from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.model.canary import Canary
 
-CLEAR: Final = 100.0
+WORSE_EVIDENCE: Final = 100.0
 """Evidence at which a canary is declared worse. An equally good version rarely reaches it."""
-DOUBTFUL: Final = 4.0
+DOUBTFUL_EVIDENCE: Final = 4.0
 """Evidence above which a canary must complete more runs before its share is increased."""
-NOTHING_MS: Final = 100.0
+TOLERATED_SLOWDOWN_MS: Final = 100.0
 """Slowdown that is always tolerated in a canary, no matter how short the runs are."""
-_FIRST: Final = 8
+_WARMUP_RUNS: Final = 8
 """Number of initial runs that establish normal durations before any run counts as slow."""
 
 
@@ -36,7 +36,7 @@ class Interval(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Side:
+class VersionStatistics:
     """One job version's run counts, success rate and median duration of successful runs."""
 
     runs: int
@@ -55,8 +55,8 @@ class Comparison:
         good: the number of successful canary runs since its share last changed.
     """
 
-    before: Side
-    new: Side
+    before: VersionStatistics
+    new: VersionStatistics
     worse: str
     is_doubtful: bool
     good: int
@@ -81,18 +81,22 @@ def compare(canary: Canary, table: pa.Table) -> Comparison:
     names = "is_new", "went_well", "took_ms", "started_us"
     is_new, went_well, took_ms, started_us = (table[name].to_numpy() for name in names)
     step = np.searchsorted(canary.begun_us, started_us, side="right") - 1
-    new, before = (_side(went_well[chosen], took_ms[chosen]) for chosen in (is_new, ~is_new))
+    new, before = (
+        _version_statistics(went_well[chosen], took_ms[chosen]) for chosen in (is_new, ~is_new)
+    )
     evidence = evidence_of_more(is_new, ~went_well, step)
     if limit := canary.rule.may_take:
         # Count failures here too. Otherwise the version that fails more would have too few runs.
-        adjusted_ms = np.where(is_new, (took_ms - NOTHING_MS) / limit, took_ms)
-        is_bad = ~went_well | _are_long(adjusted_ms, went_well & ~is_new)
-        evidence = max(evidence, evidence_of_more(*(o[_FIRST:] for o in (is_new, is_bad, step))))
+        adjusted_ms = np.where(is_new, (took_ms - TOLERATED_SLOWDOWN_MS) / limit, took_ms)
+        is_bad = ~went_well | _are_slow(adjusted_ms, went_well & ~is_new)
+        evidence = max(
+            evidence, evidence_of_more(*(o[_WARMUP_RUNS:] for o in (is_new, is_bad, step)))
+        )
     return Comparison(
         before=before,
         new=new,
-        worse=_told(new, before) if evidence >= CLEAR else "",
-        is_doubtful=evidence >= DOUBTFUL,
+        worse=_describe_comparison(new, before) if evidence >= WORSE_EVIDENCE else "",
+        is_doubtful=evidence >= DOUBTFUL_EVIDENCE,
         good=int(np.count_nonzero(is_new & went_well & (step == len(canary.begun_us) - 1))),
     )
 
@@ -118,12 +122,12 @@ def verdict(canary: Canary, comparison: Comparison, now: Instant) -> tuple[bool,
     return None
 
 
-def _are_long(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDArray[np.bool_]:
+def _are_slow(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDArray[np.bool_]:
     """Return a mask of the runs slower than the 75th percentile of earlier baseline runs.
 
     The threshold is recomputed each time the number of runs doubles, and never uses later runs.
     """
-    is_slow, start = np.zeros(len(took_ms), dtype=bool), _FIRST
+    is_slow, start = np.zeros(len(took_ms), dtype=bool), _WARMUP_RUNS
     while start < len(took_ms):
         usual = took_ms[:start][is_usual[:start]]
         if len(usual):
@@ -132,7 +136,7 @@ def _are_long(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDAr
     return is_slow
 
 
-def _told(new: Side, before: Side) -> str:
+def _describe_comparison(new: VersionStatistics, before: VersionStatistics) -> str:
     """Describe the failures and durations of both versions when the new one is worse."""
     text = (
         f"{new.failed} of its {new.runs} runs failed, compared with {before.failed} of "
@@ -144,10 +148,14 @@ def _told(new: Side, before: Side) -> str:
     return text
 
 
-def _side(went_well: NDArray[np.bool_], took_ms: NDArray[np.float64]) -> Side:
+def _version_statistics(
+    went_well: NDArray[np.bool_], took_ms: NDArray[np.float64]
+) -> VersionStatistics:
     runs, good = len(went_well), int(np.count_nonzero(went_well))
     success = Interval(good / runs, *wilson(good, runs)) if runs else None
-    return Side(runs, runs - good, success, median(took_ms[went_well & ~np.isnan(took_ms)]))
+    return VersionStatistics(
+        runs, runs - good, success, median(took_ms[went_well & ~np.isnan(took_ms)])
+    )
 
 
 def median(values: NDArray[np.float64]) -> Interval | None:

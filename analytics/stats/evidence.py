@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 _SHARES: Final = 1 / (1 + np.exp(-np.linspace(-6.0, 6.0, 13)))
 """Grid of event rates from 1/400 to 399/400, denser at both ends."""
-_ONE, _OTHER = (_SHARES[indexes] for indexes in np.triu_indices(len(_SHARES), 1)[::-1])
+_HIGHER_RATE, _LOWER_RATE = (_SHARES[indexes] for indexes in np.triu_indices(len(_SHARES), 1)[::-1])
 """All pairs of rates in which the first group's rate is the higher one."""
 
 
@@ -40,11 +40,13 @@ def evidence_of_more(
             split between the groups is constant. The event rate of both groups may therefore change
             over time.
     """
-    grown = np.zeros(len(_ONE))
+    grown = np.zeros(len(_HIGHER_RATE))
     for in_step in (step == number for number in np.unique(step)):
         part = is_one[in_step].mean()
         for occurred in (True, False):
-            rate, other_rate = (_ONE, _OTHER) if occurred else (1 - _ONE, 1 - _OTHER)
+            rate, other_rate = (
+                (_HIGHER_RATE, _LOWER_RATE) if occurred else (1 - _HIGHER_RATE, 1 - _LOWER_RATE)
+            )
             both = part * rate + (1 - part) * other_rate
             membership = is_one[in_step & (does == occurred)]
             in_group = np.count_nonzero(membership)

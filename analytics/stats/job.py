@@ -10,12 +10,12 @@ from typing import Final
 import numpy as np
 
 from analytics.models.runs import Runs
-from analytics.reports.wording import shown
+from analytics.reports.wording import format_cell
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend, trend
 from analytics.stats.windows import rolling_rate
 from engine.core.ids import Instant
-from engine.history.profile import HourOfWeek, Sums
+from engine.history.profile import HourOfWeek, SampleMoments
 
 DAY_US: Final = 86_400_000_000
 ROLLING_RUNS: Final = 20
@@ -54,29 +54,29 @@ def job_statistics(week: Sequence[HourOfWeek], latest: Runs) -> JobStatistics:
     return JobStatistics(
         runs=sum(hour.runs for hour in week),
         failed=sum(hour.failed for hour in week),
-        duration=_joined([hour.duration for hour in week]),
-        lateness=_joined([hour.lateness for hour in week]),
+        duration=_merge_moments([hour.duration for hour in week]),
+        lateness=_merge_moments([hour.lateness for hour in week]),
         rates=list(zip(latest.at_us[has_rate].tolist(), rates[has_rate].tolist(), strict=True)),
         drift=trend(days, latest.duration_ms[good]),
     )
 
 
-def drift_words(drift: Trend | None) -> str:
+def describe_drift(drift: Trend | None) -> str:
     """Describe a trend in run durations in one sentence."""
     if drift is None:
         return "Too few successful runs to detect a trend."
     if not drift.is_significant:
         return "No trend: durations are neither growing nor shrinking."
     verb = "grow" if drift.slope > 0 else "shrink"
-    low, high = (shown(abs(end), "ms") for end in sorted((drift.low, drift.high), key=abs))
-    amount = shown(abs(drift.slope), "ms")
+    low, high = (format_cell(abs(end), "ms") for end in sorted((drift.low, drift.high), key=abs))
+    amount = format_cell(abs(drift.slope), "ms")
     return f"Durations {verb} by {amount} per day (95% confidence interval: {low} to {high})."
 
 
-def moments_of(sums: Sums) -> Moments:
+def moments_of(sums: SampleMoments) -> Moments:
     """Convert the aggregates stored in the history to `Moments`."""
     return Moments(sums.count, sums.mean or 0.0, sums.m2 or 0.0)
 
 
-def _joined(parts: Sequence[Sums]) -> Moments:
+def _merge_moments(parts: Sequence[SampleMoments]) -> Moments:
     return reduce(Moments.joined, map(moments_of, parts), Moments())

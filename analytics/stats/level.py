@@ -13,12 +13,12 @@ SIZES: Final = (8, 16, 32, 64, 128)
 """Sizes of the recent window that is compared with earlier values. A large shift shows in eight."""
 BEFORE_MIN: Final = 20
 BEFORE_MAX: Final = 400
-ERRORS: Final = 4.0
+LEVEL_STANDARD_ERRORS: Final = 4.0
 """Number of standard errors by which two levels must differ."""
 TRIMMED: Final = 0.2
 TRIMMED_ERROR: Final = 1.07
 """Standard error of the trimmed mean relative to that of the plain mean, for normal data."""
-APART_MIN: Final = 0.05
+MIN_LEVEL_DIFFERENCE: Final = 0.05
 """Smallest log-scale difference, about 5%, that counts as a new level if it is significant."""
 SPREAD_MIN: Final = 0.01
 BLOCKS: Final = (4, 12)
@@ -26,10 +26,10 @@ BLOCKS_MIN: Final = 5
 EDGE: Final = 5
 
 
-def level_of(values: Floats) -> float:
+def trimmed_mean(values: Floats) -> float:
     """Return the 20% trimmed mean, which resists outliers and is more precise than a median.
 
-    >>> level_of(np.array([1.0, 2.0, 3.0, 4.0, 1000.0]))
+    >>> trimmed_mean(np.array([1.0, 2.0, 3.0, 4.0, 1000.0]))
     3.0
     """
     cut = int(TRIMMED * len(values))
@@ -78,9 +78,11 @@ def _last_change(values: Floats) -> int:
         before = values[:-size][-BEFORE_MAX:]
         if len(before) < BEFORE_MIN:
             return 0
-        usual = level_of(before)
-        apart = abs(level_of(values[-size:]) - usual)
-        if apart < APART_MIN or apart < ERRORS * error_of_levels(before - usual, size):
+        usual = trimmed_mean(before)
+        apart = abs(trimmed_mean(values[-size:]) - usual)
+        if apart < MIN_LEVEL_DIFFERENCE or apart < LEVEL_STANDARD_ERRORS * error_of_levels(
+            before - usual, size
+        ):
             continue
         # Choose the split that minimizes the squared error.
         splits = np.arange(EDGE, len(values) - EDGE)

@@ -7,8 +7,8 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-TRIED_MAX: Final = 200
-WILD: Final = 0.01
+MAX_CANDIDATES: Final = 200
+CLIP_FRACTION: Final = 0.01
 """Fraction of the values that is clipped at each extreme, to limit the effect of outliers."""
 
 
@@ -31,16 +31,18 @@ def onset(x: NDArray[np.float64], y: NDArray[np.float64], usual: float) -> int:
     """
     if len(y) < 3:
         return 0
-    apart = np.clip(y, *np.quantile(y, (WILD, 1 - WILD))) - usual
-    tried = np.unique(np.linspace(0, len(y) - 2, min(TRIED_MAX, len(y) - 1)).astype(int))
+    apart = np.clip(y, *np.quantile(y, (CLIP_FRACTION, 1 - CLIP_FRACTION))) - usual
+    tried = np.unique(np.linspace(0, len(y) - 2, min(MAX_CANDIDATES, len(y) - 1)).astype(int))
     after = np.arange(len(y)) >= tried[:, None]
     rising = np.maximum(0.0, x - x[tried][:, None])
-    errors = [_left(apart, shape) for shape in (after.astype(np.float64), rising)]
+    errors = [_residual_errors(apart, shape) for shape in (after.astype(np.float64), rising)]
     best = min(errors, key=lambda shape_errors: float(shape_errors.min()))
     return int(tried[np.argmin(best)])
 
 
-def _left(apart: NDArray[np.float64], shapes: NDArray[np.float64]) -> NDArray[np.float64]:
+def _residual_errors(
+    apart: NDArray[np.float64], shapes: NDArray[np.float64]
+) -> NDArray[np.float64]:
     """Return the squared error that remains after fitting each shape at its best scale."""
     heights = shapes @ apart
     sizes = np.maximum((shapes**2).sum(axis=1), 1e-12)

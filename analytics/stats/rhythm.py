@@ -17,7 +17,7 @@ STRIDE: Final = 25
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Rhythm:
+class WeeklySeasonality:
     """The additive effect of each hour of the week, or 0 where it is unknown.
 
     `by_week[0]` is the hour that starts on Monday at midnight.
@@ -26,7 +26,7 @@ class Rhythm:
     by_week: NDArray[np.float64]
 
     @classmethod
-    def of(cls, values: NDArray[np.float64], week: NDArray[np.int64]) -> Rhythm:
+    def of(cls, values: NDArray[np.float64], week: NDArray[np.int64]) -> WeeklySeasonality:
         """Estimate seasonal effects from values (ideally logarithms), oldest first.
 
         Hour-of-day effects are fitted first, then weekday effects, then the remainder by hour of
@@ -39,7 +39,7 @@ class Rhythm:
             return cls(by_week)
         days = np.append(0, np.cumsum(np.diff(week // 24) != 0))
         for group in (hours % 24, hours // 24, hours):
-            added = _comes_again(residuals - np.median(residuals), group[week], days)[group]
+            added = _recurring_effects(residuals - np.median(residuals), group[week], days)[group]
             residuals = residuals - added[week]
             by_week += added
         return cls(by_week)
@@ -50,22 +50,22 @@ class Rhythm:
         return added
 
 
-def rhythm_so_far(values: NDArray[np.float64], week: NDArray[np.int64]) -> NDArray[np.float64]:
+def seasonal_effects(values: NDArray[np.float64], week: NDArray[np.int64]) -> NDArray[np.float64]:
     """Return each value's seasonal effect, estimated only from earlier values."""
     added = np.zeros(len(values))
     for start in range(STRIDE, len(values), STRIDE):
         block = slice(start, start + STRIDE)
-        added[block] = Rhythm.of(values[:start], week[:start]).at(week[block])
+        added[block] = WeeklySeasonality.of(values[:start], week[:start]).at(week[block])
     return added
 
 
-def _comes_again(
+def _recurring_effects(
     values: NDArray[np.float64], groups: NDArray[np.int64], days: NDArray[np.int64]
 ) -> NDArray[np.float64]:
     """Return each group's effect: the median of its daily medians, or the weaker of two."""
     size = int(days[-1]) + 1
-    cells, by_day, *_ = _medians(values, groups * size + days)
-    present, typical, times, least, most = _medians(by_day, cells // size)
+    cells, by_day, *_ = _group_medians(values, groups * size + days)
+    present, typical, times, least, most = _group_medians(by_day, cells // size)
     lesser = np.where(least > 0, least, np.minimum(most, 0.0))
     typical = np.where(times == DAYS_MIN, lesser, typical)
     runs = np.bincount(groups, minlength=168)[present]
@@ -74,7 +74,7 @@ def _comes_again(
     return added
 
 
-def _medians(
+def _group_medians(
     values: NDArray[np.float64], groups: NDArray[np.int64]
 ) -> tuple[NDArray[Any], NDArray[Any], NDArray[Any], NDArray[Any], NDArray[Any]]:
     """Return the key, median, count, minimum and maximum of each non-empty group."""

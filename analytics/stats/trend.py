@@ -57,13 +57,13 @@ def trend(x: NDArray[np.float64], y: NDArray[np.float64]) -> Trend | None:
     in_order = np.sign(y[:, None] - y)[above].sum()
     ties_x, ties_y = _ties(x), _ties(y)
     slope = float(np.median(slopes))
-    low, high = _interval(slopes, len(x), ties_x[2] + ties_y[2])
+    low, high = _slope_interval(slopes, len(x), ties_x[2] + ties_y[2])
     return Trend(
         slope=slope,
         intercept=float(np.median(y) - slope * np.median(x)),
         low=low,
         high=high,
-        p_value=_chance(float(in_order), len(x), ties_x, ties_y),
+        p_value=_kendall_p_value(float(in_order), len(x), ties_x, ties_y),
     )
 
 
@@ -79,7 +79,7 @@ def _ties(values: NDArray[np.float64]) -> tuple[float, float, float]:
     )
 
 
-def _interval(slopes: NDArray[np.float64], points: int, ties: float) -> tuple[float, float]:
+def _slope_interval(slopes: NDArray[np.float64], points: int, ties: float) -> tuple[float, float]:
     """Return the 95% confidence interval of the Theil-Sen slope."""
     count = len(slopes)
     reach = Z_95 * math.sqrt((points * (points - 1) * (2 * points + 5) - ties) / 18)
@@ -87,7 +87,7 @@ def _interval(slopes: NDArray[np.float64], points: int, ties: float) -> tuple[fl
     return float(slopes[low]), float(slopes[min(round((count + reach) / 2), count - 1)])
 
 
-def _chance(
+def _kendall_p_value(
     in_order: float,
     points: int,
     ties_x: tuple[float, float, float],

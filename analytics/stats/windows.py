@@ -6,13 +6,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 
-def looks(at_us: NDArray[np.int64], stride: int) -> NDArray[np.int64]:
+def evaluation_points(at_us: NDArray[np.int64], stride: int) -> NDArray[np.int64]:
     """Return the indexes at which to re-evaluate a series, about every `stride` values.
 
     They are the boundaries of time blocks since the epoch whose length is a power of two. As long
     as the pace of the values is the same, they therefore do not depend on where the series starts.
 
-    >>> looks(np.arange(0, 100, 10), 3)  # blocks of 32
+    >>> evaluation_points(np.arange(0, 100, 10), 3)  # blocks of 32
     array([4, 7])
     """
     if len(at_us) < 2:

@@ -13,9 +13,9 @@ from typing import Final
 
 from engine.model.targets.workflow import WorkflowSteps
 
-ALONE_MAX: Final = 5
+MAX_SPEEDUP_CANDIDATES: Final = 5
 """Number of steps, longest first, that are checked for meeting a deadline if sped up alone."""
-_HALVINGS: Final = 20
+_BISECTION_STEPS: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,7 +36,7 @@ class PlannedStep:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Planned:
+class StepTiming:
     """When a workflow step runs.
 
     `spare` is how much longer it can take without delaying the end.
@@ -57,13 +57,13 @@ class Plan:
         ends: when the whole run finishes.
     """
 
-    steps: Mapping[str, Planned]
+    steps: Mapping[str, StepTiming]
     critical: Sequence[str]
     ends: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Quicker:
+class RequiredSpeedup:
     """The speedup that a workflow needs to meet a deadline.
 
     Attributes:
@@ -88,7 +88,7 @@ def plan(steps: Mapping[str, PlannedStep]) -> Plan:
     (['a', 'c'], 6, 3)
     """
     order = _order(steps)
-    ends, decided = _run(steps, order)
+    ends, decided = _simulate(steps, order)
     end = max(ends.values(), default=0)
     latest = dict.fromkeys(order, end)
     for name in reversed(order):
@@ -104,7 +104,7 @@ def plan(steps: Mapping[str, PlannedStep]) -> Plan:
         path.append(current)
         current = decided[current]
     planned = {
-        name: Planned(
+        name: StepTiming(
             begins=ends[name] - steps[name].takes, ends=ends[name], spare=latest[name] - ends[name]
         )
         for name in order
@@ -112,23 +112,25 @@ def plan(steps: Mapping[str, PlannedStep]) -> Plan:
     return Plan(steps=planned, critical=path[::-1], ends=end)
 
 
-def quicker(steps: Mapping[str, PlannedStep], within: int) -> Quicker:
+def required_speedup(steps: Mapping[str, PlannedStep], within: int) -> RequiredSpeedup:
     """Work out how to speed up a workflow so that it finishes within `within`."""
     order, timeline = _order(steps), plan(steps)
     excess = max(0, timeline.ends - within)
     if not excess:
-        return Quicker(excess=0, alone={}, share=1.0)
+        return RequiredSpeedup(excess=0, alone={}, share=1.0)
 
     def holds(changed: Mapping[str, PlannedStep]) -> bool:
-        return max(_run(changed, order)[0].values()) <= within
+        return max(_simulate(changed, order)[0].values()) <= within
 
     alone = {}
     could = [name for name in timeline.critical if not steps[name].is_fixed]
-    for name in sorted(could, key=lambda candidate: -steps[candidate].takes)[:ALONE_MAX]:
+    for name in sorted(could, key=lambda candidate: -steps[candidate].takes)[
+        :MAX_SPEEDUP_CANDIDATES
+    ]:
         takes = steps[name].takes - excess
         if takes >= 0 and holds({**steps, name: replace(steps[name], takes=takes)}):
             alone[name] = takes
-    return Quicker(excess=excess, alone=alone, share=_share(steps, holds))
+    return RequiredSpeedup(excess=excess, alone=alone, share=_uniform_speedup(steps, holds))
 
 
 def steps_of(workflow: WorkflowSteps, takes: Mapping[str, int]) -> dict[str, PlannedStep]:
@@ -145,7 +147,7 @@ def steps_of(workflow: WorkflowSteps, takes: Mapping[str, int]) -> dict[str, Pla
         if edge.condition != "failure":
             after[edge.target_node].append(edge.source_node)
     steps: dict[str, PlannedStep] = {}
-    for name in _in_order(all_after):
+    for name in _topological_order(all_after):
         node = workflow.nodes[name]
         before = [predecessor for predecessor in after[name] if predecessor in steps]
         is_any = node.condition.startswith("any")
@@ -160,7 +162,7 @@ def steps_of(workflow: WorkflowSteps, takes: Mapping[str, int]) -> dict[str, Pla
     return steps
 
 
-def _share(
+def _uniform_speedup(
     steps: Mapping[str, PlannedStep], holds: Callable[[Mapping[str, PlannedStep]], bool]
 ) -> float | None:
     def scaled(share: float) -> dict[str, PlannedStep]:
@@ -172,13 +174,13 @@ def _share(
     if not holds(scaled(0.0)):
         return None
     low, high = 0.0, 1.0
-    for _ in range(_HALVINGS):
+    for _ in range(_BISECTION_STEPS):
         middle = (low + high) / 2
         low, high = (middle, high) if holds(scaled(middle)) else (low, middle)
     return low
 
 
-def _run(
+def _simulate(
     steps: Mapping[str, PlannedStep], order: Sequence[str]
 ) -> tuple[dict[str, int], dict[str, str | None]]:
     """Return each step's finish time and the predecessor that determines its start."""
@@ -194,9 +196,9 @@ def _run(
 
 
 def _order(steps: Mapping[str, PlannedStep]) -> list[str]:
-    return _in_order({name: step.after for name, step in steps.items()})
+    return _topological_order({name: step.after for name, step in steps.items()})
 
 
-def _in_order(after: Mapping[str, Sequence[str]]) -> list[str]:
+def _topological_order(after: Mapping[str, Sequence[str]]) -> list[str]:
     """Sort steps topologically, so that each comes after its dependencies."""
     return list(TopologicalSorter(after).static_order())

@@ -13,37 +13,37 @@ from starlette.responses import Response
 from starlette.routing import Route
 from starlette.types import Receive, Scope, Send
 
-from app.api.middleware.refusals import NOTED
+from app.api.middleware.refusals import REFUSAL_AUDITED
 from app.api.problems import Refusal, not_found
 from app.api.wire import WIRE, Wire
 from app.services import Services
 from app.studio.capture import Capture
-from app.studio.store import NotKept
+from app.studio.store import CaptureNotStored
 from engine.core.durations import parse_duration
 from engine.model.kinds.bin import BinSpec, PlayedAnswer
 from engine.model.resource import Resource
 
 BODY_BYTES_MAX: Final = 25 * 1024 * 1024
 """Largest body that a request bin accepts. Matches GitHub, whose webhooks are the largest."""
-AT_ONCE_BYTES_MAX: Final = 256 * 1024 * 1024
+IN_FLIGHT_BYTES_MAX: Final = 256 * 1024 * 1024
 """Maximum total bytes being received by all request bins of a node at the same time."""
 SLOW_MAX: Final = 100
 """Maximum number of concurrent delayed responses per node. Each one holds a connection."""
 PIECES: Final = 20
 """Number of chunks in which a slow response body is sent."""
 CAPTURE: Final = b"x-chronos-capture"
-_GUARDS: Final = (
+_SECURITY_HEADERS: Final = (
     (b"content-security-policy", b"sandbox; default-src 'none'"),
     (b"x-content-type-options", b"nosniff"),
 )
 
 
-class Receiver:
+class RequestBinReceiver:
     """The ASGI application that serves all request bin URLs."""
 
     def __init__(self) -> None:
-        self._coming = 0
-        self._slow = 0
+        self._bytes_in_flight = 0
+        self._slow_responses = 0
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Store a request in its bin and send the bin's configured response.
@@ -55,7 +55,7 @@ class Receiver:
         scope["route"] = ROUTE
         request_bin = await _find(services, **scope["path_params"])
         studio = services.studio
-        if self._slow >= SLOW_MAX or not studio.lets_in(request_bin):
+        if self._slow_responses >= SLOW_MAX or not studio.consume_rate_limit(request_bin):
             raise Refusal(
                 "RATE_LIMITED",
                 "this request bin is not accepting more requests at the moment; try again later",
@@ -64,28 +64,28 @@ class Receiver:
         body = await self._read(receive)
         if body is None:
             return
-        response = studio.next_answer(request_bin)
+        response = studio.next_response(request_bin)
         capture = Capture(
             at_us=0,
             node=studio.node,
             bin=f"{request_bin.namespace}/{request_bin.name}",
             head=wire.head,
             body=body,
-            path=_rest(wire.head, BinSpec.address(request_bin)),
+            path=_path_suffix(wire.head, BinSpec.address(request_bin)),
             client=str((scope.get("client") or ("",))[0]),
             status=0 if response.drop == "before" else response.status,
         )
         try:
             stored = await studio.keep(request_bin, capture)
-        except NotKept as error:
+        except CaptureNotStored as error:
             raise Refusal("NO_LEADER", str(error)) from None
-        scope[NOTED] = ""  # a simulated error response is not a real refusal
+        scope[REFUSAL_AUDITED] = ""  # a simulated error response is not a real refusal
         is_slow = bool(response.delay or response.body_time)
-        self._slow += is_slow
+        self._slow_responses += is_slow
         try:
-            await play(response, stored.id, wire, receive, send)
+            await send_simulated_response(response, stored.id, wire, receive, send)
         finally:
-            self._slow -= is_slow
+            self._slow_responses -= is_slow
 
     async def _read(self, receive: Receive) -> bytes | None:
         """Read a request's body, or return None if the client disconnected."""
@@ -97,11 +97,11 @@ class Receiver:
                     return None
                 piece = message.get("body", b"")
                 body += piece
-                self._coming += len(piece)
+                self._bytes_in_flight += len(piece)
                 if len(body) > BODY_BYTES_MAX:
                     reason = f"the body is larger than {BODY_BYTES_MAX:,} bytes and was not stored"
                     raise Refusal("TOO_LARGE", reason)
-                if self._coming > AT_ONCE_BYTES_MAX:
+                if self._bytes_in_flight > IN_FLIGHT_BYTES_MAX:
                     raise Refusal(
                         "RATE_LIMITED",
                         "the request bins on this node are receiving too much data at once; "
@@ -110,10 +110,12 @@ class Receiver:
                 if not message.get("more_body"):
                     return bytes(body)
         finally:
-            self._coming -= len(body)
+            self._bytes_in_flight -= len(body)
 
 
-ROUTE: Final = Route("/in/{namespace}/{name}/{key}{rest:path}", Receiver(), name="take_capture")
+ROUTE: Final = Route(
+    "/in/{namespace}/{name}/{key}{rest:path}", RequestBinReceiver(), name="take_capture"
+)
 
 
 async def _find(services: Services, namespace: str, name: str, key: str, rest: str) -> Resource:
@@ -148,13 +150,13 @@ def _wire_of(scope: Scope) -> Wire:
     return Wire(b"\r\n".join([line, *headers, b"\r\n"]), lambda: None)
 
 
-def _rest(head: bytes, address: str) -> str:
+def _path_suffix(head: bytes, address: str) -> str:
     """Return the part of the request target that follows the bin's address."""
     target = head.split(b" ", 2)[1].decode("latin-1")
     return target.partition(address)[2]
 
 
-async def play(
+async def send_simulated_response(
     configured: PlayedAnswer, identity: str, wire: Wire, receive: Receive, send: Send
 ) -> None:
     """Send a request bin's response, simulating its delay, slow body or dropped connection."""
@@ -166,7 +168,7 @@ async def play(
     body = configured.body.encode()
     bodiless = configured.status in (204, 205, 304)
     response = Response(b"" if bodiless else body, configured.status, configured.headers)
-    headers = [*response.raw_headers, *_GUARDS, (CAPTURE, identity.encode())]
+    headers = [*response.raw_headers, *_SECURITY_HEADERS, (CAPTURE, identity.encode())]
     await send({"type": "http.response.start", "status": configured.status, "headers": headers})
     pieces = _pieces(response.body, slowly=bool(configured.body_time or configured.drop))
     pause_s = (

@@ -12,7 +12,7 @@ import orjson
 from starlette.requests import Request
 
 from app.api.problems import Refusal, invalid
-from app.files.document import object_once
+from app.files.document import reject_duplicate_keys
 from app.files.text import NotUnicode, decode
 from app.workbench.source import read_yaml
 from engine.core.errors import InvalidDocument, Problem
@@ -25,11 +25,11 @@ YAML_TYPES: Final = frozenset(
 )
 MERGE_PATCH: Final = "application/merge-patch+json"
 JSON_TYPES: Final = frozenset({"application/json", "text/json"})
-UNSAID: Final = frozenset(
+DEFAULT_CLIENT_TYPES: Final = frozenset(
     {"", "application/x-www-form-urlencoded", "text/plain", "application/octet-stream"}
 )
 """Content types that clients such as `curl -d` send by default. They are treated as JSON."""
-_WRITTEN_MAX: Final = 1 << 20
+_DUPLICATE_KEY_CHECK_MAX: Final = 1 << 20
 """Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
 _HINT: Final = "application/json or application/yaml"
 
@@ -68,7 +68,7 @@ async def read_json(request: Request) -> Any:
     kind, body = content_type(request), await body_of(request)
     if kind in YAML_TYPES:
         return _yaml(text_of(request, body))
-    if kind not in UNSAID | JSON_TYPES and not _is_json(kind, request.method):
+    if kind not in DEFAULT_CLIENT_TYPES | JSON_TYPES and not _is_json(kind, request.method):
         raise unsupported(kind)
     try:
         text = text_of(request, body)
@@ -93,9 +93,9 @@ def _json(text: str) -> Any:
             duplicate key.
     """
     value = orjson.loads(text)
-    if len(text) <= _WRITTEN_MAX:
+    if len(text) <= _DUPLICATE_KEY_CHECK_MAX:
         try:
-            json.loads(text, object_pairs_hook=object_once)
+            json.loads(text, object_pairs_hook=reject_duplicate_keys)
         except RecursionError:
             raise ValueError("it is nested too deeply") from None
     return value
@@ -149,7 +149,7 @@ async def read_object(request: Request) -> Document:
     """
     value = await read_json(request)
     if not isinstance(value, dict):
-        raise invalid("body", f"is {_noun(value)}, not an object", 'send {"key": value, ...}')
+        raise invalid("body", f"is {_type_name(value)}, not an object", 'send {"key": value, ...}')
     return value
 
 
@@ -180,6 +180,6 @@ async def refuse_body(request: Request) -> None:
         raise invalid("body", "is not accepted by this route", hint)
 
 
-def _noun(value: object) -> str:
+def _type_name(value: object) -> str:
     names = {list: "a list", str: "a string", bool: "a boolean", type(None): "null"}
     return names.get(type(value), "a number")

@@ -21,7 +21,7 @@ from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.guard.access import Access
-from engine.history.reported import Reported, Run
+from engine.history.reported import PingedRun, PingSummary
 from engine.model.checked import Checked, problem_of
 from engine.model.document import job_document
 from engine.model.execution import Execution
@@ -32,7 +32,7 @@ from engine.state.view import View
 
 NAMESPACE: Final = "default"
 _EVERY: Final = "@every"
-_OTHER: Final = re.compile(r"[^a-z0-9_]+")
+_NON_SLUG_CHARACTERS: Final = re.compile(r"[^a-z0-9_]+")
 
 Seconds = Annotated[int, Field(ge=60, le=31_536_000)]
 Blank = Literal[""]
@@ -144,7 +144,7 @@ def slug_of(name: str) -> str:
     ('database-backup-zurich', 'check')
     """
     plain = normalize("NFKD", name).encode("ascii", "ignore").decode().lower()
-    return _OTHER.sub("-", plain).strip("-_") or "check"
+    return _NON_SLUG_CHARACTERS.sub("-", plain).strip("-_") or "check"
 
 
 def tags_of(text: str) -> dict[str, str]:
@@ -172,7 +172,7 @@ def title_of(job: Job) -> tuple[str, str]:
     return first or job.name, rest
 
 
-def words_of(job: Job) -> list[str]:
+def tag_words(job: Job) -> list[str]:
     """Format each of a job's tags as `key:value`, or `key` if it has no value."""
     return [f"{key}:{value}" if value else key for key, value in job.spec.tags.items()]
 
@@ -191,7 +191,7 @@ def grace_of(job: Job) -> int:
     return heartbeat.grace_us // SECOND_US if heartbeat else 0
 
 
-def is_meant(check: Asked, job: Job) -> bool:
+def matches_unique(check: Asked, job: Job) -> bool:
     """Return whether a job matches a submitted check in every field listed in `unique`."""
     actual = {
         "name": title_of(job)[0],
@@ -209,7 +209,7 @@ def unique_key_of(job: Job) -> str:
     return hashlib.blake2b(job.id.encode(), digest_size=20).hexdigest()
 
 
-def _addresses(job: Job, access: Access, base: str) -> Document:
+def _uuid_fields(job: Job, access: Access, base: str) -> Document:
     """Return a check's fields that contain its UUID, or `unique_key` for read-only callers."""
     if not may_ping(access, job):
         return {"unique_key": unique_key_of(job)}
@@ -226,7 +226,7 @@ def _addresses(job: Job, access: Access, base: str) -> Document:
 
 
 def check_document(
-    job: Job, view: View, access: Access, now: Instant, reported: Reported, base: str
+    job: Job, view: View, access: Access, now: Instant, reported: PingSummary, base: str
 ) -> Document:
     """Represent a heartbeat job as a Healthchecks check.
 
@@ -252,24 +252,24 @@ def check_document(
     return {
         "name": name,
         "slug": job.name,
-        "tags": " ".join(words_of(job)),
+        "tags": " ".join(tag_words(job)),
         "desc": desc,
         "grace": grace_of(job),
         "n_pings": reported.pings + started,
         "status": status,
         "started": started > 0,
-        "last_ping": second(reported.last_us),
-        "next_ping": second(due) if status in ("up", "grace") else None,
+        "last_ping": format_whole_seconds(reported.last_us),
+        "next_ping": format_whole_seconds(due) if status in ("up", "grace") else None,
         **took,
         # A paused job accepts pings and stays paused.
         "manual_resume": True,
         **_UNSERVED,
-        **_addresses(job, access, base),
+        **_uuid_fields(job, access, base),
         **timing_of(job),
     }
 
 
-def _status(job: Job, view: View, now: Instant, reported: Reported) -> str:
+def _status(job: Job, view: View, now: Instant, reported: PingSummary) -> str:
     if not job.enabled or view.pause_at(job, now):
         return "paused"
     if reported.is_up is None:
@@ -298,7 +298,7 @@ class Ping(NamedTuple):
     duration_ms: float | None = None
 
 
-def pings_of(runs: Iterable[Run], begun: Iterable[Execution]) -> list[Ping]:
+def pings_of(runs: Iterable[PingedRun], begun: Iterable[Execution]) -> list[Ping]:
     """Return the pings of finished and open runs, newest first."""
     pings = [
         Ping(execution.started_us, "start", execution.node)
@@ -331,6 +331,6 @@ def ping_document(ping: Ping, number: int, url: str) -> Document:
     }
 
 
-def second(instant: Instant | None) -> str | None:
+def format_whole_seconds(instant: Instant | None) -> str | None:
     """Format an instant as Healthchecks does: in whole seconds, with a UTC offset."""
     return to_datetime(instant // SECOND_US * SECOND_US).isoformat() if instant else None

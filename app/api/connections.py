@@ -15,8 +15,8 @@ import uvicorn
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from app.api.problems import failure
-from app.api.secured import HANDSHAKE_S, NAMES, names_of
-from app.api.wire import Heard
+from app.api.secured import HANDSHAKE_S, NAMES, certificate_names
+from app.api.wire import CapturingConnection
 
 IDLE_S: Final = 30
 """How long a connection may stay open without sending a complete request head."""
@@ -24,12 +24,12 @@ IDLE_S: Final = 30
 HEAD_BYTES_MAX: Final = 16 * 1024
 """Maximum size of a request line and its headers."""
 
-AT_ONCE: Final = 16
+ACCEPT_BATCH: Final = 16
 """Connections accepted per batch. They are open before idle ones can be closed to make room."""
-QUEUE: Final = 2048
+LISTEN_BACKLOG: Final = 2048
 """Maximum number of connections waiting to be accepted."""
 
-_REFUSED: Final = "ASGI callable returned without completing handshake."
+_HANDSHAKE_REFUSED_MESSAGE: Final = "ASGI callable returned without completing handshake."
 _REFUSAL: Final = failure(
     "RATE_LIMITED", "this node has reached its connection limit; try another node or retry later"
 )
@@ -43,7 +43,7 @@ REFUSAL: Final = b"\r\n".join(
 )
 
 
-def is_worth_a_line(record: logging.LogRecord) -> bool:
+def should_log_uvicorn_record(record: logging.LogRecord) -> bool:
     """Return whether to log a uvicorn record, dropping WebSocket connection noise.
 
     uvicorn logs every WebSocket that opens or closes. It also reports a WebSocket that was rejected
@@ -51,7 +51,9 @@ def is_worth_a_line(record: logging.LogRecord) -> bool:
     """
     message = str(record.msg)
     is_traffic = "WebSocket" in message or message.startswith("connection ")
-    return message != _REFUSED and (record.levelno > logging.INFO or not is_traffic)
+    return message != _HANDSHAKE_REFUSED_MESSAGE and (
+        record.levelno > logging.INFO or not is_traffic
+    )
 
 
 class Server(uvicorn.Server):
@@ -61,7 +63,7 @@ class Server(uvicorn.Server):
     """
 
     def __init__(self, config: uvicorn.Config):
-        config.backlog = AT_ONCE
+        config.backlog = ACCEPT_BATCH
         super().__init__(config)
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
@@ -77,10 +79,10 @@ class Server(uvicorn.Server):
             server_socket for server in self.servers for server_socket in server.sockets
         ):
             with listener.dup() as same:
-                same.listen(QUEUE)
+                same.check_silence(LISTEN_BACKLOG)
 
 
-def bounded(connections_max: int) -> type[H11Protocol]:
+def connection_limited_protocol(connections_max: int) -> type[H11Protocol]:
     """Return an HTTP protocol class that allows at most `connections_max` connections."""
     idle: dict[Any, None] = {}
     """Connections without an active request, longest idle first."""
@@ -97,9 +99,9 @@ def bounded(connections_max: int) -> type[H11Protocol]:
                 next(iter(idle)).leave()
             super().connection_made(transport)
             self.app_state = {**self.app_state}
-            if names := names_of(transport.get_extra_info("ssl_object")):
+            if names := certificate_names(transport.get_extra_info("ssl_object")):
                 self.app_state[NAMES] = names
-            self.conn = Heard(HEAD_BYTES_MAX, self.app_state, transport.abort)
+            self.conn = CapturingConnection(HEAD_BYTES_MAX, self.app_state, transport.abort)
             self._note()
 
         def data_received(self, data: bytes) -> None:

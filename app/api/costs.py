@@ -5,13 +5,13 @@ from __future__ import annotations
 from starlette.requests import Request
 
 from app.api.deps import node_services, services_of
-from app.workbench.costs import Seen, seen_by_node
+from app.workbench.costs import CostSource, node_cost_source
 
 
-def seen_by(request: Request) -> Seen:
+def seen_by(request: Request) -> CostSource:
     """Return the runs that the caller may see, with the rates, which apply to everyone."""
     services, unscoped = services_of(request), node_services(request)
-    everything = seen_by_node(unscoped.view, unscoped.history)
+    everything = node_cost_source(unscoped.view, unscoped.history)
     if services is unscoped:
         return everything
     return everything._replace(view=services.view, history=services.history, is_whole=False)

@@ -13,14 +13,14 @@ from fastapi import Depends, Header, Query
 from starlette.requests import Request
 
 from app.api.body import body_of
-from app.api.middleware.paths import asked_path
+from app.api.middleware.paths import original_path
 from app.api.problems import Refusal, invalid, not_found
 from app.gate.refused import refused
 from app.visible.capabilities import may_ping
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import CallersKey, Instant, new_request_id
+from engine.core.ids import IdempotentRequestId, Instant, new_request_id
 from engine.guard.caller import Caller, access_of
 from engine.model.canary import Canary
 from engine.model.document import job_document
@@ -30,14 +30,14 @@ from engine.model.pause_document import pause_document
 from engine.model.tags import split_tag
 from engine.model.target_document import heartbeat_with_key
 from engine.model.targets.heartbeat import key_of
-from engine.state.machine import OTHER_REQUEST
+from engine.state.machine import IDEMPOTENCY_KEY_REUSED
 
 if TYPE_CHECKING:
     from app.services import Services
 
 LIMIT_MAX: Final = 1000
-_KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")
-_TAG: Final = re.compile(r'(?:W/)?"?(\d{1,18})(?:-[0-9a-f]+)?"?')
+_IDEMPOTENCY_KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")
+_ETAG: Final = re.compile(r'(?:W/)?"?(\d{1,18})(?:-[0-9a-f]+)?"?')
 
 Limit = Annotated[int, Query(ge=1, le=LIMIT_MAX, description="Maximum number of rows to return.")]
 Cursor = Annotated[
@@ -125,18 +125,18 @@ async def request_key(
     """
     if idempotency_key is None:
         return new_request_id()
-    if not _KEY.fullmatch(idempotency_key):
+    if not _IDEMPOTENCY_KEY.fullmatch(idempotency_key):
         raise invalid(
             "Idempotency-Key",
             "is not a valid idempotency key",
             "1 to 200 visible ASCII characters, no spaces",
         )
-    parts = (actor_of(request), request.method, asked_path(request.scope), idempotency_key)
+    parts = (actor_of(request), request.method, original_path(request.scope), idempotency_key)
     digest = hashlib.blake2b("\x1f".join(parts).encode(), digest_size=16).hexdigest()
-    key = CallersKey(f"req_{digest}", await _digest_of_body(request))
+    key = IdempotentRequestId(f"req_{digest}", await _digest_of_body(request))
     # The state machine checks this too, but a route may respond to a repeat without consulting it.
-    if services_of(request).view.sent_under(key) not in ("", key.sent):
-        raise refused(OTHER_REQUEST)
+    if services_of(request).view.request_digest(key) not in ("", key.sent):
+        raise refused(IDEMPOTENCY_KEY_REUSED)
     return key
 
 
@@ -151,7 +151,7 @@ async def _digest_of_body(request: Request) -> str:
 Key = Annotated[str, Depends(request_key)]
 
 
-def version_wanted(
+def if_match_version(
     if_match: Annotated[
         str | None,
         Header(
@@ -164,7 +164,7 @@ def version_wanted(
     """Return the job version in the `If-Match` header, or None if any version is accepted."""
     if if_match is None or if_match.strip() == "*":
         return None
-    match = _TAG.fullmatch(if_match.strip())
+    match = _ETAG.fullmatch(if_match.strip())
     if not match:
         raise invalid(
             "If-Match", f"{if_match[:60]!r} is not a job's ETag or version", '"3" or its ETag'
@@ -172,7 +172,7 @@ def version_wanted(
     return int(match[1])
 
 
-IfVersion = Annotated[int | None, Depends(version_wanted)]
+IfVersion = Annotated[int | None, Depends(if_match_version)]
 
 
 def find_job(services: Services, ref: str) -> Job:
@@ -189,7 +189,7 @@ def find_job(services: Services, ref: str) -> Job:
     return job
 
 
-def shown_job(services: Services, job: Job) -> Document:
+def job_response(services: Services, job: Job) -> Document:
     """Return a job's API representation, with its next and last run and any active pause."""
     view = services.view
     last = view.last_run(job.id)
@@ -200,8 +200,8 @@ def shown_job(services: Services, job: Job) -> Document:
         last_us=last.scheduled_us if last else None,
     ) | {
         "last_status": last.status if last else None,
-        "paused": shown_pause(services, pause) if pause else None,
-        "canary": _shown_canary(canary) if (canary := view.canary(job.id)) else None,
+        "paused": pause_response(services, pause) if pause else None,
+        "canary": _canary_response(canary) if (canary := view.canary(job.id)) else None,
         "ping": None,
         "waited_for_by": [
             f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
@@ -214,12 +214,12 @@ def shown_job(services: Services, job: Job) -> Document:
     return document
 
 
-def _shown_canary(canary: Canary) -> Document:
+def _canary_response(canary: Canary) -> Document:
     """Return a canary's two job versions and the percentage of runs that the new one gets."""
     return {"version": canary.version, "before": canary.base, "percent": canary.percent}
 
 
-def shown_pause(services: Services, pause: Pause) -> Document:
+def pause_response(services: Services, pause: Pause) -> Document:
     """Return a pause's API representation, including the name of the paused job."""
     scope = pause.scope
     job = services.view.job(scope.value) if scope.kind is ScopeKind.JOB else None
@@ -227,7 +227,7 @@ def shown_pause(services: Services, pause: Pause) -> Document:
     return pause_document(pause, services.clock.now_us(), name)
 
 
-def tags_wanted(given: list[str]) -> list[tuple[str, str | None]]:
+def parse_tag_filters(given: list[str]) -> list[tuple[str, str | None]]:
     """Parse tag filters into (key, value) pairs, where a value of None matches any value.
 
     Raises:

@@ -15,22 +15,27 @@ from app.api.job_plans import FIRES, plan_of
 from app.api.problems import invalid
 from app.api.quiet_minutes import quiet_slots
 from app.services import Services
-from app.workbench.assistant.model import NoAnswer, ask_model
-from app.workbench.assistant.questions import BEGINNINGS
-from app.workbench.assistant.readings import JOB_TASK, job_of, question_of
-from app.workbench.assistant.said import Unclear
-from app.workbench.assistant.sentences import Draft, changed_in, draft_of, missing_in
+from app.workbench.assistant.model import ModelResponseError, ask_model
+from app.workbench.assistant.questions import QUESTION_START
+from app.workbench.assistant.readings import JOB_TASK, job_from_response, question_from_response
+from app.workbench.assistant.said import UnclearPhrase
+from app.workbench.assistant.sentences import (
+    Draft,
+    draft_from_sentence,
+    job_to_change,
+    missing_job_fields,
+)
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.model.document import job_document, parse_timing
-from engine.model.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, Job, unsaved
+from engine.model.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, Job, unsaved_job
 from engine.timing.dialects import Dialect
 from engine.timing.explain import explain
 
 GRAMMAR: Final = "grammar"
 _WHY: Final = re.compile(r"\s*why (?:did|does|do|is|are)\b", re.IGNORECASE)
 _NAMES: Final = ("name", "namespace")
-_NO_JOB: Final[Document] = {
+_QUESTION_RESPONSE: Final[Document] = {
     "provider": GRAMMAR,
     "confidence": 0.0,
     "schedule": None,
@@ -44,7 +49,7 @@ _NO_JOB: Final[Document] = {
 """Response for a sentence that is a question. It describes no job and is handled elsewhere."""
 
 
-class Asked(NamedTuple):
+class DraftRequest(NamedTuple):
     """A sentence that describes a job, with the default time zone and namespace."""
 
     sentence: str
@@ -52,21 +57,23 @@ class Asked(NamedTuple):
     namespace: str
 
 
-async def parsed(request: Request, query: Asked) -> Document:
+async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Document:
     """Parse a sentence into a job draft, with its open questions or else its plan.
 
     Raises:
         InvalidDocument: the sentence is too long, or the time zone does not exist.
     """
     services = services_of(request)
-    if BEGINNINGS.match(query.sentence):
+    if QUESTION_START.match(query.sentence):
         about = "failure" if _WHY.match(query.sentence) else "past"
-        return {**_NO_JOB, "about": about, "timezone": query.timezone}
-    draft, timezone = _drafted(services, query)
+        return {**_QUESTION_RESPONSE, "about": about, "timezone": query.timezone}
+    draft, timezone = _parse_with_grammar(services, query)
     provider = GRAMMAR
     if draft.unknown and services.config.assistant.url:
-        provider, draft = await _by_model(services, query._replace(timezone=timezone), draft)
-    draft, existing = _beside(services, query.namespace, draft)
+        provider, draft = await _complete_with_model(
+            services, query._replace(timezone=timezone), draft
+        )
+    draft, existing = _resolve_name_conflict(services, query.namespace, draft)
     if "schedule" in draft.missing and not draft.question:
         quiet = await run_in_threadpool(quiet_slots, services, query.sentence, timezone)
         choices = tuple(slot.phrase for slot in quiet.slots)
@@ -96,22 +103,26 @@ async def parsed(request: Request, query: Asked) -> Document:
     }
 
 
-def _drafted(services: Services, query: Asked) -> tuple[Draft, str]:
+def _parse_with_grammar(services: Services, query: DraftRequest) -> tuple[Draft, str]:
     """Parse a sentence with the built-in grammar, and return the draft and its time zone.
 
     If the sentence changes an existing job, that job's time zone is used.
     """
-    ref = changed_in(query.sentence)
+    ref = job_to_change(query.sentence)
     existing = services.view.job(ref if "/" in ref else f"{query.namespace}/{ref}") if ref else None
     timezone = existing.spec.timezone if existing else query.timezone
     before = existing.spec.schedule if existing and existing.spec.dialect is Dialect.DEBIAN else ""
     try:
-        return draft_of(query.sentence, timezone, services.clock.now_us(), before), timezone
-    except Unclear as unclear:
+        return draft_from_sentence(
+            query.sentence, timezone, services.clock.now_us(), before
+        ), timezone
+    except UnclearPhrase as unclear:
         raise invalid("input", unclear.question, "a shorter one") from None
 
 
-def _beside(services: Services, namespace: str, draft: Draft) -> tuple[Draft, Job | None]:
+def _resolve_name_conflict(
+    services: Services, namespace: str, draft: Draft
+) -> tuple[Draft, Job | None]:
     """Handle a draft whose name is taken: either update that job or pick another name."""
     target_ns, name = draft.job.get("namespace") or namespace, draft.job.get("name")
     same = services.view.job(f"{target_ns}/{name}") if name else None
@@ -125,7 +136,7 @@ def _beside(services: Services, namespace: str, draft: Draft) -> tuple[Draft, Jo
     free = next(
         candidate for candidate in names if services.view.job(f"{target_ns}/{candidate}") is None
     )
-    if not _does(same, draft.job):
+    if not _has_same_target(same, draft.job):
         return draft._replace(job={**draft.job, "name": free}), None
     schedule = explain(same.spec.timing, same.id)
     question = f"{target_ns}/{name} does that already: {schedule}. Change it, or add another?"
@@ -138,7 +149,9 @@ def _beside(services: Services, namespace: str, draft: Draft) -> tuple[Draft, Jo
     )
 
 
-async def _by_model(services: Services, query: Asked, draft: Draft) -> tuple[str, Draft]:
+async def _complete_with_model(
+    services: Services, query: DraftRequest, draft: Draft
+) -> tuple[str, Draft]:
     """Use a language model to complete a draft with words that the grammar does not know.
 
     Returns the name of the parser that was used, and the draft. The model cannot change the URL,
@@ -148,10 +161,10 @@ async def _by_model(services: Services, query: Asked, draft: Draft) -> tuple[str
     prompt = {"sentence": query.sentence, "timezone": query.timezone, "now": rfc3339(now) or ""}
     try:
         response = await ask_model(settings, services.egress.route(), JOB_TASK, prompt)
-    except NoAnswer as error:
+    except ModelResponseError as error:
         return GRAMMAR, draft._replace(question=f"{draft.question} ({settings.model}: {error})")
-    read = job_of(response)
-    if question := question_of(response):
+    read = job_from_response(response)
+    if question := question_from_response(response):
         return settings.model, draft._replace(question=question)
     if "schedule" not in read:
         return GRAMMAR, draft
@@ -164,7 +177,7 @@ async def _by_model(services: Services, query: Asked, draft: Draft) -> tuple[str
             f"{settings.model} reads it as {read['schedule']!r:.80}: {error.problems[0].reason}"
         )
         return GRAMMAR, draft._replace(question=question_text)
-    return settings.model, draft._replace(job=job, missing=missing_in(job), question="")
+    return settings.model, draft._replace(job=job, missing=missing_job_fields(job), question="")
 
 
 def _preview(services: Services, draft: Document) -> Document | None:
@@ -173,11 +186,11 @@ def _preview(services: Services, draft: Document) -> Document | None:
         return None
     now = services.clock.now_us()
     timing = {"schedule": draft["schedule"], "timezone": draft["timezone"]}
-    job = unsaved(parse_timing(timing, ""), at=now)
+    job = unsaved_job(parse_timing(timing, ""), at=now)
     return timing_document(job, services.view.fires(job), now, FIRES)
 
 
-def _does(job: Job, draft: Document) -> bool:
+def _has_same_target(job: Job, draft: Document) -> bool:
     """Return whether a job already calls the same URL or runs the same command as a draft."""
     existing = job_document(job)
     if "webhook" in draft:

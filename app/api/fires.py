@@ -7,7 +7,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 from zoneinfo import ZoneInfo
 
-from app.workbench.why import Why, held_words
+from app.workbench.why import FireTimeExplanation, describe_hold
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
@@ -42,7 +42,9 @@ def timing_document(
         "dst": spec.dst.value,
         "calendar": spec.calendar,
         "on_closed": spec.on_closed.value,
-        "words": explain(spec.timing, job.id) + _closed(job) + _within(job),
+        "words": explain(spec.timing, job.id)
+        + _describe_calendar_rule(job)
+        + _describe_window(job),
         "next": next_fires(job, fires, now_us, count, view),
         "clock_change": change_document(change, spec.timezone) if change else None,
     }
@@ -62,9 +64,9 @@ def next_fires(
             "utc": rfc3339(fire),
             "local": to_datetime(fire).astimezone(zone).isoformat(),
             "start": rfc3339(job.planned_start(fire)) if job.id else None,
-            "held": _held(view, job, fire) if view else "",
+            "held": _blocked_reason(view, job, fire) if view else "",
         }
-        for fire in islice(_walk(fires, after_us), count)
+        for fire in islice(_fires_after(fires, after_us), count)
     ]
 
 
@@ -110,7 +112,7 @@ def effect_document(effect: Effect) -> Document:
     }
 
 
-def why_document(explanation: Why) -> Document:
+def why_document(explanation: FireTimeExplanation) -> Document:
     """Return the API representation of why a job did or did not run at a given time."""
     return {
         "at": rfc3339(explanation.at_us),
@@ -123,19 +125,19 @@ def why_document(explanation: Why) -> Document:
     }
 
 
-def _held(view: View, job: Job, fire: Instant) -> str:
+def _blocked_reason(view: View, job: Job, fire: Instant) -> str:
     blocker = view.held_at(job, fire)
-    return held_words(blocker) if blocker else ""
+    return describe_hold(blocker) if blocker else ""
 
 
-def _walk(schedule: Schedule, after_us: Instant) -> Iterator[Instant]:
+def _fires_after(schedule: Schedule, after_us: Instant) -> Iterator[Instant]:
     fire = schedule.next_after(after_us)
     while fire is not None:
         yield fire
         fire = schedule.next_after(fire)
 
 
-def _closed(job: Job) -> str:
+def _describe_calendar_rule(job: Job) -> str:
     name = job.spec.calendar
     return (
         {
@@ -148,7 +150,7 @@ def _closed(job: Job) -> str:
     )
 
 
-def _within(job: Job) -> str:
+def _describe_window(job: Job) -> str:
     spec = job.spec
     if not spec.window_us or spec.window_start is WindowStart.FIXED:
         return ""

@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.middleware.authenticate import is_open
 from app.api.problems import failure
-from app.peers import Peers, asking
+from app.peers import Peers, peer_client_options
 from app.request_guard import exposure
 from app.request_guard.exposure import Exposure, fetch_exposure
 from app.request_guard.rules import Policy, Rejection, Request
@@ -112,7 +112,7 @@ class ApiPolicy(Policy):
         """Return whether another node may run commands, and so could run a job created here."""
         urls = self._peers.urls()
         reports = await asyncio.gather(
-            *(fetch_exposure(url, asking(url), local=True) for url in urls)
+            *(fetch_exposure(url, peer_client_options(url), local=True) for url in urls)
         )
         return any(not report or report.restricted or report.authenticates for report in reports)
 

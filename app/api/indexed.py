@@ -14,7 +14,7 @@ from starlette.types import Receive, Scope, Send
 API: Final = "/api/"
 
 
-class Indexed:
+class IndexedRouter:
     """ASGI router that tries, in order, only the routes that share a request's path prefix.
 
     Args:
@@ -22,15 +22,15 @@ class Indexed:
     """
 
     def __init__(self, router: APIRouter):
-        self._whole = router.app
+        self._router_app = router.app
         groups: dict[str, list[BaseRoute]] = {"": []}
         for route in router.routes:
-            if prefix := place_of(getattr(route, "path", "")):
+            if prefix := route_prefix(getattr(route, "path", "")):
                 groups.setdefault(prefix, [*groups[""]]).append(route)
             else:  # it can match a path with any prefix
                 for group in groups.values():
                     group.append(route)
-        self._by_place = {
+        self._by_prefix = {
             prefix: APIRouter(redirect_slashes=False, routes=routes)
             for prefix, routes in groups.items()
         }
@@ -38,16 +38,16 @@ class Indexed:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Dispatch a request as the full router would."""
         if scope["type"] == "lifespan":
-            await self._whole(scope, receive, send)
+            await self._router_app(scope, receive, send)
             return
-        router = self._by_place.get(place_of(scope["path"])) or self._by_place[""]
+        router = self._by_prefix.get(route_prefix(scope["path"])) or self._by_prefix[""]
         await router(scope, receive, send)
 
 
-def place_of(path: str) -> str:
+def route_prefix(path: str) -> str:
     """Return the prefix by which a path is indexed, or "" if it contains a parameter.
 
-    >>> place_of("/api/v1/jobs/{ref:jobref}/next"), place_of("/health"), place_of("/{key}")
+    >>> route_prefix("/api/v1/jobs/{ref:jobref}/next"), route_prefix("/health"), route_prefix("/{key}")
     ('/api/v1/jobs', '/health', '')
     """
     depth = 4 if path.startswith(API) else 2

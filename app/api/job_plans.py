@@ -16,12 +16,12 @@ from app.api.costs import seen_by
 from app.api.deps import actor_of, services_of
 from app.api.fires import effect_document, timing_document
 from app.api.merge import merged
-from app.gate.policies import WARNED, Violated
+from app.gate.policies import REQUEST_WARNINGS, PolicyViolationError
 from app.gate.refused import Refused
-from app.gitops.planning import differing
+from app.gitops.planning import differing_fields
 from app.services import Services
-from app.workbench.costs import Seen
-from app.workbench.planned_costs import Planned, planned_costs
+from app.workbench.costs import CostSource
+from app.workbench.planned_costs import PlannedJobChange, planned_costs
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 from engine.guard.policy.rules import Violation
@@ -42,14 +42,14 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
     against: Sequence[Problem] = ()
     broken: Sequence[Violation] = ()
     after, warnings = None, dict[object, Violation]()
-    token = WARNED.set(warnings)
+    token = REQUEST_WARNINGS.set(warnings)
     try:
-        after = await _written(services, document, actor, before)
+        after = await _dry_run_write(services, document, actor, before)
     except (InvalidDocument, Refused) as error:
         against = error.problems or [Problem("", str(error))]
-        broken = error.violations if isinstance(error, Violated) else ()
+        broken = error.violations if isinstance(error, PolicyViolationError) else ()
     finally:
-        WARNED.reset(token)
+        REQUEST_WARNINGS.reset(token)
     is_same = before and after and before.version == after.version
     plan = {
         "action": "none" if is_same else "update" if before else "create",
@@ -68,10 +68,14 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
     }
     if after is None:
         return plan
-    return plan | await run_in_threadpool(_outcome, services, seen_by(request), before, after)
+    return plan | await run_in_threadpool(
+        _predict_effects, services, seen_by(request), before, after
+    )
 
 
-async def _written(services: Services, document: Document, actor: str, before: Job | None) -> Job:
+async def _dry_run_write(
+    services: Services, document: Document, actor: str, before: Job | None
+) -> Job:
     """Return the job as it would be after the write, using a dry run.
 
     Raises:
@@ -86,7 +90,9 @@ async def _written(services: Services, document: Document, actor: str, before: J
     return await jobs.update(before.id, patched, **options, said=document)
 
 
-def _outcome(services: Services, cost_data: Seen, before: Job | None, after: Job) -> Document:
+def _predict_effects(
+    services: Services, cost_data: CostSource, before: Job | None, after: Job
+) -> Document:
     """Predict a job's fire times and, for an update, the changes to its fields and cost."""
     now, view = services.clock.now_us(), services.view
     coming = view.fires(after)
@@ -94,7 +100,7 @@ def _outcome(services: Services, cost_data: Seen, before: Job | None, after: Job
     if before is not None:
         old, new = (view.fires(version) if version.enabled else None for version in (before, after))
         outcome["effect"] = effect_document(effect_of(old, new, now))
-        (outcome["cost"],) = planned_costs(cost_data, [Planned(before, after)], now)
+        (outcome["cost"],) = planned_costs(cost_data, [PlannedJobChange(before, after)], now)
         outcome["differences"] = _differences(job_document(before), job_document(after))
     return outcome
 
@@ -102,12 +108,16 @@ def _outcome(services: Services, cost_data: Seen, before: Job | None, after: Job
 def _differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Document]:
     """List the fields that differ between two job documents, with old and new values."""
     return [
-        {"field": name, "before": _value(before, name), "after": _value(after, name)}
-        for name in differing(before, after)
+        {
+            "field": name,
+            "before": _value_at_path(before, name),
+            "after": _value_at_path(after, name),
+        }
+        for name in differing_fields(before, after)
     ]
 
 
-def _value(document: Any, path: str) -> Any:
+def _value_at_path(document: Any, path: str) -> Any:
     for name in path.split("."):
         document = document.get(name) if isinstance(document, Mapping) else None
     return document

@@ -12,19 +12,19 @@ from starlette.responses import Response
 
 from app.api import bins
 from app.api.aws.operations import ROUTES
-from app.api.gauges import leads, read_gauges
+from app.api.gauges import is_leader_node, read_gauges
 from app.api.guard_policy import ApiPolicy, error_response
-from app.api.indexed import Indexed
+from app.api.indexed import IndexedRouter
 from app.api.middleware.authenticate import Authenticate
-from app.api.middleware.cors import Cors
-from app.api.middleware.familiar import Familiar
-from app.api.middleware.limit import LimitAddresses, LimitCallers
-from app.api.middleware.paths import JOINED, Settle
-from app.api.middleware.patience import Patience
-from app.api.middleware.refusals import NoteRefusals
-from app.api.middleware.silence import Silence
-from app.api.middleware.trace import Trace
-from app.api.middleware.warn import Warn
+from app.api.middleware.cors import CorsMiddleware
+from app.api.middleware.familiar import HealthchecksMiddleware
+from app.api.middleware.limit import AddressRateLimitMiddleware, CallerRateLimitMiddleware
+from app.api.middleware.paths import JOB_NAME_SEPARATOR, PathMiddleware
+from app.api.middleware.patience import TimeoutMiddleware
+from app.api.middleware.refusals import AuditRefusalsMiddleware
+from app.api.middleware.silence import SilenceMiddleware
+from app.api.middleware.trace import RequestLogMiddleware
+from app.api.middleware.warn import PolicyWarningsMiddleware
 from app.api.openapi import openapi_document, served_document
 from app.api.problems import answer, install_handlers
 from app.api.routing import check
@@ -55,7 +55,7 @@ class JobRef(Convertor[str]):
 
     def convert(self, value: str) -> str:
         """The text as it was written."""
-        return value.replace(JOINED, "/")
+        return value.replace(JOB_NAME_SEPARATOR, "/")
 
     def to_string(self, value: str) -> str:
         """The text itself."""
@@ -184,7 +184,7 @@ ROUTERS: Final = (
     backfills.router,
     calendars.router,
     statistics.router,
-    forecasts.of_jobs,
+    forecasts.job_router,
     recommendations.router,
     templates.of_jobs,
     jobs.router,
@@ -245,7 +245,7 @@ ROUTERS: Final = (
     targets.router,
     policies.router,
     captures.router,
-    captures.trying,
+    captures.test_request_router,
     *resource_versions.routers,
     *resources.routers,
     kinds.router,
@@ -270,15 +270,15 @@ def create_app(services: Services) -> FastAPI:
     def openapi() -> Response:
         return Response(served_document(), media_type="application/json")
 
-    targets_shown = TargetMetrics(services.view, lambda: leads(services))
+    targets_shown = TargetMetrics(services.view, lambda: is_leader_node(services))
     subscriptions_shown = SubscriptionMetrics(
-        services.view, services.clock, lambda: leads(services)
+        services.view, services.clock, lambda: is_leader_node(services)
     )
-    backups_shown = BackupMetrics(services.view, lambda: leads(services))
+    backups_shown = BackupMetrics(services.view, lambda: is_leader_node(services))
     regions_shown = RegionMetrics(
         services.view,
         services.regions.atlas,
-        lambda: leads(services),
+        lambda: is_leader_node(services),
         lambda: services.regions.peer,
     )
     shown = (
@@ -307,15 +307,15 @@ def create_app(services: Services) -> FastAPI:
     app.router.routes.append(bins.ROUTE)
     if services.config.server.eventbridge:
         app.router.routes.extend(ROUTES)
-    app.router.middleware_stack = Indexed(app.router)
+    app.router.middleware_stack = IndexedRouter(app.router)
     http = services.config.server.http
     limits = Limits(services.config, services.clock.monotonic_us, services.lending)
     app.state.limits = limits
     # The last one is asked first.
-    app.add_middleware(Settle, find_job=services.view.job)
-    app.add_middleware(Warn)
+    app.add_middleware(PathMiddleware, find_job=services.view.job)
+    app.add_middleware(PolicyWarningsMiddleware)
     if limits.are_on:
-        app.add_middleware(LimitCallers, limits=limits)
+        app.add_middleware(CallerRateLimitMiddleware, limits=limits)
     app.add_middleware(
         Authenticate,
         settings=services.config.auth,
@@ -323,14 +323,16 @@ def create_app(services: Services) -> FastAPI:
         also_open=open_paths,
     )
     if limits.are_on:
-        app.add_middleware(LimitAddresses, limits=limits, clock=services.clock)
-    app.add_middleware(Familiar)
-    app.add_middleware(Patience, read_us=http.read_timeout_us, write_us=http.write_timeout_us)
+        app.add_middleware(AddressRateLimitMiddleware, limits=limits, clock=services.clock)
+    app.add_middleware(HealthchecksMiddleware)
+    app.add_middleware(
+        TimeoutMiddleware, read_us=http.read_timeout_us, write_us=http.write_timeout_us
+    )
     app.add_middleware(RequestGuard, policy=guard_policy, render=error_response)
-    app.add_middleware(Cors, origins=http.cors_origins)
-    app.add_middleware(NoteRefusals, note=services.attempts.note)
-    app.add_middleware(Trace, metrics=metrics, clock=services.clock)
-    app.add_middleware(Silence, is_on=services.silence)
+    app.add_middleware(CorsMiddleware, origins=http.cors_origins)
+    app.add_middleware(AuditRefusalsMiddleware, note=services.attempts.note)
+    app.add_middleware(RequestLogMiddleware, metrics=metrics, clock=services.clock)
+    app.add_middleware(SilenceMiddleware, is_on=services.silence)
     return app
 
 

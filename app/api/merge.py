@@ -9,7 +9,7 @@ from app.gate.refused import Refused
 
 T = TypeVar("T")
 
-TRIES: Final = 5
+MAX_EDIT_ATTEMPTS: Final = 5
 
 
 def merged(target: Any, patch: Any) -> Any:
@@ -29,7 +29,7 @@ def merged(target: Any, patch: Any) -> Any:
     return result
 
 
-async def until_it_holds(
+async def retry_on_version_conflict(
     edit: Callable[[str], Awaitable[T]], key: str, if_version: int | None
 ) -> T:
     """Run a read-modify-write edit, retrying if another edit happened in between.
@@ -40,13 +40,13 @@ async def until_it_holds(
         key: the request's key. Each retry gets its own, because results are cached by key.
         if_version: the version that the caller requires. If it is set, a conflict is not retried.
     """
-    for number in range(1, TRIES):
+    for number in range(1, MAX_EDIT_ATTEMPTS):
         try:
             return await edit(key if number == 1 else f"{key}:v{number}")
         except Refused as error:
             if if_version is not None or not _is_stale(error):
                 raise
-    return await edit(f"{key}:v{TRIES}")
+    return await edit(f"{key}:v{MAX_EDIT_ATTEMPTS}")
 
 
 def _is_stale(error: Refused) -> bool:

@@ -13,11 +13,11 @@ from pydantic.json_schema import models_json_schema
 
 from app.api.middleware.authenticate import is_open
 from app.api.routing import GuardedRoute
-from app.api.schemas.envelope import PATCH, TAKEN, documents
+from app.api.schemas.envelope import PATCH, REQUEST_MODELS, documents
 from engine.core.program import ROOT, program
 from engine.model.job import Document
 
-WRITTEN: Final = ROOT / "docs" / "reference" / "openapi.json"
+CHECKED_IN_DOCUMENT: Final = ROOT / "docs" / "reference" / "openapi.json"
 """Path of the checked-in OpenAPI document. It is too large to include in installed packages."""
 SCHEMAS: Final = "#/components/schemas/"
 SCHEMES: Final = {
@@ -43,8 +43,8 @@ def served_document() -> bytes:
 
     Generating it takes seconds, which must not delay any run.
     """
-    if WRITTEN.exists():
-        return WRITTEN.read_bytes()
+    if CHECKED_IN_DOCUMENT.exists():
+        return CHECKED_IN_DOCUMENT.read_bytes()
     command = program("app.cli.serve", "openapi")
     return subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
 
@@ -66,7 +66,7 @@ def openapi_document(app: FastAPI) -> Document:
         document["security"] = [{name: []} for name in SCHEMES]
         _add_bodies(components["schemas"])
         for path, method, operation in _operations(document):
-            _complete(path, operation)
+            _add_common_errors(path, operation)
             if method == "patch":
                 _add_patches(components["schemas"], operation)
         for name in ("HTTPValidationError", "ValidationError"):
@@ -84,7 +84,8 @@ def _operations(document: Document) -> Iterator[tuple[str, str, Document]]:
 def _add_bodies(schemas: Document) -> None:
     """Add schemas for the bodies that routes parse themselves, disallowing unknown fields."""
     _, definitions = models_json_schema(
-        [(model, "validation") for model in TAKEN.values()], ref_template=SCHEMAS + "{model}"
+        [(model, "validation") for model in REQUEST_MODELS.values()],
+        ref_template=SCHEMAS + "{model}",
     )
     models = definitions["$defs"]
     for name, schema in models.items():
@@ -109,7 +110,7 @@ def _patch_of(schemas: Document, name: str) -> Document:
                 "The fields to change. A null value resets a field to its default (RFC 7396)."
             ),
             "properties": {
-                key: {"anyOf": [*_parts(schemas, field_schema), {"type": "null"}]}
+                key: {"anyOf": [*_patch_alternatives(schemas, field_schema), {"type": "null"}]}
                 for key, field_schema in model_schema["properties"].items()
             },
             "additionalProperties": False,
@@ -117,10 +118,10 @@ def _patch_of(schemas: Document, name: str) -> Document:
     return {"$ref": f"{SCHEMAS}{name}{PATCH}"}
 
 
-def _parts(schemas: Document, schema: Document) -> list[Document]:
+def _patch_alternatives(schemas: Document, schema: Document) -> list[Document]:
     """Return a field's non-null schemas for a patch: no defaults, and objects as patches."""
     if "anyOf" in schema:
-        return [part for option in schema["anyOf"] for part in _parts(schemas, option)]
+        return [part for option in schema["anyOf"] for part in _patch_alternatives(schemas, option)]
     if "$ref" in schema:
         name = schema["$ref"].removeprefix(SCHEMAS)
         has_parts = "properties" in schemas[name]  # an enum has none
@@ -131,7 +132,7 @@ def _parts(schemas: Document, schema: Document) -> list[Document]:
     return [] if plain.get("type") == "null" else [plain]
 
 
-def _complete(path: str, operation: Document) -> None:
+def _add_common_errors(path: str, operation: Document) -> None:
     """Add the error responses that any route can return, and remove FastAPI's own 422."""
     responses = operation["responses"]
     responses.pop("422", None)

@@ -14,7 +14,7 @@ from engine.model.job import Job
 if TYPE_CHECKING:
     from engine.state.view import View
 
-JOBS_LOOKED_AT: Final = 500
+UPCOMING_JOBS_SCANNED: Final = 500
 """Number of soonest-firing jobs to scan, since a pause or policy may block the first ones."""
 
 
@@ -25,10 +25,10 @@ def count_open(view: View) -> tuple[int, int]:
     return running, len(executions) - running
 
 
-def coming_runs(view: View, most: int) -> list[dict[str, Any]]:
+def upcoming_runs(view: View, most: int) -> list[dict[str, Any]]:
     """Return the next run of each of the `most` jobs that run soonest, in time order."""
     upcoming: list[tuple[Instant, Job]] = []
-    for identity, fire in view.soonest(JOBS_LOOKED_AT):
+    for identity, fire in view.soonest(UPCOMING_JOBS_SCANNED):
         if len(upcoming) >= most and upcoming[most - 1][0] <= fire:
             break
         job = view.job(identity)

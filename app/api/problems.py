@@ -19,10 +19,10 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Match, Route
 
-from app.api.middleware.paths import asked_path
-from app.api.middleware.refusals import NOTED
-from app.auth.attempts import Paused
-from app.gate.policies import Violated
+from app.api.middleware.paths import original_path
+from app.api.middleware.refusals import REFUSAL_AUDITED
+from app.auth.attempts import LoginThrottled
+from app.gate.policies import PolicyViolationError
 from app.gate.refused import Refused
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown, Problem
 from engine.core.extras import explain
@@ -141,7 +141,7 @@ def install_handlers(app: FastAPI) -> None:
     app.add_exception_handler(RequestValidationError, _invalid_request)
     app.add_exception_handler(HTTPException, _http_error)
     app.add_exception_handler(ClientDisconnect, _client_disconnected)
-    app.add_exception_handler(Exception, _crash)
+    app.add_exception_handler(Exception, _internal_error)
 
 
 def from_chronos_error(error: ChronosError) -> Response:
@@ -151,12 +151,12 @@ def from_chronos_error(error: ChronosError) -> Response:
         others = len(error.problems) - 1
         suffix = f" (and {others} more)" if others > 0 else ""
         return failure("VALIDATION_ERROR", first + suffix, error.problems)
-    if isinstance(error, Violated):
+    if isinstance(error, PolicyViolationError):
         broken = error.violations
         return failure(error.code, error.message, error.problems, violations=broken)
     if isinstance(error, Refused | Refusal):
         return failure(error.code, error.message, error.problems)
-    if isinstance(error, Paused):
+    if isinstance(error, LoginThrottled):
         return failure("RATE_LIMITED", str(error), headers={"Retry-After": str(error.seconds)})
     if isinstance(error, NotReady):
         hint = "the request changed nothing; send it again after Retry-After"
@@ -173,7 +173,7 @@ async def answer_error(request: Request, error: Exception) -> Response:
     """Handle a Chronos exception in a request, marking permission errors as already audited."""
     assert isinstance(error, ChronosError)
     if isinstance(error, Refused) and error.need is not None:
-        request.scope[NOTED] = error.need
+        request.scope[REFUSAL_AUDITED] = error.need
     return from_chronos_error(error)
 
 
@@ -194,7 +194,7 @@ def _query_problem(detail: Mapping[str, Any]) -> Problem:
 
 async def _http_error(request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
-    path = asked_path(request.scope)
+    path = original_path(request.scope)
     if error.status_code == 404:
         problem = Problem(
             "path", f"there is no route for {path}", "see /openapi.json for all paths"
@@ -228,7 +228,7 @@ async def _client_disconnected(_request: Request, _error: Exception) -> Response
     return from_chronos_error(invalid("body", "is incomplete, because the client disconnected"))
 
 
-async def _crash(_request: Request, error: Exception) -> Response:
+async def _internal_error(_request: Request, error: Exception) -> Response:
     """Handle a bug or a missing package with a 500. The server logs the traceback."""
     missing_package = explain(error) if isinstance(error, ModuleNotFoundError) else None
     return failure(

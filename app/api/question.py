@@ -17,7 +17,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
 from engine.history.sandbox import Explain, Format
 from engine.model.job import Document
-from engine.model.query_document import faults_of_sql
+from engine.model.query_document import sql_field_problems
 
 LIMIT_DEFAULT: Final = 1000
 LIMIT_MAX: Final = 100_000
@@ -26,12 +26,12 @@ FORMATS: Final[dict[str, Format]] = {
     "application/vnd.apache.arrow.stream": "arrow",
     "application/vnd.apache.parquet": "parquet",
 }
-HOW: Final = ("limit", "parameters", "id", "explain", "analyze")
+QUERY_OPTIONS: Final = ("limit", "parameters", "id", "explain", "analyze")
 _ID: Final = re.compile(r"[A-Za-z0-9._-]{1,80}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Question:
+class SqlQuery:
     """A SQL query with its parameters, row limit, ID and explain mode."""
 
     sql: str
@@ -41,7 +41,7 @@ class Question:
     explain: Explain
 
 
-def question_of(document: Document) -> Question:
+def parse_sql_query(document: Document) -> SqlQuery:
     """Parse a request body of the form `{sql, limit, parameters, id, explain, analyze}`.
 
     Raises:
@@ -50,10 +50,10 @@ def question_of(document: Document) -> Question:
     problems = [
         Problem(str(name)[:60], "is not a known field", 'send {"sql": "SELECT ...", "limit": 1000}')
         for name in document
-        if name not in ("sql", *HOW)
+        if name not in ("sql", *QUERY_OPTIONS)
     ]
     sql = document.get("sql")
-    problems += faults_of_sql(document)
+    problems += sql_field_problems(document)
     limit = document.get("limit", LIMIT_DEFAULT)
     if not isinstance(limit, int) or isinstance(limit, bool) or not 1 <= limit <= LIMIT_MAX:
         hint = f"a whole number from 1 to {LIMIT_MAX}"
@@ -78,13 +78,13 @@ def question_of(document: Document) -> Question:
     explain: Explain = "analyze" if document.get("analyze") else ""
     if document.get("explain") and not explain:
         explain = "plan"
-    return Question(sql=sql, limit=limit, parameters=parameters, id=identity, explain=explain)
+    return SqlQuery(sql=sql, limit=limit, parameters=parameters, id=identity, explain=explain)
 
 
-async def answered(request: Request, question: Question) -> Response:
+async def run_sql_query(request: Request, question: SqlQuery) -> Response:
     """Run a SQL query. The `Accept` header selects JSON, CSV, Arrow or Parquet output."""
     sandbox = services_of(request).sandbox
-    media = _accepted(request.headers.get("accept", ""))
+    media = _negotiate_media_type(request.headers.get("accept", ""))
     form: Format = "json" if question.explain else FORMATS.get(media, "json")
 
     def ask() -> Any:
@@ -120,7 +120,7 @@ async def answered(request: Request, question: Question) -> Response:
     )
 
 
-def _accepted(header: str) -> str:
+def _negotiate_media_type(header: str) -> str:
     """Return the first supported media type in an `Accept` header, or else JSON."""
     for part in header.split(","):
         media = part.partition(";")[0].strip().lower()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from app.services import Services
-from app.workbench.assistant.slots import MINUTES, Slot, suggested
+from app.workbench.assistant.slots import MINUTES_PER_DAY, ScheduleSuggestion, suggest_schedules
 from engine.history.habits import starts_by_minute
 from engine.timing.zones import find_zone
 
@@ -13,15 +13,15 @@ DAYS: Final = 14
 DAY_US: Final = 86_400_000_000
 
 
-class Quiet(NamedTuple):
+class QuietSchedules(NamedTuple):
     """Suggested schedules for a type of work, and the run starts in the busiest minute."""
 
     kind: str
-    slots: list[Slot]
+    slots: list[ScheduleSuggestion]
     fullest: int
 
 
-def quiet_slots(services: Services, work: str, timezone: str) -> Quiet:
+def quiet_slots(services: Services, work: str, timezone: str) -> QuietSchedules:
     """Suggest low-load times in a time zone for the work that a user describes.
 
     Raises:
@@ -29,7 +29,7 @@ def quiet_slots(services: Services, work: str, timezone: str) -> Quiet:
     """
     now = services.clock.now_us()
     ahead = find_zone(timezone).offset_at(now // 1_000_000) // 60
-    starts = [0] * MINUTES
+    starts = [0] * MINUTES_PER_DAY
     for minute, count in starts_by_minute(services.history, now - DAYS * DAY_US).items():
-        starts[(minute + ahead) % MINUTES] += count
-    return Quiet(*suggested(work, starts), max(starts))
+        starts[(minute + ahead) % MINUTES_PER_DAY] += count
+    return QuietSchedules(*suggest_schedules(work, starts), max(starts))

@@ -11,7 +11,7 @@ from engine.model.job import Document, Job
 from engine.timing.explain import explain
 
 
-def looked_at(services: Services, jobs: Sequence[Job], most: int) -> list[Document]:
+def job_list_extras(services: Services, jobs: Sequence[Job], most: int) -> list[Document]:
     """Return each job's schedule description and latest `most` scheduled runs, oldest first."""
     runs: dict[str, list[Document]] = defaultdict(list)
     table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)

@@ -8,17 +8,17 @@ from dataclasses import replace
 from typing import Any, Final
 
 from app.gate.refused import Refused
-from app.importers.again import AGAIN, Again, imported_as
+from app.importers.again import REIMPORT_COMMENT, ReimportPlan, imported_baselines
 from app.importers.importer import SOURCE
-from app.importers.report import Item
+from app.importers.report import ImportItem
 from app.services import Services
 from engine.core.errors import InvalidDocument, NotReady, Problem
-from engine.core.ids import JobId, part_of
+from engine.core.ids import JobId, sub_request_id
 from engine.history.habits import imported_versions
 from engine.model.job import Document, Job
 
 HISTORY_WAIT_S: Final = 10.0
-AT_ONCE: Final = 50
+MAX_CONCURRENT_UPDATES: Final = 50
 """Maximum number of job updates that wait for the Raft log concurrently."""
 
 
@@ -32,17 +32,21 @@ def imported_before(services: Services, jobs: Sequence[Job], system: str) -> dic
     edited = [job.id for job in imported if job.version > 1]
     if edited and not services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S):
         raise NotReady("this node's history is behind; retry after a moment")
-    versions = imported_versions(services.history, edited, AGAIN) if edited else {}
-    return imported_as(imported, versions)
+    versions = imported_versions(services.history, edited, REIMPORT_COMMENT) if edited else {}
+    return imported_baselines(imported, versions)
 
 
-async def updated(
-    services: Services, items: Sequence[Item], options: dict[str, Any], *, dry_run: bool = False
-) -> list[Item]:
+async def apply_source_changes(
+    services: Services,
+    items: Sequence[ImportItem],
+    options: dict[str, Any],
+    *,
+    dry_run: bool = False,
+) -> list[ImportItem]:
     """Apply source changes to imported jobs. A refused update does not block the others."""
-    at_once = asyncio.Semaphore(AT_ONCE)
+    at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
 
-    async def update(item: Item) -> Item:
+    async def update(item: ImportItem) -> ImportItem:
         if item.same is None or item.again.document is None:
             return item
         async with at_once:
@@ -51,22 +55,22 @@ async def updated(
                     item.same.id,
                     item.again.document,
                     actor=options["actor"],
-                    request_id=part_of(options["request_id"], item.same.id),
+                    request_id=sub_request_id(options["request_id"], item.same.id),
                     if_version=item.same.version,
-                    comment=AGAIN,
+                    comment=REIMPORT_COMMENT,
                     dry_run=dry_run,
                     said=item.again.said,
                 )
             except InvalidDocument as error:
-                return _refused(item, error.problems[0])
+                return _mark_refused(item, error.problems[0])
             except Refused as error:
                 hint = error.problems[0].hint if error.problems else ""
-                return _refused(item, Problem("", error.message, hint))
+                return _mark_refused(item, Problem("", error.message, hint))
         return item
 
     return await asyncio.gather(*(update(item) for item in items))
 
 
-def _refused(item: Item, problem: Problem) -> Item:
+def _mark_refused(item: ImportItem, problem: Problem) -> ImportItem:
     """Mark an imported job as unchanged because the cluster rejected its update."""
-    return replace(item.refused(problem), job=item.job, same=item.same, again=Again())
+    return replace(item.refused(problem), job=item.job, same=item.same, again=ReimportPlan())

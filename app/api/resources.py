@@ -17,7 +17,7 @@ from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
 from engine.model.resource import Resource, as_written
 from engine.state.rules.audit import HOLD
-from engine.state.rules.resources import NAMED_BY_JOBS
+from engine.state.rules.resources import JOB_REFERENCES
 
 log = structlog.get_logger(__name__)
 
@@ -34,12 +34,12 @@ def find_resource(services: Services, kind: Kind, ref: str) -> Resource:
     return resource
 
 
-def shown_resources(
+def resource_responses(
     services: Services, kind: Kind, resources: Sequence[Resource]
 ) -> list[Document]:
     """Return resources as the API shows them, with what uses each. Blocks; use a thread."""
     users = users_of(services, kind)
-    documents = [shown_resource(services, kind, resource, users) for resource in resources]
+    documents = [resource_response(services, kind, resource, users) for resource in resources]
     if kind.name == HOLD:
         for document, protection in zip(
             documents, services.holds.protection(resources), strict=True
@@ -48,7 +48,7 @@ def shown_resources(
     return documents
 
 
-def shown_resource(
+def resource_response(
     services: Services, kind: Kind, resource: Resource, users: dict[str, list[str]]
 ) -> Document:
     """Return a resource's API representation, including derived fields.
@@ -109,7 +109,7 @@ def users_of(services: Services, kind: Kind) -> dict[str, list[str]]:
     for resource in services.view.resources():
         for key in resource.refs:
             users[key].append(resource.key)
-    if named := NAMED_BY_JOBS.get(kind.name):
+    if named := JOB_REFERENCES.get(kind.name):
         for job in services.view.jobs():
             for name in named(job.spec):
                 users[f"{kind.name}/{name}"].append(f"{job.namespace}/{job.name}")

@@ -19,13 +19,13 @@ JOB: Final = "job"
 RUN: Final = "run"
 PAGE: Final = "page"
 NEW: Final = "new"
-OWN: Final = {JOB: JOB, "workflow": "workflow"}
+NON_KIND_DOCUMENTS: Final = {JOB: JOB, "workflow": "workflow"}
 """Document types that are not resource kinds, with the noun used in their permissions."""
 _TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{16,64}")
 NAME_MAX: Final = 300
 
 
-class Seat(NamedTuple):
+class RoomAccess(NamedTuple):
     """A user's access to a collaboration room.
 
     Attributes:
@@ -48,7 +48,7 @@ def has_draft(name: str) -> bool:
     return about in (JOB, NEW) if kind is None else not kind.secret_fields
 
 
-async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
+async def room_access(services: Services, caller: Caller, name: str) -> RoomAccess:
     """Return a caller's access to a collaboration room.
 
     Room names are `job/ID`, `run/ID`, `KIND/NAME`, `new/KIND/TOKEN` and `page/...`.
@@ -67,10 +67,10 @@ async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
             "job/ID, run/ID, KIND/NAME or page/NAME",
         )
     if about == PAGE:
-        return Seat(name, writes=False)
+        return RoomAccess(name, writes=False)
     if about in (JOB, RUN):
         if about == RUN:
-            return Seat(f"{RUN}/{(await find_execution(services, ref))['id']}", writes=False)
+            return RoomAccess(f"{RUN}/{(await find_execution(services, ref))['id']}", writes=False)
         job = services.view.job(ref)
         if job is None:
             raise not_found(about, ref, "use the id of a job that you may see")
@@ -78,11 +78,11 @@ async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
         if job.spec.runs_elsewhere and not may_ping(access, job):
             raise forbidden(caller, Need("job:trigger", job.namespace))
         noun = "workflow" if job.spec.is_workflow else JOB
-        return Seat(f"{JOB}/{job.id}", job.namespace in access.where(f"{noun}:update"))
+        return RoomAccess(f"{JOB}/{job.id}", job.namespace in access.where(f"{noun}:update"))
     if about == NEW:
         noun, _, token = ref.partition("/")
         new_kind = KINDS.get(noun)
-        if not _TOKEN.fullmatch(token) or not (new_kind or noun in OWN):
+        if not _TOKEN.fullmatch(token) or not (new_kind or noun in NON_KIND_DOCUMENTS):
             raise invalid(
                 "room",
                 f"{name[:60]!r} is not a valid room name",
@@ -91,11 +91,13 @@ async def seat_of(services: Services, caller: Caller, name: str) -> Seat:
         permission = new_kind.permission("create") if new_kind else f"{noun}:create"
         if not access.where(permission):
             raise forbidden(caller, Need(permission), anywhere=True)
-        return Seat(name, writes=True)
+        return RoomAccess(name, writes=True)
     kind = KINDS.get(about)
     if kind is None:
         raise invalid("room", f"there is no kind {about[:40]!r}", "GET /api/v1/kinds has them")
     resource = find_resource(services, kind, ref)
     namespaces = access.where(kind.permission("update"))
     writes = resource.namespace in namespaces if resource.namespace else namespaces.is_everywhere
-    return Seat("/".join(filter(None, (kind.name, resource.namespace, resource.name))), writes)
+    return RoomAccess(
+        "/".join(filter(None, (kind.name, resource.namespace, resource.name))), writes
+    )

@@ -20,7 +20,7 @@ from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
 from app.api.middleware.paths import redacted_path
 from app.api.problems import Refusal
-from app.audit.attempts import Noted
+from app.audit.attempts import AccessEvent
 from app.gate.refused import Refused, forbidden
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of, address_of
@@ -128,16 +128,16 @@ def check(
     namespaces = access_of(caller).where(permission)
     is_allowed = namespace in namespaces if namespace else namespaces
     if not (namespaces.is_everywhere if everywhere else is_allowed):
-        _note(request, caller, permission)
+        _audit_denial(request, caller, permission)
         raise forbidden(caller, Need(permission, namespace), anywhere=not everywhere)
 
 
-def _note(request: Request, caller: str, permission: str) -> None:
+def _audit_denial(request: Request, caller: str, permission: str) -> None:
     """Record a denied request in the audit log, under its job if it refers to one."""
     services = node_services(request)
     job = services.view.job(next(map(str, request.path_params.values()), ""))
     services.attempts.note(
-        Noted(
+        AccessEvent(
             getattr(request.scope.get("route"), "name", ""),
             str(caller),
             address_of(caller),
@@ -173,10 +173,10 @@ class ApiRoute(GuardedRoute):
         accepted, takes_body = self.parameters, self.takes_body
         lists = frozenset(_parameters(self.dependant, only_lists=True))
         if self.writes:
-            handle = _confirming(handle)
+            handle = _retry_after_barrier(handle)
 
         async def answer(request: Request) -> Response:
-            _refuse_unheard(request, accepted, lists)
+            _reject_unknown_parameters(request, accepted, lists)
             if not takes_body:
                 await refuse_body(request)
             return await handle(request)
@@ -231,7 +231,7 @@ def _headers(dependant: Dependant) -> Iterator[str]:
         yield from _headers(inner)
 
 
-def _confirming(handle: Handler) -> Handler:
+def _retry_after_barrier(handle: Handler) -> Handler:
     """Wrap a handler so that it retries once after NOT_FOUND, having caught up first.
 
     Other nodes may already have an object that this node has not applied yet.
@@ -249,7 +249,9 @@ def _confirming(handle: Handler) -> Handler:
     return answer
 
 
-def _refuse_unheard(request: Request, accepted: Collection[str], lists: Collection[str]) -> None:
+def _reject_unknown_parameters(
+    request: Request, accepted: Collection[str], lists: Collection[str]
+) -> None:
     """Reject unknown query parameters, and conflicting values for single-valued ones."""
     if not request.scope["query_string"]:
         return

@@ -10,20 +10,20 @@ from typing import Any, Final
 
 import structlog
 
-from engine.core.certificates import Files, listening, shown_by
+from engine.core.certificates import TlsFiles, leaf_certificate, listener_context
 
 log = structlog.get_logger(__name__)
 
 HANDSHAKE_S: Final = 5.0
 """Seconds that a client has to complete the TLS handshake."""
-GREETED_MAX: Final = 256
+HANDSHAKES_MAX: Final = 256
 """Approximate limit on concurrent TLS handshakes, in addition to the API's connections."""
 NAMES: Final = "chronos.certificate"
 """Key under which a connection's state stores the names in the client certificate."""
 _NAMED: Final = ("DNS", "email", "URI", "IP Address")
 
 
-class _Greeted(ssl.SSLObject):
+class _RefusableConnection(ssl.SSLObject):
     """A TLS connection that can be refused before its handshake."""
 
     is_refused = False
@@ -39,7 +39,7 @@ class _Greeted(ssl.SSLObject):
         super().do_handshake()
 
 
-class Secured(ssl.SSLContext):
+class ReloadingTlsContext(ssl.SSLContext):
     """A server TLS context that reloads its certificate files when they change.
 
     New connections use the current files, and open connections are not interrupted.
@@ -53,12 +53,12 @@ class Secured(ssl.SSLContext):
     """
 
     certificate: str
-    _files: Files
+    _files: TlsFiles
     _is_crowded: Callable[[], bool]
     _current: ssl.SSLContext
     _seen: tuple[object, ...]
 
-    def __new__(cls, files: Files, is_crowded: Callable[[], bool]) -> Secured:
+    def __new__(cls, files: TlsFiles, is_crowded: Callable[[], bool]) -> ReloadingTlsContext:
         """Create a TLS context from certificate files.
 
         Raises:
@@ -68,7 +68,7 @@ class Secured(ssl.SSLContext):
         self._files = files
         self._is_crowded = is_crowded
         self._seen = _stamps(files)
-        self._take_up()
+        self._load_certificates()
         return self
 
     def renew(self) -> bool:
@@ -82,7 +82,7 @@ class Secured(ssl.SSLContext):
             return False
         self._seen = stamps
         try:
-            self._take_up()
+            self._load_certificates()
         except OSError as error:
             reason = getattr(error, "reason", None) or str(error)
             log.warning(
@@ -92,20 +92,20 @@ class Secured(ssl.SSLContext):
         log.info("certificates reloaded", file=str(self._files.cert))
         return True
 
-    def _take_up(self) -> None:
-        context = listening(self._files)
-        context.sslobject_class = _Greeted
-        self._current, self.certificate = context, shown_by(self._files)
+    def _load_certificates(self) -> None:
+        context = listener_context(self._files)
+        context.sslobject_class = _RefusableConnection
+        self._current, self.certificate = context, leaf_certificate(self._files)
 
     def wrap_bio(self, *given: Any, **named: Any) -> ssl.SSLObject:
         """Create a TLS connection that uses the most recently loaded certificates."""
         connection = self._current.wrap_bio(*given, **named)
-        assert isinstance(connection, _Greeted)
+        assert isinstance(connection, _RefusableConnection)
         connection.is_refused = self._is_crowded()
         return connection
 
 
-def names_of(connection: ssl.SSLObject | None) -> tuple[str, ...]:
+def certificate_names(connection: ssl.SSLObject | None) -> tuple[str, ...]:
     """Return the SHA-256 fingerprint and the names of a verified client certificate."""
     certificate = connection.getpeercert() if connection is not None else None
     der = connection.getpeercert(binary_form=True) if connection is not None else None
@@ -118,7 +118,7 @@ def names_of(connection: ssl.SSLObject | None) -> tuple[str, ...]:
     return (hashlib.sha256(der).hexdigest(), *common, *named)
 
 
-def _stamps(files: Files) -> tuple[object, ...]:
+def _stamps(files: TlsFiles) -> tuple[object, ...]:
     return tuple(_stamp(path) for path in (files.cert, files.key, files.client_ca) if path)
 
 

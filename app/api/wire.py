@@ -26,7 +26,7 @@ def head_of(request: h11.Request) -> bytes:
     return b"\r\n".join([line, *headers, b"\r\n"])
 
 
-class Heard(h11.Connection):
+class CapturingConnection(h11.Connection):
     """An HTTP connection that saves the raw head of request bin requests in its state.
 
     uvicorn gives each request a copy of that state once the head has been read.

@@ -10,29 +10,29 @@ import structlog
 from app.assembly.replicated import Replicated
 from app.assembly.sending import Sending
 from app.auth.owners import Owners
-from app.notify.mentions import Mentions
+from app.notify.mentions import MentionNotifier
 from app.notify.notifier import Notifier
-from app.notify.watcher import Watcher
-from app.operate.analyst import Analyst
-from app.operate.canaries import CanaryKeeper
-from app.operate.deliveries import Deliveries
+from app.notify.watcher import ExternalHeartbeat
+from app.operate.analyst import AnomalyMonitor
+from app.operate.canaries import CanaryController
+from app.operate.deliveries import SubscriptionManager
 from app.operate.forecaster import Forecaster
 from app.operate.leader_work import LeaderWork
 from app.operate.owner_monitor import OwnerMonitor
-from app.operate.spending import Spending
-from app.operate.spent_jobs import SpentJobs
+from app.operate.spending import BudgetMonitor
+from app.operate.spent_jobs import FinishedJobCleaner
 from app.operate.trainer import Trainer
 from app.services import NodeControl
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.core.supervisor import Work
-from engine.dispatch.guards.keeper import TargetKeeper
+from engine.dispatch.guards.keeper import TargetCoordinator
 from engine.dispatch.watchdog import Watchdog
-from engine.history.ran_ahead import Past
+from engine.history.ran_ahead import TimeResetHistory
 from engine.history.recent_failures import recent_failures
 from engine.scheduler.events import EventRuns
-from engine.scheduler.leases import Leases
+from engine.scheduler.leases import LeaseMonitor
 from engine.scheduler.loop import Scheduler
-from engine.scheduler.time_keeper import TimeKeeper
+from engine.scheduler.time_keeper import LogTimeCorrector
 
 log = structlog.get_logger(__name__)
 
@@ -71,7 +71,7 @@ class Planning:
             on_planned=sending.feed.expect,
             is_sending=lambda: sending.worker.is_sending,
         )
-        analyst = Analyst(
+        analyst = AnomalyMonitor(
             node,
             store,
             clock,
@@ -86,7 +86,7 @@ class Planning:
             interval_us=config.analytics.training_us,
         )
         forecaster = Forecaster(store, clock, export_dir=base.export_dir)
-        spending = Spending(base.view, base.history, clock)
+        spending = BudgetMonitor(base.view, base.history, clock)
         notifier = Notifier(
             node,
             store,
@@ -100,12 +100,12 @@ class Planning:
             spent=lambda: spending.alerts,
             past_failures=partial(recent_failures, base.history),
         )
-        targets = TargetKeeper(
+        targets = TargetCoordinator(
             node, store, sending.worker.guards, epoch=base.epoch, level=base.level
         )
-        leases = Leases(node, store, clock, level=base.level, ask=sending.feed.ask)
+        leases = LeaseMonitor(node, store, clock, level=base.level, ask=sending.feed.ask)
         event_runs = EventRuns(node, store, base.epoch)
-        deliveries = Deliveries(
+        deliveries = SubscriptionManager(
             node,
             store,
             base.history,
@@ -118,11 +118,11 @@ class Planning:
             "events": event_runs.run,
             "subscriptions": deliveries.run,
             "leases": leases.run,
-            "canaries": CanaryKeeper(node, store, base.history, clock).run,
-            "finished-jobs": SpentJobs(node, store).run,
+            "canaries": CanaryController(node, store, base.history, clock).run,
+            "finished-jobs": FinishedJobCleaner(node, store).run,
             "owners": OwnerMonitor(node, store, clock, owners, base.epoch).run,
             "notifier": notifier.run,
-            "mentions": Mentions(
+            "mentions": MentionNotifier(
                 node, store, clock, sending.sender, config.notifications.console_url
             ).run,
             "forecaster": forecaster.run,
@@ -130,14 +130,14 @@ class Planning:
             "target-guards": targets.run,
         }
         if config.notifications.watcher_url:
-            watcher = Watcher(
+            watcher = ExternalHeartbeat(
                 config.notifications.watcher_url,
                 lambda: control().ailment() is None,
                 sending.egress.route(),
             )
             self._beside["external-watcher"] = watcher.run
         self.subscribers = (analyst, trainer, notifier, event_runs)
-        lacking = lacks("analytics")
+        lacking = missing_extra("analytics")
         if lacking is not None and config.analytics.enabled:
             log.warning("this node finds no anomalies and trains no models", reason=lacking)
         if lacking is None and config.analytics.enabled:
@@ -151,5 +151,7 @@ class Planning:
         """
         base, worker = self._base, self._sending.worker
         watchdog = Watchdog(base.id, base.store, worker, self._sending.outbox, base.level)
-        keeper = TimeKeeper(base.id, base.store, base.clock, Past(base.history), base.level)
+        keeper = LogTimeCorrector(
+            base.id, base.store, base.clock, TimeResetHistory(base.history), base.level
+        )
         return LeaderWork(self.scheduler, watchdog, keeper, worker, self._beside | beside)

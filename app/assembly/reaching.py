@@ -11,23 +11,23 @@ from app.assembly.replicated import Replicated
 from app.assembly.sending import Sending
 from app.assembly.writing import Writing
 from app.backups.copying import copy_state
-from app.backups.keeping import Backups
-from app.depots.keeping import Depots
-from app.fleet.calls import Dialer
-from app.fleet.keeper import Keeper
-from app.fleet.observer import Observer
+from app.backups.keeping import BackupWriter
+from app.depots.keeping import ColdStorageManager
+from app.fleet.calls import ClusterConnector
+from app.fleet.keeper import BaselineEnforcer
+from app.fleet.observer import FleetMonitor
 from app.fleet.states import FleetStates
 from app.gitops.room import GitOps
-from app.operate.disturbed import DisturbedNode, seams_of
-from app.operate.experiments import Experiments
-from app.operate.orders import Orders
-from app.regions.room import LOOK_S, Regions
-from app.scaling.deciding import Decider
-from app.scaling.telling import Telling
+from app.operate.disturbed import NodeFaultInjector, create_fault_hooks
+from app.operate.experiments import ExperimentRunner
+from app.operate.orders import FaultCoordinator
+from app.regions.room import POLL_INTERVAL_S, Regions
+from app.scaling.deciding import ScaleDecider
+from app.scaling.telling import ScaleApplier
 from engine.scheduler.loop import Scheduler
 
 if TYPE_CHECKING:
-    from app.regions.syncing import Syncing
+    from app.regions.syncing import RegionReplicator
 
 
 class Reaching:
@@ -49,8 +49,8 @@ class Reaching:
         egress = sending.egress
         self._base, self._gate = base, writing.gate
         self.fleet = FleetStates(clock)
-        self.dialer = Dialer(egress)
-        baselines = Keeper(base.view, writing.gate, self.fleet, clock)
+        self.dialer = ClusterConnector(egress)
+        baselines = BaselineEnforcer(base.view, writing.gate, self.fleet, clock)
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
         self.regions = Regions(
             node,
@@ -75,7 +75,7 @@ class Reaching:
             egress=egress,
             folder=data_dir / "repositories",
         )
-        backups = Backups(
+        backups = BackupWriter(
             node,
             store,
             base.history,
@@ -88,7 +88,7 @@ class Reaching:
             folder=data_dir / "copying",
             allowed=config.cluster.backup_folders,
         )
-        self.depots = Depots(
+        self.depots = ColdStorageManager(
             node,
             base.view,
             base.history,
@@ -98,9 +98,9 @@ class Reaching:
             folder=data_dir / "moving",
             allowed=config.cluster.backup_folders,
         )
-        self.seams = seams_of(base.raft, base.history, base.machine_clock)
-        self.disturbed = DisturbedNode(self.seams, clock)
-        orders = Orders(
+        self.seams = create_fault_hooks(base.raft, base.history, base.machine_clock)
+        self.disturbed = NodeFaultInjector(self.seams, clock)
+        orders = FaultCoordinator(
             node,
             self.disturbed,
             raft=base.raft,
@@ -109,7 +109,7 @@ class Reaching:
             peers=base.peers,
             clock=clock,
         )
-        experiments = Experiments(
+        experiments = ExperimentRunner(
             node,
             store,
             base.history,
@@ -119,11 +119,11 @@ class Reaching:
             has_affected=worker.has_affected,
             orders=orders,
         )
-        self.decider = Decider(base.view, base.history)
-        self.scalers = Telling(base.view, self.decider, clock, make_worker=sending.courier)
+        self.decider = ScaleDecider(base.view, base.history)
+        self.scalers = ScaleApplier(base.view, self.decider, clock, make_worker=sending.courier)
         self.beside: Beside = {
             "regions": self.regions.run,
-            "fleet": Observer(node, store, self.fleet, self.dialer, baselines).run,
+            "fleet": FleetMonitor(node, store, self.fleet, self.dialer, baselines).run,
             "region-sync": self._sync_regions,
             **self.gitops.beside,
             "backups": backups.run,
@@ -134,21 +134,21 @@ class Reaching:
     async def _sync_regions(self) -> None:
         """Copy edits between regions, once this cluster is one."""
         while not self._base.view.whereabouts.region:  # noqa: ASYNC110  # set in Raft's thread
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
         await self._syncing.run()
 
     @cached_property
-    def _syncing(self) -> Syncing:
-        from app.regions.before import Before
-        from app.regions.syncing import Syncing
+    def _syncing(self) -> RegionReplicator:
+        from app.regions.before import PreviousVersionFinder
+        from app.regions.syncing import RegionReplicator
 
         base = self._base
-        return Syncing(
+        return RegionReplicator(
             base.id,
             base.store,
             self._gate,
             self.dialer,
             epoch=base.epoch,
             clock=base.clock,
-            find_before=Before(base.history, base.queries),
+            find_before=PreviousVersionFinder(base.history, base.queries),
         )

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from app.audit.attempts import Attempts, Noted
+from app.audit.attempts import AccessAuditor, AccessEvent
 from app.audit.holds import LegalHolds
-from app.audit.keeper import AuditKeeper
+from app.audit.keeper import AuditVerifier
 from app.config import Config
 from app.datadir import KEYS
 from app.feed import HistoryFeed
 from app.keyring import Keyring
 from app.live import LiveHub
-from app.operate.hand_over import HandOver
-from app.operate.leader_calls import LeaderCalls
+from app.operate.hand_over import LeadershipTransfer
+from app.operate.leader_calls import LeaderClient
 from app.peers import Peers
 from app.room_settings import peer_tokens, raft_config, retention
 from app.together.erasure import DraftEraser
 from app.together.rooms import FOLDER
-from engine.core.wrong_clock import WrongClock
+from engine.core.wrong_clock import SkewedClock
 from engine.history.audit_tree import AuditTree
 from engine.history.queries import Queries
 from engine.history.store import History
@@ -45,7 +45,7 @@ class Replicated:
     def __init__(
         self,
         config: Config,
-        clock: WrongClock,
+        clock: SkewedClock,
         *,
         epoch: Callable[[], int],
         on_role: Callable[[str], None],
@@ -95,10 +95,10 @@ class Replicated:
         self.store = RaftStore(self.raft, self.replica, self.clock)
         self.holds = LegalHolds(self.store, self.history)
         self.history.held = self.holds.held
-        self.leader_calls = LeaderCalls(
+        self.leader_calls = LeaderClient(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
         )
-        self.hand_over = HandOver(self.raft, view, self.leader_calls)
+        self.hand_over = LeadershipTransfer(self.raft, view, self.leader_calls)
 
         self.keyring = Keyring(
             cluster.data_dir / KEYS,
@@ -107,10 +107,10 @@ class Replicated:
             secrets=(raft.secret, *filter(None, [raft.previous_secret])),
             tokens=tokens,
         )
-        self.attempts = Attempts(self.id, self.store, self.clock, self.level)
+        self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
         self.keyring.on_open = self.attempts.use
         self.audit_tree = AuditTree(self.history)
-        self.audit_keeper = AuditKeeper(
+        self.audit_keeper = AuditVerifier(
             self.id,
             self.store,
             self.clock,
@@ -121,7 +121,7 @@ class Replicated:
             level=self.level,
             node_count=len(self.members),
         )
-        self.audit_keeper.on_look = DraftEraser(cluster.data_dir / FOLDER, view).look
+        self.audit_keeper.before_check = DraftEraser(cluster.data_dir / FOLDER, view).look
 
     def level(self) -> int:
         """The level of the log that every member reads."""
@@ -129,7 +129,7 @@ class Replicated:
 
     def note_use(self, name: str) -> None:
         """Have the audit report that a secret of this machine was used."""
-        self.attempts.note(Noted("use_secret", self.id, target=f"secret/{name}"))
+        self.attempts.note(AccessEvent("use_secret", self.id, target=f"secret/{name}"))
 
     # For parts that are made before the state is.
 

@@ -14,14 +14,14 @@ from app.leases.callbacks import SealedCallbacks
 from app.notify.excerpts import recorded_output
 from app.notify.sending import Sender
 from app.observe.traces.exporter import exporter_of
-from app.observe.traces.sampling import TraceLinks, chosen_by
+from app.observe.traces.sampling import TraceLinks, sampler_for
 from app.operate.command_monitor import CommandMonitor
-from app.operate.opener import Opener
+from app.operate.opener import CredentialResolver
 from app.operate.reporter import Reporter
-from app.own_protocols import own_protocols
+from app.own_protocols import node_dispatcher_factories
 from app.plugins.book import modules_of
 from app.plugins.calling import Plugins
-from app.plugins.spreading import Spreading
+from app.plugins.spreading import ModuleDistributor
 from app.room_settings import http_settings, worker_limits
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
@@ -58,7 +58,7 @@ class Sending:
         self.outbox = Outbox(base.id, base.store)
         self.reporter = Reporter(base.export_dir)
         self.outputs = LiveOutput()
-        self.opener = Opener(
+        self.opener = CredentialResolver(
             view,
             base.keyring,
             base.machine_clock,
@@ -90,7 +90,7 @@ class Sending:
             doubt=self.vaults.doubt,
         )
         self.plugins = Plugins(view, config.cluster.data_dir / "plugins", base.clock, base.epoch)
-        self.modules = Spreading(
+        self.modules = ModuleDistributor(
             self.plugins.files,
             lambda: modules_of(view.resources(PLUGIN)),
             peers=base.peers.urls,
@@ -106,7 +106,7 @@ class Sending:
             may_send=base.raft.lease_valid,
             on_results=self.outbox.put,
             on_held=self.outbox.put_held,
-            own=own_protocols(
+            own=node_dispatcher_factories(
                 config,
                 self.outputs,
                 self.sender,
@@ -142,7 +142,7 @@ class Sending:
             view,
             self.worker,
             base.epoch,
-            is_chosen=chosen_by(config.traces),
+            is_chosen=sampler_for(config.traces),
             expect_secrets=self.vaults.expect,
         )
 

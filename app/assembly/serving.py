@@ -16,12 +16,12 @@ from app.auth.sessions import Sessions
 from app.control import Control
 from app.datadir import ADMIN_PASSWORD
 from app.leases.reports import TargetReports
-from app.limits.lending import Lending
+from app.limits.lending import TokenBorrower
 from app.observe.runs import RunMetrics
 from app.operate.embedder import Embedder
 from app.operate.first_admin import FirstAdministrator
 from app.operate.task_monitor import TaskMonitor
-from app.plugins.gathering import Gathering
+from app.plugins.gathering import PluginStatusCollector
 from app.scaling.listening import keda_server
 from app.server import ApiServer
 from app.services import Services
@@ -159,7 +159,7 @@ class Serving:
                 sending.opener.secret,
                 sending.opener.connection,
             ),
-            lending=Lending(
+            lending=TokenBorrower(
                 base.peers.urls,
                 tokens=base.tokens,
                 others=lambda: sum(peer.connected for peer in base.raft.status().peers),
@@ -178,7 +178,7 @@ class Serving:
             studio=self._studio,
             capture_sender=self._capture_sender,
             modules=sending.modules,
-            gathering=Gathering(base.id, sending.plugins, base.peers.urls, base.tokens),
+            gathering=PluginStatusCollector(base.id, sending.plugins, base.peers.urls, base.tokens),
         )
         self.api = ApiServer(services, config, on_over, callers_max)
         self._keda = keda_server(config, self.callers, view, reaching.decider, clock)

@@ -9,16 +9,16 @@ from app.assembly.sending import Sending
 from app.audit.attempts import on_forbidden
 from app.gate.events import Events
 from app.gate.gate import Gate
-from app.leases.desk import WorkerDesk
+from app.leases.desk import WorkerService
 from app.observe.sources import SourceStates
-from app.operate.hold import Hold
-from app.operate.new_files import NewFiles
-from app.operate.own_events import OwnEvents
-from app.operate.source_reader import Reading
-from app.operate.sources import Sources
+from app.operate.hold import StandbyGate
+from app.operate.new_files import FileWatcher
+from app.operate.own_events import InternalEventReader
+from app.operate.source_reader import SourceContext
+from app.operate.sources import SourceManager
 from app.operate.watched_folders import WatchedFolders
 from app.room_settings import job_defaults, worker_limits
-from engine.history.events import taken_before
+from engine.history.events import runs_of_accepted_events
 
 
 class Writing:
@@ -34,8 +34,8 @@ class Writing:
 
     def __init__(self, base: Replicated, sending: Sending):
         config, queries, view = base.config, base.queries, base.view
-        self.hold = Hold(config.cluster.held)
-        find_taken = partial(taken_before, base.history)
+        self.hold = StandbyGate(config.cluster.held)
+        find_taken = partial(runs_of_accepted_events, base.history)
         self.gate = Gate(
             base.store,
             base.clock,
@@ -55,7 +55,7 @@ class Writing:
         )
         # Not those of the gate: they are for the loop of the API.
         events = Events(self.gate.proposer, view, base.clock, find_taken, base.history.written_upto)
-        self.new_files = NewFiles(
+        self.new_files = FileWatcher(
             base.id,
             WatchedFolders(config.scheduler.watched_folders, config.scheduler.namespace_folders),
             view,
@@ -63,7 +63,7 @@ class Writing:
             checkpoints=config.cluster.data_dir / "file-triggers",
         )
         self.sources = SourceStates(base.clock)
-        reading = Reading(
+        reading = SourceContext(
             view=view,
             events=events,
             clock=base.clock,
@@ -71,10 +71,10 @@ class Writing:
             limits=worker_limits(config, 1),
             states=self.sources,
         )
-        self.desk = WorkerDesk(
+        self.desk = WorkerService(
             self.gate.proposer, view, base.clock, sending.opener.secret, sending.outputs.put
         )
         self.beside = {
-            "job-events": OwnEvents(base.id, base.store, base.history, events).run,
-            "sources": Sources(reading, base.history).run,
+            "job-events": InternalEventReader(base.id, base.store, base.history, events).run,
+            "sources": SourceManager(reading, base.history).run,
         }

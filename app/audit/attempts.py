@@ -31,9 +31,9 @@ from engine.state.messages.audit import Attempt, NoteAttempts
 
 log = structlog.get_logger(__name__)
 
-PACE_S: Final = 5.0
+FLUSH_INTERVAL_S: Final = 5.0
 PERIOD_US: Final = 3600 * SECOND_US
-DIFFERENT_MAX: Final = 500
+DISTINCT_EVENTS_MAX: Final = 500
 """Maximum number of distinct audit events tracked per hour.
 
 The limit applies separately to authenticated and anonymous callers.
@@ -42,7 +42,7 @@ BATCH_MAX: Final = 250
 TEXT_MAX: Final = 200
 
 
-class Noted(NamedTuple):
+class AccessEvent(NamedTuple):
     """The fields that identify an audit event for deduplication, as in `Attempt`."""
 
     action: str
@@ -62,7 +62,7 @@ class _Tally:
     noted_us: Instant | None = None
 
 
-class Attempts:
+class AccessAuditor:
     """Deduplicates denied requests and secret uses, and writes them to the audit log.
 
     `note` and `use` are thread-safe.
@@ -78,17 +78,17 @@ class Attempts:
         self._clock = clock
         self._level = level
         self._lock = threading.Lock()
-        self._tallies: dict[Noted, _Tally] = {}
+        self._tallies: dict[AccessEvent, _Tally] = {}
         self._waiting: list[Attempt] = []
 
-    def note(self, event: Noted) -> None:
+    def note(self, event: AccessEvent) -> None:
         """Count one occurrence of an audit event."""
-        event = Noted(*(text[:TEXT_MAX] for text in event))
+        event = AccessEvent(*(text[:TEXT_MAX] for text in event))
         now = self._clock.now_us()
         with self._lock:
             tally = self._tallies.get(event)
             if tally is None and self._is_full(bool(event.actor)):
-                event = Noted(event.action, code=event.code)
+                event = AccessEvent(event.action, code=event.code)
                 tally = self._tallies.get(event)
             if tally is None:
                 tally = self._tallies[event] = _Tally(now, now)
@@ -106,17 +106,17 @@ class Attempts:
         if name:
             target = label.rpartition(".")[0]
             namespace = name.partition("/")[0]
-            self.note(Noted(f"use_{kind}", self._node, target=target, namespace=namespace))
+            self.note(AccessEvent(f"use_{kind}", self._node, target=target, namespace=namespace))
 
     def _is_full(self, has_name: bool) -> bool:
-        if len(self._tallies) < DIFFERENT_MAX:
+        if len(self._tallies) < DISTINCT_EVENTS_MAX:
             return False
-        return sum(bool(event.actor) == has_name for event in self._tallies) >= DIFFERENT_MAX
+        return sum(bool(event.actor) == has_name for event in self._tallies) >= DISTINCT_EVENTS_MAX
 
     async def run(self) -> None:
         """Periodically write the counted events to the audit log, until cancelled."""
         while True:
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(FLUSH_INTERVAL_S)
             await self.flush()
 
     async def flush(self, *, whole: bool = False) -> None:
@@ -154,18 +154,18 @@ class Attempts:
         return due
 
 
-def on_forbidden(note: Callable[[Noted], None]) -> Callable[[Caller, Command, Need], None]:
+def on_forbidden(note: Callable[[AccessEvent], None]) -> Callable[[Caller, Command, Need], None]:
     """Return a callback that audits commands that a caller was not permitted to propose."""
 
     def hear(caller: Caller, command: Command, need: Need) -> None:
         action = action_of(type(command).__name__)
         fields = (action, str(caller), caller.address, command.about, need.namespace)
-        note(Noted(*fields, code="FORBIDDEN", permission=need.permission))
+        note(AccessEvent(*fields, code="FORBIDDEN", permission=need.permission))
 
     return hear
 
 
-def _attempt(event: Noted, tally: _Tally) -> Attempt:
+def _attempt(event: AccessEvent, tally: _Tally) -> Attempt:
     return Attempt(
         **event._asdict(),
         first_us=tally.first_us,

@@ -27,7 +27,7 @@ _ACTIVITIES: Final = {
 """OCSF activity IDs and names by action prefix. Any other action is 99 (Other)."""
 
 
-class Form(NamedTuple):
+class ExportFormat(NamedTuple):
     """An audit export format: media type, file suffix, header bytes and writer function."""
 
     media: str
@@ -36,11 +36,11 @@ class Form(NamedTuple):
     write: Callable[[Sequence[Document]], bytes]
 
 
-def _lines(records: Sequence[Document]) -> bytes:
+def _json_lines(records: Sequence[Document]) -> bytes:
     return b"".join(orjson.dumps(record) + b"\n" for record in records)
 
 
-def _table(records: Sequence[Document]) -> bytes:
+def _csv_rows(records: Sequence[Document]) -> bytes:
     return rows_to_csv([_cell(record.get(name)) for name in COLUMNS] for record in records)
 
 
@@ -55,8 +55,8 @@ def _cell(value: Any) -> str:
     return value if isinstance(value, str) else orjson.dumps(value).decode()
 
 
-def _events(records: Sequence[Document]) -> bytes:
-    return _lines([ocsf_event(record) for record in records])
+def _ocsf_lines(records: Sequence[Document]) -> bytes:
+    return _json_lines([ocsf_event(record) for record in records])
 
 
 def ocsf_event(record: Mapping[str, Any]) -> Document:
@@ -108,17 +108,17 @@ def _activities() -> list[tuple[int, tuple[str, tuple[str, ...]]]]:
     return [*_ACTIVITIES.items(), (99, ("Other", ("",)))]
 
 
-def public(record: Document) -> Document:
+def public_record(record: Document) -> Document:
     """Return an audit record without its internal fields."""
     return {name: value for name, value in record.items() if name != "at_us"}
 
 
-def _records(records: Sequence[Document]) -> bytes:
-    return _lines([public(record) for record in records])
+def _record_lines(records: Sequence[Document]) -> bytes:
+    return _json_lines([public_record(record) for record in records])
 
 
-FORMS: Final = {
-    "jsonl": Form("application/x-ndjson", "jsonl", b"", _records),
-    "csv": Form("text/csv", "csv", rows_to_csv([COLUMNS]), _table),
-    "ocsf": Form("application/x-ndjson", "ocsf.jsonl", b"", _events),
+EXPORT_FORMATS: Final = {
+    "jsonl": ExportFormat("application/x-ndjson", "jsonl", b"", _record_lines),
+    "csv": ExportFormat("text/csv", "csv", rows_to_csv([COLUMNS]), _csv_rows),
+    "ocsf": ExportFormat("application/x-ndjson", "ocsf.jsonl", b"", _ocsf_lines),
 }

@@ -19,11 +19,11 @@ import orjson
 
 from engine.core.errors import ChronosError, NotReady, Problem
 from engine.core.ids import JobId
-from engine.guard.caller import OF_KEYS
+from engine.guard.caller import KEY_NAME_PREFIX
 from engine.history.readable import Readable
-from engine.history.retention import Held
+from engine.history.retention import LegalHoldScope
 from engine.history.sqlfiles import sql
-from engine.model.kinds import Written
+from engine.model.kinds import ValidatedResource
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.workflow import is_step, step_job_id, workflow_id
 from engine.raft.store import Store
@@ -68,7 +68,7 @@ class LegalHolds:
         self._store = store
         self._history = history
 
-    def held(self) -> Held:
+    def held(self) -> LegalHoldScope:
         """Return everything that legal holds currently protect from deletion.
 
         Raises:
@@ -77,7 +77,7 @@ class LegalHolds:
         with _evaluation():
             holds = self._confirmed_holds()
             resolver = self._resolver()
-            held = Held(open_runs=frozenset(resolver.open_runs))
+            held = LegalHoldScope(open_runs=frozenset(resolver.open_runs))
             for hold in holds:
                 held |= resolver.resolve(hold.body).held
             return held
@@ -92,7 +92,9 @@ class LegalHolds:
             return [Protection("unknown", None, error=str(error))] * len(holds)
         return [resolver.protection(hold) for hold in holds]
 
-    def problems(self, documents: Sequence[Written], jobs: Collection[str]) -> dict[int, Problem]:
+    def problems(
+        self, documents: Sequence[ValidatedResource], jobs: Collection[str]
+    ) -> dict[int, Problem]:
         """Validate the legal holds among some documents, returning problems by position.
 
         Entries that are already stored are not refused again, so that a hold from an earlier
@@ -140,7 +142,9 @@ class LegalHolds:
             raise NotReady("the leader did not confirm that this node knows all holds") from error
         return self._store.view.resources(HOLD)
 
-    def _resolver(self, documents: Sequence[Written] = (), jobs: Collection[str] = ()) -> _Resolver:
+    def _resolver(
+        self, documents: Sequence[ValidatedResource] = (), jobs: Collection[str] = ()
+    ) -> _Resolver:
         view = self._store.view
         resolver = _Resolver(view, self._history, documents, jobs)
         # Wait after reading the open runs, so that any run that has ended since is in the history.
@@ -160,7 +164,7 @@ def _evaluation() -> Iterator[None]:
 class _Resolution(NamedTuple):
     """What a legal hold protects, and its unmatched entries as (field, entry) pairs."""
 
-    held: Held
+    held: LegalHoldScope
     unmatched: list[tuple[str, str]]
 
     @property
@@ -175,7 +179,11 @@ class _Resolver:
     """
 
     def __init__(
-        self, view: View, history: Readable, documents: Sequence[Written], jobs: Collection[str]
+        self,
+        view: View,
+        history: Readable,
+        documents: Sequence[ValidatedResource],
+        jobs: Collection[str],
     ):
         self._view = view
         self._history = history
@@ -222,7 +230,7 @@ class _Resolver:
             for run, lineage in self.open_runs.items()
             if any(job in jobs or workflow_id(job) in jobs for job in lineage)
         )
-        held = Held(
+        held = LegalHoldScope(
             entries=frozenset(entries),
             namespaces=frozenset(namespaces),
             jobs=frozenset(jobs),
@@ -287,11 +295,14 @@ class _Resolver:
         from engine.history.erasure import keys_of  # rarely used
 
         owned = (key.name for key in self._view.resources("key") if key.body.get("owner") == person)
-        return [person, *(OF_KEYS + key for key in {*owned, *keys_of(self._history, person)})]
+        return [
+            person,
+            *(KEY_NAME_PREFIX + key for key in {*owned, *keys_of(self._history, person)}),
+        ]
 
     @cached_property
     def _new_actors(self) -> set[str]:
-        prefixes = {"user": "", "key": OF_KEYS}
+        prefixes = {"user": "", "key": KEY_NAME_PREFIX}
         return {prefixes[new.kind] + new.name for new in self._documents if new.kind in prefixes}
 
     @cached_property

@@ -21,7 +21,7 @@ from app.datadir import AUDIT_ALARM
 from app.keyring import Keyring
 from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError, NotReady
-from engine.history.audit_tree import AuditTree, Grown
+from engine.history.audit_tree import AuditTree, AuditTreeSnapshot
 from engine.history.store import History
 from engine.proof.head import AuditHead
 from engine.proof.record import count_records
@@ -31,22 +31,22 @@ from engine.state.messages.audit import CONTRADICTION, AuditCheck, ReportAuditCh
 from engine.state.messages.cluster import Barrier
 
 if TYPE_CHECKING:
-    from engine.history.audit_scan import Scan
+    from engine.history.audit_scan import AuditScan
     from engine.proof.amendments import Blank
 
 log = structlog.get_logger(__name__)
 
-PACE_S: Final = 10.0
-SIGNED_US: Final = 300_000_000
+CHECK_INTERVAL_S: Final = 10.0
+SIGN_INTERVAL_US: Final = 300_000_000
 """Minimum time between two signatures of the audit log, in microseconds."""
 CATCH_UP_S: Final = 5.0
 
 
-class AuditKeeper:
+class AuditVerifier:
     """Background task that verifies this node's audit log and, on the leader, signs it.
 
     Attributes:
-        on_look: called in a thread before each periodic check.
+        before_check: called in a thread before each periodic check.
 
     Args:
         node: this node's ID.
@@ -70,7 +70,7 @@ class AuditKeeper:
         level: Callable[[], int],
         node_count: int = 1,
     ):
-        self.on_look: Callable[[], None] = lambda: None
+        self.before_check: Callable[[], None] = lambda: None
         self._node = node
         self._store = store
         self._clock = clock
@@ -81,8 +81,8 @@ class AuditKeeper:
         self._level = level
         self._node_count = node_count
         self._lock = threading.Lock()
-        self._scan: Scan | None = None
-        self._scanned: Scan | None = None
+        self._scan: AuditScan | None = None
+        self._scanned: AuditScan | None = None
         self._imports = 0
         # An alarm is saved in this file until the cluster has recorded it. That can take long
         # without a majority, or while some nodes run the previous release.
@@ -146,9 +146,9 @@ class AuditKeeper:
     async def run(self) -> None:
         """Verify and sign the audit log periodically, until cancelled."""
         while True:
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             try:
-                await asyncio.to_thread(self.on_look)
+                await asyncio.to_thread(self.before_check)
                 await self.look()
             except (ChronosError, duckdb.Error) as error:
                 log.warning("the audit log could not be checked", error=str(error))
@@ -172,7 +172,7 @@ class AuditKeeper:
 
     # ---- checking ----------------------------------------------------------------------------
 
-    def _inspect(self, *, is_thorough: bool = False) -> tuple[AuditCheck, Grown] | None:
+    def _inspect(self, *, is_thorough: bool = False) -> tuple[AuditCheck, AuditTreeSnapshot] | None:
         """Verify the next part of the audit log.
 
         Returns None until this node has caught up and completed one full scan.
@@ -209,12 +209,12 @@ class AuditKeeper:
             self._raise_alarm(check)
             return structs.replace(check, alarm=self._unreported), grown
 
-    def _advance(self, grown: Grown, *, is_thorough: bool) -> Scan | None:
+    def _advance(self, grown: AuditTreeSnapshot, *, is_thorough: bool) -> AuditScan | None:
         """Continue the current scan of the audit log, and return the latest complete scan."""
         # imported lazily: an empty audit log needs no scan
-        from engine.history.audit_scan import Scan
+        from engine.history.audit_scan import AuditScan
 
-        scan = Scan(self._history) if is_thorough or self._scan is None else self._scan
+        scan = AuditScan(self._history) if is_thorough or self._scan is None else self._scan
         self._scan = None  # if this scan raises an exception, the next one starts over
         is_complete = scan.step(grown)
         while is_thorough and not is_complete:
@@ -227,7 +227,7 @@ class AuditKeeper:
             self._scan = scan
         return self._scanned
 
-    def _outvoted(self, grown: Grown, reports: dict[str, AuditCheck]) -> str:
+    def _outvoted(self, grown: AuditTreeSnapshot, reports: dict[str, AuditCheck]) -> str:
         """Return why no majority can confirm this node's audit records, or "" if one can."""
         differing = [
             node
@@ -259,7 +259,7 @@ class AuditKeeper:
         except OSError as error:
             log.warning("the audit alarm could not be saved locally", error=str(error))
 
-    async def _report(self, check: AuditCheck, grown: Grown) -> None:
+    async def _report(self, check: AuditCheck, grown: AuditTreeSnapshot) -> None:
         """Report a check to the cluster if its result changed or a signature depends on it."""
         view = self._store.view
         reported = view.audit_checks().get(self._node, AuditCheck(node=self._node))
@@ -279,12 +279,12 @@ class AuditKeeper:
 
     # ---- signing -----------------------------------------------------------------------------
 
-    def _is_due(self, grown: Grown) -> bool:
+    def _is_due(self, grown: AuditTreeSnapshot) -> bool:
         head = self._store.view.audit_head
-        age_us = self._clock.now_us() - head.at_ms * 1000 if head else SIGNED_US
-        return _has_news(grown.size, head) and not 0 <= age_us < SIGNED_US
+        age_us = self._clock.now_us() - head.at_ms * 1000 if head else SIGN_INTERVAL_US
+        return _has_unsigned_records(grown.size, head) and not 0 <= age_us < SIGN_INTERVAL_US
 
-    def _confirmed(self, grown: Grown) -> int:
+    def _confirmed(self, grown: AuditTreeSnapshot) -> int:
         """Return how many of this node's audit records a majority of nodes have confirmed.
 
         Nodes on older releases cannot confirm records, so all records count until they are
@@ -301,9 +301,9 @@ class AuditKeeper:
         needed = self._node_count // 2
         return sorted(sizes, reverse=True)[needed] if len(sizes) > needed else 0
 
-    async def _sign(self, grown: Grown) -> None:
+    async def _sign(self, grown: AuditTreeSnapshot) -> None:
         size = await asyncio.to_thread(self._confirmed, grown)
-        if not _has_news(size, self._store.view.audit_head):
+        if not _has_unsigned_records(size, self._store.view.audit_head):
             return
         await self._keyring.ready()
         # Another leader may have signed since the check. From here on, the epoch guards against
@@ -322,17 +322,17 @@ class AuditKeeper:
         return [node for node in members if node != self._node]
 
 
-def _has_news(size: int, head: AuditHead | None) -> bool:
+def _has_unsigned_records(size: int, head: AuditHead | None) -> bool:
     """Return whether there are audit records to sign besides the last signature's own."""
     return size > (head.size + 1 if head else 0)
 
 
-def _root(grown: Grown, size: int) -> str:
+def _root(grown: AuditTreeSnapshot, size: int) -> str:
     """Return the Merkle root of the first `size` records, or "" if `size` is out of range."""
     return grown.root(size).hex() if 0 < size <= grown.size else ""
 
 
-def _contradiction(grown: Grown, head: AuditHead | None) -> str:
+def _contradiction(grown: AuditTreeSnapshot, head: AuditHead | None) -> str:
     """Describe how the audit tree contradicts a signed head, or return "" if it does not."""
     if head is None or _root(grown, head.size) == head.root:
         return ""

@@ -21,13 +21,13 @@ class AuditStatus(NamedTuple):
     reason: str
 
 
-class _Keeper(Protocol):
+class _Verifier(Protocol):
     def status(self) -> AuditStatus: ...
 
 
 class _Services(Protocol):
     @property
-    def audit_keeper(self) -> _Keeper: ...
+    def audit_keeper(self) -> _Verifier: ...
 
 
 def audit_status(services: _Services) -> AuditStatus:
@@ -71,13 +71,13 @@ def cluster_status(
             "catching up, still checking, or waiting for all nodes to be upgraded",
         )
     if unproven:
-        from engine.proof.amendments import HOW_TO_ACCEPT  # rarely used
+        from engine.proof.amendments import ACCEPT_ERASURES_HINT  # rarely used
 
         return AuditStatus(
             None,
             f"{count_records(unproven)} cannot be verified, because an erasure by an earlier "
             "release did not list what it blanked; chronosctl audit verify names the records: "
-            f"{HOW_TO_ACCEPT}",
+            f"{ACCEPT_ERASURES_HINT}",
         )
     return AuditStatus(
         True,

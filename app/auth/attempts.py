@@ -9,21 +9,21 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 
-FREE: Final = 5
+FREE_FAILURES: Final = 5
 """Failed logins allowed for one user name from one address before delays start."""
-FREE_OF_ONE: Final = 100
+FREE_FAILURES_TOTAL: Final = 100
 """Failed logins allowed in total per address or per user name before delays start.
 
 The limit is higher because many users may share one address.
 """
 PAUSE_S_MAX: Final = 300
-FORGOTTEN_US: Final = 900 * SECOND_US
-KEPT_MAX: Final = 10_000
+FAILURE_TTL_US: Final = 900 * SECOND_US
+ENTRIES_MAX: Final = 10_000
 
 _Key = tuple[str, str]
 
 
-class Paused(ChronosError):
+class LoginThrottled(ChronosError):
     """Raised when logins are throttled. The caller can try again after `seconds`."""
 
     def __init__(self, reason: str, seconds: int):
@@ -31,7 +31,7 @@ class Paused(ChronosError):
         super().__init__(f"{reason}; try again in {seconds} s")
 
 
-class Attempts:
+class LoginThrottle:
     """Counts failed logins by user name and address, in the memory of one node."""
 
     def __init__(self, clock: Clock):
@@ -51,7 +51,7 @@ class Attempts:
             for key, _ in keys:
                 count, _ = self._failed.pop(key, (0, 0))
                 self._failed[key] = count + 1, now
-            while len(self._failed) > KEPT_MAX:
+            while len(self._failed) > ENTRIES_MAX:
                 self._failed.popitem(last=False)
         return waits
 
@@ -64,7 +64,7 @@ class Attempts:
 
     def _wait_s(self, key: _Key, free: int, now: Instant) -> int:
         count, failed_at = self._failed.get(key, (0, 0))
-        if now - failed_at > FORGOTTEN_US:
+        if now - failed_at > FAILURE_TTL_US:
             self._failed.pop(key, None)
             return 0
         if count < free:
@@ -74,4 +74,8 @@ class Attempts:
 
 
 def _keys(name: str, address: str) -> tuple[tuple[_Key, int], ...]:
-    return ((name, address), FREE), ((name, ""), FREE_OF_ONE), (("", address), FREE_OF_ONE)
+    return (
+        ((name, address), FREE_FAILURES),
+        ((name, ""), FREE_FAILURES_TOTAL),
+        (("", address), FREE_FAILURES_TOTAL),
+    )

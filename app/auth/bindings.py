@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import structlog
 from msgspec import structs
 
-from app.auth.oidc_failures import WHY
+from app.auth.oidc_failures import LOGIN_FAILURES
 from app.auth.oidc_tokens import Principal
 from app.auth.sessions import Session
 from engine.core.clock import SECOND_US, Clock
@@ -34,7 +34,7 @@ _WARNINGS_MAX: Final = 1_000
 
 
 class Admission(NamedTuple):
-    """The account that a principal maps to. If it is refused, `refusal` is a key of `WHY`."""
+    """The account that a principal maps to. If it is refused, `refusal` is a key of `LOGIN_FAILURES`."""
 
     name: str
     groups: tuple[str, ...] = ()
@@ -56,7 +56,7 @@ class Bindings:
         store: holds the identities.
         clock: times the pause after a write that timed out.
         directory: returns the current users, teams and roles.
-        refusal_of: returns the code of `WHY` for a name that is locked or reserved.
+        refusal_of: returns the code of `LOGIN_FAILURES` for a name that is locked or reserved.
     """
 
     def __init__(
@@ -224,5 +224,5 @@ def _warn(principal: Principal, admission: Admission, problem: str) -> None:
         user=admission.name,
         issuer=principal.issuer,
         subject=principal.subject,
-        reason=WHY[problem],
+        reason=LOGIN_FAILURES[problem],
     )

@@ -7,18 +7,18 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from app.auth.chats import Chats
+from app.auth.chats import ChatVerifier
 from app.auth.jwks import Untrusted
 from app.auth.keys import digest, is_past
 from app.auth.last_use import LastUse
 from app.auth.oidc import OpenId
-from app.auth.oidc_failures import WHY
-from app.auth.sessions import PREFIX, Sessions, all_of, proof_of
+from app.auth.oidc_failures import LOGIN_FAILURES
+from app.auth.sessions import PREFIX, Sessions, all_sessions_key, password_proof
 from app.config import AuthSettings
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.guard.access import FULL
-from engine.guard.caller import ANONYMOUS, OF_KEYS, Caller
+from engine.guard.access import FULL_ACCESS
+from engine.guard.caller import ANONYMOUS, KEY_NAME_PREFIX, Caller
 from engine.guard.directory import KINDS, PASSWORD, Directory, KnownKey
 from engine.model.resource import Resource, key_of
 from engine.raft.store import Store
@@ -50,7 +50,7 @@ class Callers:
     ):
         self.sessions = sessions
         self.oidc = OpenId(settings.oidc, sessions.keyring, clock)
-        self.chats = Chats(store.view, sessions.keyring, clock)
+        self.chats = ChatVerifier(store.view, sessions.keyring, clock)
         roles = settings.oidc.roles
         self._groups = [(group, role) for role, groups in roles.items() for group in groups]
         self._keys = [(key.name, key.key.encode()) for key in settings.keys]
@@ -93,16 +93,21 @@ class Callers:
             if hmac.compare_digest(key, text.encode()):
                 matched_name = name
         if matched_name:
-            return Caller(matched_name, FULL, address)
+            return Caller(matched_name, FULL_ACCESS, address)
         known_key = self.directory.keys.get(digest(text))
         return self._of_key(known_key, address) if known_key is not None else None
 
     def by_certificate(self, names: Iterable[str], address: str = "") -> Caller | None:
         """Return the caller for a verified client certificate, if it matches exactly one."""
-        certified = self.directory.certified
+        certified = self.directory.by_certificate
         owners = [owner for name in names for owner in certified.get(name, ())]
         if (
-            len({owner if isinstance(owner, str) else OF_KEYS + owner.name for owner in owners})
+            len(
+                {
+                    owner if isinstance(owner, str) else KEY_NAME_PREFIX + owner.name
+                    for owner in owners
+                }
+            )
             != 1
         ):
             return None
@@ -112,7 +117,7 @@ class Callers:
 
     def by_chat(self, account: str, address: str = "") -> Caller | None:
         """Return the caller for a chat account, if it belongs to exactly one user."""
-        users = self.directory.chatting.get(account, ())
+        users = self.directory.users_by_chat_account.get(account, ())
         return self._of_person(users[0], address) if len(users) == 1 else None
 
     def _of_person(self, name: str, address: str) -> Caller | None:
@@ -132,7 +137,7 @@ class Callers:
             return None
         self.last_use.note(key_of("key", "", known_key.name), now)
         access = directory.access_of_key(known_key.spec)
-        return Caller(f"{OF_KEYS}{known_key.name}", access, address, directory.granters)
+        return Caller(f"{KEY_NAME_PREFIX}{known_key.name}", access, address, directory.granters)
 
     def _by_session(self, text: str, address: str) -> Caller | None:
         """Return the caller for a session token, or None if the session has ended.
@@ -142,7 +147,7 @@ class Callers:
         session = self.sessions.read(text)
         if session is None:
             return None
-        ended = map(self._view.ended_until, (session.name, all_of(session.user)))
+        ended = map(self._view.ended_until, (session.name, all_sessions_key(session.user)))
         if max(ended) >= session.ends_us:
             return None
         directory = self.directory
@@ -152,7 +157,7 @@ class Callers:
         # A session without a password proof came from the identity provider, and must not use the
         # name of a local account.
         is_local = session.user.casefold() in directory.local_names
-        if session.proof != proof_of(self.password_of(session.user)) or (
+        if session.proof != password_proof(self.password_of(session.user)) or (
             is_local and not session.proof
         ):
             return None
@@ -173,13 +178,13 @@ class Callers:
         """
         account = await self.bindings.admit(await self.oidc.tokens.read(text))
         if account.refusal:
-            raise Untrusted(f"is refused: {WHY[account.refusal]}")
+            raise Untrusted(f"is refused: {LOGIN_FAILURES[account.refusal]}")
         directory = self.directory
         access = directory.access(account.name, account.groups, is_local=False, alias=account.alias)
         return Caller(account.name, access, address, directory.granters)
 
     def refusal_of(self, name: str) -> str:
-        """Return the `WHY` code if a name from the identity provider is refused, else "".
+        """Return the `LOGIN_FAILURES` code if a name from the identity provider is refused, else "".
 
         The names of local accounts, configured API keys and nodes are reserved, ignoring case, so
         that nobody else's actions can be mistaken for theirs.

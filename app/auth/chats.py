@@ -8,17 +8,17 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from app.auth.jwks import Untrusted
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, RequestId
 from engine.state.view import View
 
-FRESH_US: Final = 300 * SECOND_US
+MESSAGE_AGE_MAX_US: Final = 300 * SECOND_US
 """Maximum age of a chat message, and how far ahead its timestamp may be."""
 
 
-class Signed(NamedTuple):
+class SignedMessage(NamedTuple):
     """A message from a chat service, with its signature.
 
     Attributes:
@@ -35,7 +35,7 @@ class Signed(NamedTuple):
     key_of: Callable[[str], bytes]
 
 
-class Chats:
+class ChatVerifier:
     """Verifies signed messages from the chat services configured in the cluster.
 
     Args:
@@ -48,9 +48,9 @@ class Chats:
         self._view = view
         self._keyring = keyring
         self._clock = clock
-        self._taken: dict[bytes, Instant] = {}
+        self._accepted: dict[bytes, Instant] = {}
 
-    def accept(self, signed: Signed) -> RequestId:
+    def accept(self, signed: SignedMessage) -> RequestId:
         """Verify a chat message, accept it only once, and return a request ID for it.
 
         The ID ensures that the message's writes take effect only once in the whole cluster.
@@ -60,19 +60,21 @@ class Chats:
             NotReady: the key that decrypts the secrets has not reached this node yet.
         """
         now = self._clock.now_us()
-        if abs(now - signed.at) > FRESH_US:
+        if abs(now - signed.at) > MESSAGE_AGE_MAX_US:
             raise Untrusted("was not sent within the last five minutes")
-        if not self._is_known(signed):
+        if not self._has_valid_signature(signed):
             raise Untrusted(
                 f"is not signed with the secret of any configured {signed.service} chat"
             )
-        self._taken = {signature: ends for signature, ends in self._taken.items() if ends > now}
-        if signed.signature in self._taken:
+        self._accepted = {
+            signature: ends for signature, ends in self._accepted.items() if ends > now
+        }
+        if signed.signature in self._accepted:
             raise Untrusted("came before")
-        self._taken[signed.signature] = signed.at + FRESH_US + 1
+        self._accepted[signed.signature] = signed.at + MESSAGE_AGE_MAX_US + 1
         return f"req_{hashlib.blake2b(signed.signature, digest_size=16).hexdigest()}"
 
-    def _is_known(self, signed: Signed) -> bool:
+    def _has_valid_signature(self, signed: SignedMessage) -> bool:
         """Return whether a message was signed with the secret of a configured chat."""
         try:
             secrets = [
@@ -80,7 +82,7 @@ class Chats:
                 for chat in self._view.resources("chat")
                 if chat.body["service"] == signed.service
             ]
-        except Locked as error:
+        except KeyringError as error:
             raise NotReady(str(error)) from None
         expected = (
             hmac.digest(signed.key_of(secret), signed.message, "sha256") for secret in secrets

@@ -25,7 +25,7 @@ log = structlog.get_logger(__name__)
 
 REFRESH_US: Final = 600 * SECOND_US
 """How often signing keys are refreshed, and so how long a revoked key can be accepted."""
-KEPT_US: Final = 24 * 3600 * SECOND_US
+CACHE_TTL_US: Final = 24 * 3600 * SECOND_US
 PAUSE_US: Final = 30 * SECOND_US
 """Minimum delay after a failed or useless key fetch, however many bad tokens arrive."""
 TIMEOUT_S: Final = 5.0
@@ -33,7 +33,7 @@ DISCOVERY: Final = "/.well-known/openid-configuration"
 
 Json = Mapping[str, Any]
 
-KINDS: Final = {
+KEY_TYPES: Final = {
     **dict.fromkeys(("RS256", "RS384", "RS512", "PS256", "PS384", "PS512"), ("RSA", None)),
     "ES256": ("EC", "P-256"),
     "ES384": ("EC", "P-384"),
@@ -50,11 +50,11 @@ class Untrusted(ChronosError):
     """Raised when a token or signed message cannot be trusted. The message gives the reason."""
 
 
-class Away(Untrusted):
+class IssuerUnavailable(Untrusted):
     """Raised when a token cannot be checked because its issuer gives no valid response."""
 
 
-class Described(NamedTuple):
+class IssuerMetadata(NamedTuple):
     """An issuer's endpoints and signing keys, with the time at which they were fetched."""
 
     endpoints: Json
@@ -75,23 +75,23 @@ class Issuer:
     def __init__(self, url: str, clock: Clock):
         self.url = url
         self._clock = clock
-        self._known: Described | None = None
-        self._silent_until_us = 0
-        self._asking = asyncio.Lock()
+        self._known: IssuerMetadata | None = None
+        self._backoff_until_us = 0
+        self._fetch_lock = asyncio.Lock()
 
-    async def described(self) -> Described:
+    async def described(self) -> IssuerMetadata:
         """Return the issuer's endpoints and signing keys, refreshing them if needed.
 
         Raises:
-            Away: the issuer is unreachable, and nothing was fetched in the last day.
+            IssuerUnavailable: the issuer is unreachable, and nothing was fetched in the last day.
         """
         cached, now = self._known, self._clock.monotonic_us()
         if cached is not None and now - cached.at_us < REFRESH_US:
             return cached
-        if cached is None or now - cached.at_us >= KEPT_US or not self._asking.locked():
+        if cached is None or now - cached.at_us >= CACHE_TTL_US or not self._fetch_lock.locked():
             await self._renew(cached)
-        if self._known is None or self._clock.monotonic_us() - self._known.at_us >= KEPT_US:
-            raise Away(
+        if self._known is None or self._clock.monotonic_us() - self._known.at_us >= CACHE_TTL_US:
+            raise IssuerUnavailable(
                 f"cannot be checked: identity provider {self.url} does not answer, or its "
                 "response is invalid"
             )
@@ -118,30 +118,32 @@ class Issuer:
         try:
             return _claims(token, self._known.keys, self.url, audiences, skew_s)
         except UnknownKey:
-            self._silent_until_us = self._clock.monotonic_us() + PAUSE_US
+            self._backoff_until_us = self._clock.monotonic_us() + PAUSE_US
             raise
 
-    async def _renew(self, previous: Described | None) -> None:
+    async def _renew(self, previous: IssuerMetadata | None) -> None:
         """Refetch the issuer's keys, unless another task just did or a fetch recently failed."""
-        async with self._asking:
+        async with self._fetch_lock:
             now = self._clock.monotonic_us()
-            if self._known is not previous or now < self._silent_until_us:
+            if self._known is not previous or now < self._backoff_until_us:
                 return
             try:
                 self._known = await self._ask(now)
             except (httpx.HTTPError, httpx.InvalidURL, ValueError, KeyError, TypeError) as error:
-                self._silent_until_us = now + PAUSE_US
+                self._backoff_until_us = now + PAUSE_US
                 reason = str(error) or type(error).__name__
                 log.warning("identity provider is unreachable", url=self.url, reason=reason)
 
-    async def _ask(self, now_us: int) -> Described:
+    async def _ask(self, now_us: int) -> IssuerMetadata:
         endpoints = await fetch_json("GET", self.url.rstrip("/") + DISCOVERY)
         if endpoints["issuer"] != self.url:
             raise ValueError(
                 f"the discovery document names a different issuer, {endpoints['issuer']}"
             )
         keys = (await fetch_json("GET", endpoints["jwks_uri"]))["keys"]
-        return Described(endpoints, tuple(key for key in keys if isinstance(key, dict)), now_us)
+        return IssuerMetadata(
+            endpoints, tuple(key for key in keys if isinstance(key, dict)), now_us
+        )
 
 
 async def fetch_json(method: str, url: str, **how: Any) -> Json:
@@ -155,7 +157,7 @@ async def fetch_json(method: str, url: str, **how: Any) -> Json:
     if not url.startswith("https://") and not is_local:
         raise ValueError(f"{url} is not https")
     is_secured = urlsplit(url).scheme == "https"
-    verify = _trusted() if is_secured else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    verify = _tls_context() if is_secured else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     async with httpx.AsyncClient(
         timeout=TIMEOUT_S, trust_env=not is_local, verify=verify
     ) as client:
@@ -169,7 +171,7 @@ async def fetch_json(method: str, url: str, **how: Any) -> Json:
 
 
 @cache
-def _trusted() -> ssl.SSLContext:
+def _tls_context() -> ssl.SSLContext:
     """Return the cached TLS context, as loading the CA list takes a tenth of a second."""
     return client_context()
 
@@ -180,9 +182,9 @@ def _claims(
     try:
         header = jwt.get_unverified_header(token)
         algorithm, name = str(header.get("alg")), header.get("kid")
-        if algorithm not in KINDS:
+        if algorithm not in KEY_TYPES:
             raise Untrusted(f"is signed by {algorithm[:20]!r}, which is not accepted")
-        candidates = [key for key in keys if _fits(key, algorithm, name)]
+        candidates = [key for key in keys if _key_matches(key, algorithm, name)]
         if len(candidates) != 1:
             named = f"the key {str(name)[:60]!r}" if name else f"one of {len(candidates)} keys"
             raise UnknownKey(
@@ -201,20 +203,20 @@ def _claims(
         # The issuer may have replaced a key that has no key ID with another such key.
         raise (Untrusted if name else UnknownKey)(f"is not signed by {issuer}") from None
     except jwt.PyJWTError as error:
-        raise Untrusted(_WORDS.get(type(error)) or f"is refused: {error}") from None
+        raise Untrusted(_ERROR_MESSAGES.get(type(error)) or f"is refused: {error}") from None
 
 
-def _fits(key: Json, algorithm: str, name: object) -> bool:
+def _key_matches(key: Json, algorithm: str, name: object) -> bool:
     """Return whether a JWK's type, algorithm, use and key ID match a token's header."""
     return (
-        (key.get("kty"), key.get("crv")) == KINDS[algorithm]
+        (key.get("kty"), key.get("crv")) == KEY_TYPES[algorithm]
         and key.get("alg", algorithm) == algorithm
         and key.get("use", "sig") == "sig"
         and (name is None or key.get("kid") == name)
     )
 
 
-_WORDS: Final[Mapping[type[jwt.PyJWTError], str]] = {
+_ERROR_MESSAGES: Final[Mapping[type[jwt.PyJWTError], str]] = {
     jwt.ExpiredSignatureError: "has expired",
     jwt.ImmatureSignatureError: "is not valid yet",
     jwt.InvalidAudienceError: "is intended for a different audience",

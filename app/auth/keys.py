@@ -16,12 +16,12 @@ from engine.core.ids import Instant
 
 PREFIX: Final = "chr_"
 BYTES: Final = 32
-TEXTS_MAX: Final = 5
+SECRETS_MAX: Final = 5
 """Maximum number of secrets valid at once for one API key. The oldest is dropped."""
 HASHES: Final = "hashes"
 
 
-def new_text() -> str:
+def new_key_secret() -> str:
     """Generate a new secret for an API key."""
     return PREFIX + secrets.token_urlsafe(BYTES)
 
@@ -39,7 +39,9 @@ def is_past(end: str, now: Instant) -> bool:
     return bool(end) and from_datetime(datetime.fromisoformat(end)) <= now
 
 
-def rotated(hashes: Mapping[str, str], text: str, overlap_us: int, now: Instant) -> dict[str, str]:
+def rotate_hashes(
+    hashes: Mapping[str, str], text: str, overlap_us: int, now: Instant
+) -> dict[str, str]:
     """Return an API key's hashes after adding a new secret.
 
     The old secrets expire no later than the end of the overlap period.
@@ -50,4 +52,4 @@ def rotated(hashes: Mapping[str, str], text: str, overlap_us: int, now: Instant)
         for key_hash, until in hashes.items()
         if overlap_us and not is_past(until, now)
     }
-    return dict(list(old.items())[-TEXTS_MAX + 1 :]) | {digest(text): ""}
+    return dict(list(old.items())[-SECRETS_MAX + 1 :]) | {digest(text): ""}

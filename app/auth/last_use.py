@@ -15,7 +15,7 @@ from engine.state.messages.callers import NoteUses
 
 log = structlog.get_logger(__name__)
 
-PACE_S: Final = 300.0
+FLUSH_INTERVAL_S: Final = 300.0
 LEVEL: Final = NoteUses.LEVEL
 
 
@@ -37,7 +37,7 @@ class LastUse:
     async def run(self, node: str, store: Store, level: Callable[[], int]) -> None:
         """Write new API key uses to the Raft log every few minutes, until cancelled."""
         while True:
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(FLUSH_INTERVAL_S)
             await self.tell(node, store, level)
 
     async def tell(self, node: str, store: Store, level: Callable[[], int]) -> None:

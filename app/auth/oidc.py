@@ -7,9 +7,9 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from app.auth.jwks import Issuer
-from app.auth.oidc_login import Login, digest_of
-from app.auth.oidc_tokens import Principal, Tokens
-from app.auth.sealed import Sealed
+from app.auth.oidc_login import Login, pkce_challenge
+from app.auth.oidc_tokens import Principal, TokenVerifier
+from app.auth.sealed import SealedTokens
 from app.config import OidcSettings
 from app.keyring import Keyring
 from engine.core.clock import SECOND_US, Clock
@@ -32,11 +32,11 @@ class OpenId:
     def __init__(self, settings: OidcSettings, keyring: Keyring, clock: Clock):
         urls = filter(None, (settings.issuer, *(trusted.issuer for trusted in settings.issuers)))
         issuers = {url: Issuer(url, clock) for url in urls}
-        self._sealed = Sealed(keyring, clock)
+        self._sealed = SealedTokens(keyring, clock)
         self._clock = clock
-        self._taken: dict[str, Instant] = {}
+        self._redeemed: dict[str, Instant] = {}
         self.title = settings.title or (urlsplit(settings.issuer).hostname or "")
-        self.tokens = Tokens(settings, issuers)
+        self.tokens = TokenVerifier(settings, issuers)
         self.login: Login | None = None
         if settings.issuer:
             self.login = Login(settings, issuers[settings.issuer], self._sealed)
@@ -51,18 +51,18 @@ class OpenId:
         """
         return await self._sealed.write(_LABEL, [name, groups, challenge], CODE_US)
 
-    def person_of(self, code: str, verifier: str) -> Principal | None:
+    def redeem_code(self, code: str, verifier: str) -> Principal | None:
         """Redeem a login code, returning None if it has expired or the verifier is wrong.
 
         Another node would accept the same code again, but only from the client that already
         received the session.
         """
         content = self._sealed.read(_LABEL, code)
-        if content is None or content[2] != digest_of(verifier):
+        if content is None or content[2] != pkce_challenge(verifier):
             return None
         now, digest = self._clock.now_us(), hashlib.sha256(code.encode()).hexdigest()
-        self._taken = {used: ends for used, ends in self._taken.items() if ends > now}
-        if digest in self._taken:
+        self._redeemed = {used: ends for used, ends in self._redeemed.items() if ends > now}
+        if digest in self._redeemed:
             return None
-        self._taken[digest] = now + CODE_US
+        self._redeemed[digest] = now + CODE_US
         return Principal(str(content[0]), tuple(content[1]))

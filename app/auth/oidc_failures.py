@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-WHY: Final = {
+LOGIN_FAILURES: Final = {
     "stale": "This login took too long or was started in another browser. Log in again.",
     "refused": "The identity provider did not log you in.",
     "untrusted": (

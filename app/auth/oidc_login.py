@@ -17,16 +17,16 @@ from urllib.parse import quote_plus, urlencode
 import httpx
 import structlog
 
-from app.auth.jwks import Away, Issuer, Json, Untrusted, fetch_json
+from app.auth.jwks import Issuer, IssuerUnavailable, Json, Untrusted, fetch_json
 from app.auth.oidc_tokens import Principal, groups_in, person_of
-from app.auth.sealed import Sealed
+from app.auth.sealed import SealedTokens
 from app.config import OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 
 log = structlog.get_logger(__name__)
 
-LENGTH_US: Final = 600 * SECOND_US
+LOGIN_TIMEOUT_US: Final = 600 * SECOND_US
 """Time that a user has to complete a single sign-on login."""
 COOKIE: Final = "chronos_login_"
 """Name prefix of login cookies. Each login has its own, as several may run at once."""
@@ -34,7 +34,7 @@ _LABEL: Final = "login"
 _BASIC: Final = "client_secret_basic"
 
 
-class Failed(ChronosError):
+class LoginFailed(ChronosError):
     """Raised when a single sign-on login fails.
 
     `code` is a key of `WHY`, and `return_to` is the URL to which the failure should be reported.
@@ -45,7 +45,7 @@ class Failed(ChronosError):
         super().__init__(reason or code)
 
 
-class Asker(NamedTuple):
+class LoginClient(NamedTuple):
     """The client that requested a login. `challenge` is the hash of its secret verifier.
 
     If `return_to` is empty, the user copies the login code to the client by hand.
@@ -55,7 +55,7 @@ class Asker(NamedTuple):
     return_to: str
 
 
-class Begun(NamedTuple):
+class LoginRedirect(NamedTuple):
     """The identity provider URL to redirect a user to, and the login cookie to set."""
 
     url: str
@@ -72,22 +72,22 @@ class Login:
         sealed: encrypts and decrypts the login cookie.
     """
 
-    def __init__(self, settings: OidcSettings, issuer: Issuer, sealed: Sealed):
+    def __init__(self, settings: OidcSettings, issuer: Issuer, sealed: SealedTokens):
         self._settings = settings
         self._issuer = issuer
         self._sealed = sealed
 
-    async def begin(self, asker: Asker, callback: str) -> Begun:
+    async def begin(self, asker: LoginClient, callback: str) -> LoginRedirect:
         """Start a login at the identity provider, which redirects back to `callback`.
 
         Raises:
-            Failed: the identity provider is unreachable.
+            LoginFailed: the identity provider is unreachable.
             NotReady: the cookie's encryption key could not be distributed to enough nodes.
         """
         try:
             endpoints = (await self._issuer.described()).endpoints
-        except Away:
-            raise Failed("away", asker.return_to) from None
+        except IssuerUnavailable:
+            raise LoginFailed("away", asker.return_to) from None
         state, nonce, verifier = (secrets.token_urlsafe(32) for _ in range(3))
         query = {
             "response_type": "code",
@@ -96,18 +96,18 @@ class Login:
             "scope": " ".join(self._settings.scopes),
             "state": state,
             "nonce": nonce,
-            "code_challenge": digest_of(verifier),
+            "code_challenge": pkce_challenge(verifier),
             "code_challenge_method": "S256",
         }
         address = str(endpoints["authorization_endpoint"])
         url = f"{address}{'&' if '?' in address else '?'}{urlencode(query)}"
         content = [state, nonce, verifier, callback, *asker]
-        value = await self._sealed.write(_LABEL, content, LENGTH_US)
-        return Begun(url, COOKIE + state[:8], value)
+        value = await self._sealed.write(_LABEL, content, LOGIN_TIMEOUT_US)
+        return LoginRedirect(url, COOKIE + state[:8], value)
 
     async def end(
         self, query: Mapping[str, str], cookies: Mapping[str, str]
-    ) -> tuple[Principal, Asker]:
+    ) -> tuple[Principal, LoginClient]:
         """Complete a login, returning the user and the client that requested it.
 
         Args:
@@ -115,25 +115,25 @@ class Login:
             cookies: the browser's cookies.
 
         Raises:
-            Failed: the login did not succeed.
+            LoginFailed: the login did not succeed.
         """
         state = query.get("state", "")
         content = self._sealed.read(_LABEL, cookies.get(COOKIE + state[:8], ""))
         if content is None or not hmac.compare_digest(str(content[0]), state):
-            raise Failed("stale")
+            raise LoginFailed("stale")
         _, nonce, verifier, callback, *client_fields = map(str, content)
-        client = Asker(*client_fields)
+        client = LoginClient(*client_fields)
         try:
             endpoints = (await self._issuer.described()).endpoints
             self._check_sender(query, endpoints)
             if "code" not in query:
-                raise Failed("refused", client.return_to, query.get("error", "")[:100])
+                raise LoginFailed("refused", client.return_to, query.get("error", "")[:100])
             tokens = await self._exchange(endpoints, query["code"], verifier, callback)
             return await self._person(endpoints, tokens, nonce), client
-        except Away as error:
-            raise Failed("away", client.return_to, str(error)) from None
+        except IssuerUnavailable as error:
+            raise LoginFailed("away", client.return_to, str(error)) from None
         except Untrusted as error:
-            raise Failed("untrusted", client.return_to, str(error)) from None
+            raise LoginFailed("untrusted", client.return_to, str(error)) from None
 
     def _check_sender(self, query: Mapping[str, str], endpoints: Json) -> None:
         """Reject a login response that comes from a different identity provider (RFC 9207)."""
@@ -159,7 +159,7 @@ class Login:
             form["client_id"] = settings.client_id
             if settings.client_secret:
                 form["client_secret"] = settings.client_secret
-        return await _asked("POST", str(endpoints["token_endpoint"]), data=form, auth=auth)
+        return await _call_provider("POST", str(endpoints["token_endpoint"]), data=form, auth=auth)
 
     async def _person(self, endpoints: Json, tokens: Json, nonce: str) -> Principal:
         """Verify the ID token and return its user, adding claims from the userinfo endpoint."""
@@ -176,7 +176,9 @@ class Login:
         is_whole = name_claim in claims and groups_in(claims, settings.groups_claim)
         if not is_whole and "userinfo_endpoint" in endpoints and "access_token" in tokens:
             headers = {"Authorization": f"Bearer {tokens['access_token']}"}
-            userinfo = await _asked("GET", str(endpoints["userinfo_endpoint"]), headers=headers)
+            userinfo = await _call_provider(
+                "GET", str(endpoints["userinfo_endpoint"]), headers=headers
+            )
             if userinfo.get("sub") != claims["sub"]:
                 raise Untrusted(
                     "the userinfo response describes a different user than the ID token"
@@ -185,22 +187,22 @@ class Login:
         return person_of(claims, settings)
 
 
-def digest_of(verifier: str) -> str:
+def pkce_challenge(verifier: str) -> str:
     """Return the S256 challenge for a PKCE verifier (RFC 7636).
 
-    >>> digest_of("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk")
+    >>> pkce_challenge("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk")
     'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM'
     """
     digest = hashlib.sha256(verifier.encode()).digest()
     return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
 
 
-async def _asked(method: str, url: str, **how: object) -> Json:
+async def _call_provider(method: str, url: str, **how: object) -> Json:
     """Send a request to the identity provider and return its JSON response.
 
     Raises:
         Untrusted: the provider returned an error or an invalid response.
-        Away: the provider is unreachable.
+        IssuerUnavailable: the provider is unreachable.
     """
     try:
         return await fetch_json(method, url, **how)
@@ -208,6 +210,6 @@ async def _asked(method: str, url: str, **how: object) -> Json:
         body = error.response.text[:300]
         raise Untrusted(f"{url} answers {error.response.status_code}: {body}") from None
     except httpx.HTTPError as error:
-        raise Away(f"{url} is unreachable: {error}") from None
+        raise IssuerUnavailable(f"{url} is unreachable: {error}") from None
     except ValueError as error:
         raise Untrusted(str(error)) from None

@@ -14,14 +14,14 @@ from app.config import IssuerSettings, OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 
-OF_CLIENTS: Final = "client:"
+CLIENT_PREFIX: Final = "client:"
 """Prefix of the names of service clients that authenticate through the identity provider."""
 NAME_LENGTH_MAX: Final = 200
 SUBJECT_LENGTH_MAX: Final = 255
-_USUAL: Final = ("preferred_username", "email", "sub")
-_ACCESS: Final = ("at+jwt", "application/at+jwt")
+_NAME_CLAIMS: Final = ("preferred_username", "email", "sub")
+_ACCESS_TOKEN_TYPES: Final = ("at+jwt", "application/at+jwt")
 """Values of the JWT `typ` header that mark an access token."""
-_OF_LOGIN: Final = frozenset({"nonce", "at_hash", "c_hash", "events"})
+_ID_TOKEN_CLAIMS: Final = frozenset({"nonce", "at_hash", "c_hash", "events"})
 """Claims that mark an ID token or logout token, as opposed to an access token."""
 
 
@@ -48,7 +48,7 @@ class Principal(NamedTuple):
     has_groups_overage: bool = False
 
 
-class Tokens:
+class TokenVerifier:
     """Verifies the bearer tokens (JWTs) that API clients present.
 
     Args:
@@ -74,16 +74,18 @@ class Tokens:
             raise Untrusted("comes from an issuer that auth.oidc does not trust for API access")
         skew_s = settings.clock_skew_us / SECOND_US
         claims = await self._issuers[issuer].claims(token, audiences, skew_s)
-        if not _gives_access(claims, jwt.get_unverified_header(token)):
+        if not _is_access_token(claims, jwt.get_unverified_header(token)):
             raise Untrusted(
                 "is an ID token, which gives no access to the API; send an access token"
             )
         return (
-            _of_other(claims, extra_issuer) if extra_issuer else program_or_person(claims, settings)
+            _external_principal(claims, extra_issuer)
+            if extra_issuer
+            else client_or_user(claims, settings)
         )
 
 
-def program_or_person(claims: Json, settings: OidcSettings) -> Principal:
+def client_or_user(claims: Json, settings: OidcSettings) -> Principal:
     """Return the user or service client for an access token from the main identity provider."""
     client, alias = claims.get("client_id", claims.get("azp")), ""
     if claims["sub"] != client:  # RFC 9068 makes them equal for a client; most vendors do not
@@ -92,7 +94,7 @@ def program_or_person(claims: Json, settings: OidcSettings) -> Principal:
             return person_of(claims, settings)
         with suppress(Untrusted):
             alias = person_of(claims, settings).name
-    name = OF_CLIENTS + _checked(client)
+    name = CLIENT_PREFIX + _validate_name(client)
     groups = (name, *_own_groups(claims, settings))
     return _principal(claims, name, groups, settings.groups_claim)._replace(alias=alias)
 
@@ -178,11 +180,11 @@ def name_in(claims: Json, claim: str = "") -> str:
     Raises:
         Untrusted: the token has no usable name.
     """
-    for candidate in (claim,) if claim else _USUAL:
+    for candidate in (claim,) if claim else _NAME_CLAIMS:
         is_anybodys = candidate == "email" and claims.get("email_verified") in (False, "false")
         if claims.get(candidate) and not is_anybodys:
-            return _checked(claims[candidate])
-    raise Untrusted(f"has no name in {claim or ', '.join(_USUAL)}; see auth.oidc.name_claim")
+            return _validate_name(claims[candidate])
+    raise Untrusted(f"has no name in {claim or ', '.join(_NAME_CLAIMS)}; see auth.oidc.name_claim")
 
 
 def groups_in(claims: Json, claim: str) -> tuple[str, ...]:
@@ -200,7 +202,7 @@ def groups_in(claims: Json, claim: str) -> tuple[str, ...]:
     return tuple(filter(_is_text, listed)) if isinstance(listed, list) else ()
 
 
-def _of_other(claims: Json, issuer: IssuerSettings) -> Principal:
+def _external_principal(claims: Json, issuer: IssuerSettings) -> Principal:
     """Return the principal for a token from an additional issuer.
 
     Its name and groups are prefixed, so that they never collide with those of the main provider.
@@ -212,12 +214,12 @@ def _of_other(claims: Json, issuer: IssuerSettings) -> Principal:
 
 def _own_groups(claims: Json, settings: OidcSettings) -> tuple[str, ...]:
     """Return a token's groups, excluding names reserved for clients and other issuers."""
-    reserved = (OF_CLIENTS, *(f"{issuer.name}:" for issuer in settings.issuers))
+    reserved = (CLIENT_PREFIX, *(f"{issuer.name}:" for issuer in settings.issuers))
     groups = groups_in(claims, settings.groups_claim)
     return tuple(group for group in groups if not group.startswith(reserved))
 
 
-def _checked(name: object) -> str:
+def _validate_name(name: object) -> str:
     if not isinstance(name, str) or not name.isprintable() or name != name.strip():
         raise Untrusted("has a name that is not plain printable text")
     if len(name) > NAME_LENGTH_MAX:
@@ -233,13 +235,13 @@ def _issuer_of(token: str) -> str:
         raise Untrusted("is not a signed JWT") from None
 
 
-def _gives_access(claims: Json, header: Json) -> bool:
+def _is_access_token(claims: Json, header: Json) -> bool:
     """Return whether a JWT is an access token, as opposed to an ID token."""
     kind = str(header.get("typ", "JWT")).lower()
     # Keycloak marks access tokens with this claim
-    if kind in _ACCESS or claims.get("typ") == "Bearer":
+    if kind in _ACCESS_TOKEN_TYPES or claims.get("typ") == "Bearer":
         return True
-    return kind == "jwt" and "typ" not in claims and not _OF_LOGIN & claims.keys()
+    return kind == "jwt" and "typ" not in claims and not _ID_TOKEN_CLAIMS & claims.keys()
 
 
 def _inside(value: Any, key: str) -> Any:

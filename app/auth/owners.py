@@ -8,10 +8,10 @@ from app.auth.callers import Callers
 from app.auth.keys import is_past
 from app.config import AuthSettings
 from engine.core.clock import Clock
-from engine.guard.access import FULL, Access
-from engine.guard.caller import ANONYMOUS, OF_KEYS
-from engine.guard.delegation import describe
-from engine.guard.repository import caller_of
+from engine.guard.access import FULL_ACCESS, Access
+from engine.guard.caller import ANONYMOUS, KEY_NAME_PREFIX
+from engine.guard.delegation import describe_need
+from engine.guard.repository import repository_caller
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.ownership import REPOSITORY_PREFIX
@@ -43,10 +43,10 @@ class Owners:
     def missing(self, owner: str, key: str) -> str:
         """Return a permission that a job or resource needs but `owner` lacks, or ""."""
         access = self._access(owner)
-        if access is FULL:
+        if access is FULL_ACCESS:
             return ""
         needs = self._view.delegations(key)
-        return next((describe(need) for need in needs if not access.permits(need)), "")
+        return next((describe_need(need) for need in needs if not access.permits(need)), "")
 
     def exists(self, owner: str) -> bool:
         """Return whether a name belongs to a user, or to an active API key or repository."""
@@ -54,9 +54,9 @@ class Owners:
 
     def _access(self, owner: str) -> Access:
         if not self.is_enforced or owner in self._trusted or owner.startswith(_TRUSTED_PREFIXES):
-            return FULL
-        if owner.startswith(OF_KEYS):
-            return self._key_access(owner.removeprefix(OF_KEYS))
+            return FULL_ACCESS
+        if owner.startswith(KEY_NAME_PREFIX):
+            return self._key_access(owner.removeprefix(KEY_NAME_PREFIX))
         if owner.startswith(REPOSITORY_PREFIX):
             return self._repository_access(owner.removeprefix(REPOSITORY_PREFIX))
         return self._user_access(owner)
@@ -84,4 +84,6 @@ class Owners:
         repository = self._view.resource(key_of(REPOSITORY, "", name))
         if repository is None or self._view.suspension(repository.key):
             return _NO_ACCESS
-        return caller_of(name, RepositorySpec.model_construct(None, **repository.body)).access
+        return repository_caller(
+            name, RepositorySpec.model_construct(None, **repository.body)
+        ).access

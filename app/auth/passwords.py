@@ -10,15 +10,15 @@ from typing import Final
 from argon2 import PasswordHasher
 from argon2.exceptions import InvalidHashError, VerificationError
 
-from app.auth.attempts import Paused
+from app.auth.attempts import LoginThrottled
 from engine.core.errors import InvalidDocument, Problem
 
-_NOBODYS: Final = (
+_DUMMY_HASH: Final = (
     "$argon2id$v=19$m=19456,t=2,p=1$INWnfeqqWhwKwAdExyKlSw"
     "$T32BEq5ZkfzuI8xAV+jSwX3oaUsU/zFGsjZn8diEJY4"
 )
 """Dummy hash checked for unknown users, so that their logins take just as long."""
-AT_ONCE: Final = 2
+CONCURRENT_HASHES: Final = 2
 """Number of passwords hashed concurrently.
 
 Each hash takes 19 MiB and 30 ms of CPU time, which the node needs for its jobs.
@@ -37,14 +37,14 @@ class Passwords:
     """Hashes and verifies passwords in a bounded thread pool."""
 
     def __init__(self) -> None:
-        self._threads = ThreadPoolExecutor(AT_ONCE, thread_name_prefix="passwords")
+        self._threads = ThreadPoolExecutor(CONCURRENT_HASHES, thread_name_prefix="passwords")
         self._waiting = 0
 
     async def hashed(self, password: str) -> str:
         """Return the hash to store for a password.
 
         Raises:
-            Paused: too many logins are in progress.
+            LoginThrottled: too many logins are in progress.
         """
         return await self._run(password, "")
 
@@ -52,24 +52,24 @@ class Passwords:
         """Return whether a password matches a stored hash, taking as long if there is none.
 
         Raises:
-            Paused: too many logins are in progress.
+            LoginThrottled: too many logins are in progress.
         """
-        return bool(await self._run(password, stored_hash or _NOBODYS) and stored_hash)
+        return bool(await self._run(password, stored_hash or _DUMMY_HASH) and stored_hash)
 
     async def _run(self, password: str, kept: str) -> str:
         if self._waiting >= WAITING_MAX:
-            raise Paused("too many logins are in progress", 1)
+            raise LoginThrottled("too many logins are in progress", 1)
         self._waiting += 1
         try:
             loop = asyncio.get_running_loop()
-            return await loop.run_in_executor(self._threads, _work, password, kept)
+            return await loop.run_in_executor(self._threads, _hash_or_verify, password, kept)
         finally:
             self._waiting -= 1
 
 
-def _work(password: str, kept: str) -> str:
+def _hash_or_verify(password: str, kept: str) -> str:
     """Hash a password or, if `kept` is given, verify it and return "" on a mismatch."""
-    text = _normal(password)
+    text = _normalize(password)
     if not kept:
         return _hasher.hash(text)
     try:
@@ -79,12 +79,12 @@ def _work(password: str, kept: str) -> str:
     return kept
 
 
-def _normal(password: str) -> bytes:
+def _normalize(password: str) -> bytes:
     """Normalize a password, so that it matches however a keyboard composes characters."""
     return unicodedata.normalize("NFKC", password).encode("utf-8", "surrogatepass")
 
 
-def check_new(password: object, user: str, field: str = "password") -> str:
+def validate_new_password(password: object, user: str, field: str = "password") -> str:
     """Validate a new password and return it.
 
     Raises:

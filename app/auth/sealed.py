@@ -7,11 +7,11 @@ from typing import Any
 
 import orjson
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.core.clock import Clock
 
 
-class Sealed:
+class SealedTokens:
     """Encodes values as encrypted, expiring tokens, and decodes them again."""
 
     def __init__(self, keyring: Keyring, clock: Clock):
@@ -32,6 +32,6 @@ class Sealed:
         """Decrypt a token's values, or return None if it is invalid or has expired."""
         try:
             ends_us, *content = orjson.loads(self._keyring.open(text, label))
-        except (Locked, ValueError):
+        except (KeyringError, ValueError):
             return None
         return content if self._clock.now_us() < ends_us else None

@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 
 import orjson
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 
-LENGTH_US: Final = 12 * 3600 * SECOND_US
+SESSION_LIFETIME_US: Final = 12 * 3600 * SECOND_US
 PREFIX: Final = "chs_"
 _LABEL: Final = "session"
 
@@ -61,7 +61,9 @@ class Sessions:
         """
         await self._keyring.ready()
         now = self._clock.now_us()
-        session = Session(user, now, now + LENGTH_US, tuple(groups), proof_of(secret))
+        session = Session(
+            user, now, now + SESSION_LIFETIME_US, tuple(groups), password_proof(secret)
+        )
         text = orjson.dumps(tuple(session)).decode()
         return PREFIX + self._keyring.seal(text, _LABEL, for_urls=True)
 
@@ -83,13 +85,13 @@ class Sessions:
             return None
         try:
             user, began, ends, groups, proof = orjson.loads(self._keyring.open(sealed, _LABEL))
-        except (Locked, ValueError):
+        except (KeyringError, ValueError):
             return None
         session = Session(user, began, ends, tuple(groups), proof)
         return session if self._clock.now_us() < ends else None
 
 
-def all_of(user: str) -> str:
+def all_sessions_key(user: str) -> str:
     """Return the identifier for all of a user's sessions, the wildcard of `Session.name`."""
     return f"{_digest(user)}/*"
 
@@ -99,6 +101,6 @@ def _digest(user: str) -> str:
     return hashlib.sha256(f"session of {user}".encode()).hexdigest()[:32]
 
 
-def proof_of(secret: str) -> str:
+def password_proof(secret: str) -> str:
     """Return the short digest of an encrypted password hash that a session carries."""
     return hashlib.sha256(secret.encode()).hexdigest()[:16] if secret else ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 import msgspec
 
 
-class Place(msgspec.Struct, frozen=True, kw_only=True):
+class StorageLocation(msgspec.Struct, frozen=True, kw_only=True):
     """A backup location: a local directory, or a path in an S3 bucket with its credentials.
 
     Without `key`, the bucket is accessed with this machine's environment variables, profile or
@@ -28,25 +28,25 @@ class Place(msgspec.Struct, frozen=True, kw_only=True):
         return not self.path.startswith("/")
 
 
-class Errand(msgspec.Struct, frozen=True, kw_only=True):
+class TransferTask(msgspec.Struct, frozen=True, kw_only=True):
     """A request to upload files to a backup chain, delete chains, and optionally list files."""
 
-    place: Place
+    place: StorageLocation
     chain: str = ""
     send: list[str] = []  # msgspec copies this default for each instance
     remove: list[str] = []
     is_asking: bool = False
 
 
-class Trial(msgspec.Struct, frozen=True, kw_only=True):
+class VerifyTask(msgspec.Struct, frozen=True, kw_only=True):
     """A request to test-restore one snapshot of a backup chain and verify the result."""
 
-    place: Place
+    place: StorageLocation
     chain: str
     point: int
 
 
-class Found(msgspec.Struct, frozen=True):
+class BackupFile(msgspec.Struct, frozen=True):
     """The name and size of a file in a backup location."""
 
     name: str

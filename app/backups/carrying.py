@@ -10,22 +10,22 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-from app.backups.asked import Errand, Found, Trial
+from app.backups.asked import BackupFile, TransferTask, VerifyTask
 from app.backups.pieces import Chain, Piece, chains_of
 from app.backups.restoring import entries, load, load_rows
-from app.backups.storage import PlaceFault, Storage
+from app.backups.storage import Storage, StorageAccessError
 from engine.core.errors import CorruptData, InvalidDocument, Problem
 from engine.history.transfer import unpack
 from engine.raft.replica import Replica
 
 
-def carry(folder: Path, errand: Errand) -> Iterator[Found]:
+def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
     """Upload and then delete staged files, and list the backup's files if requested.
 
     Raises:
         InvalidDocument: the storage returned an error.
     """
-    with _refusing():
+    with _storage_errors():
         storage = Storage(errand.place, folder)
         for name in errand.send:
             storage.put(folder / name, f"{errand.chain}/{name}")
@@ -33,24 +33,24 @@ def carry(folder: Path, errand: Errand) -> Iterator[Found]:
         for chain in errand.remove:
             storage.remove(chain)
         if errand.is_asking:
-            yield from (Found(name, size) for name, size in storage.files())
+            yield from (BackupFile(name, size) for name, size in storage.files())
 
 
-def try_out(folder: Path, trial: Trial) -> Iterator[Found]:
+def try_out(folder: Path, trial: VerifyTask) -> Iterator[BackupFile]:
     """Verify a snapshot by replaying the log from the previous one, and read new history.
 
     Raises:
         InvalidDocument: a file is damaged, or the replayed state differs from the snapshot.
     """
-    with _refusing():
+    with _storage_errors():
         storage = Storage(trial.place, folder)
         chain = next(
             candidate for candidate in chains_of(storage.files()) if candidate.name == trial.chain
         )
         *before, point = [state for state in chain.states if state.upto <= trial.point]
-        expected_hash = _state_of(storage, chain, point, point)
-        is_comparable = bool(before) and _reaches(chain, before[-1], point)
-        if is_comparable and _state_of(storage, chain, before[-1], point) != expected_hash:
+        expected_hash = _state_hash(storage, chain, point, point)
+        is_comparable = bool(before) and _log_connects(chain, before[-1], point)
+        if is_comparable and _state_hash(storage, chain, before[-1], point) != expected_hash:
             raise CorruptData(
                 f"snapshot {point.name} differs from the state produced by replaying the log "
                 f"from {before[-1].name}"
@@ -58,25 +58,25 @@ def try_out(folder: Path, trial: Trial) -> Iterator[Found]:
         for piece in chain.rows:
             if piece.after >= (before[-1].upto if before else 0):
                 load_rows(storage, chain.name, piece, partial(unpack, watermark=piece.after))
-        yield Found(point.name, 0)
+        yield BackupFile(point.name, 0)
 
 
 @contextmanager
-def _refusing() -> Iterator[None]:
+def _storage_errors() -> Iterator[None]:
     """Convert storage and corruption errors into messages instead of crashing the process."""
     try:
         yield
-    except (PlaceFault, CorruptData) as error:
+    except (StorageAccessError, CorruptData) as error:
         raise InvalidDocument([Problem("", str(error))]) from error
 
 
-def _reaches(chain: Chain, before: Piece, point: Piece) -> bool:
+def _log_connects(chain: Chain, before: Piece, point: Piece) -> bool:
     """Return whether the backed-up log leads from one snapshot to another without a gap."""
-    log = chain.log_behind(before)
+    log = chain.log_after(before)
     return bool(log) and log[-1].upto >= point.upto
 
 
-def _state_of(storage: Storage, chain: Chain, begun: Piece, point: Piece) -> str:
+def _state_hash(storage: Storage, chain: Chain, begun: Piece, point: Piece) -> str:
     """Return the hash of the state at `point`, replaying the log from snapshot `begun`.
 
     Only one state is held in memory at a time.
@@ -84,7 +84,7 @@ def _state_of(storage: Storage, chain: Chain, begun: Piece, point: Piece) -> str
     replica = Replica(watermark=lambda: point.upto, on_gap=lambda *_: None)
     load(storage, chain.name, begun, replica.restore)
     if begun != point:
-        for line in entries(storage, chain.name, chain.log_behind(begun), begun.upto):
+        for line in entries(storage, chain.name, chain.log_after(begun), begun.upto):
             if line.entry > point.upto:
                 break
             replica.apply(line.entry, line.raw)

@@ -9,8 +9,8 @@ from typing import Final
 from engine.core.errors import NotReady
 from engine.raft.pysync.node import RaftNode
 
-LOOK_S: Final = 0.2
-PATIENCE_S: Final = 600.0
+POLL_INTERVAL_S: Final = 0.2
+SNAPSHOT_TIMEOUT_S: Final = 600.0
 """Seconds to wait for a snapshot to be written.
 
 A large state takes a while, and there is a minimum interval between snapshots.
@@ -27,9 +27,9 @@ async def copy_state(raft: RaftNode, path: Path) -> int:
     min_index = raft.status().applied_index
     raft.force_snapshot()
     try:
-        async with asyncio.timeout(PATIENCE_S):
+        async with asyncio.timeout(SNAPSHOT_TIMEOUT_S):
             while True:
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
                 try:
                     index = await asyncio.to_thread(raft.copy_snapshot, path)
                 except FileNotFoundError:  # the first snapshot does not exist yet

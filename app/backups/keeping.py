@@ -17,10 +17,20 @@ import duckdb
 import structlog
 from msgspec import structs
 
-from app.backups.asked import Errand, Found, Place, Trial
-from app.backups.pieces import LOG, ROWS, STATE, Chain, Module, Piece, chain_name, chains_of, packed
-from app.backups.places import Places
-from app.operate.tended import Tended
+from app.backups.asked import BackupFile, StorageLocation, TransferTask, VerifyTask
+from app.backups.pieces import (
+    LOG,
+    ROWS,
+    STATE,
+    Chain,
+    Module,
+    Piece,
+    chain_name,
+    chains_of,
+    pack_entries,
+)
+from app.backups.places import LocationResolver
+from app.operate.tended import ResourceTasks
 from app.operate.worker_process import WorkerProcess
 from app.plugins.book import modules_of
 from app.plugins.files import ModuleFiles
@@ -31,8 +41,8 @@ from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
 from engine.dispatch.egress import Egress
 from engine.history.store import History
-from engine.history.transfer import end_of
-from engine.model.archived import Archived
+from engine.history.transfer import packed_range_end
+from engine.model.archived import BackupProgress
 from engine.model.kinds.backup import BackupSpec
 from engine.model.resource import BACKUP, PLUGIN, Resource
 from engine.raft.store import Store, accepted
@@ -44,21 +54,21 @@ log = structlog.get_logger(__name__)
 CARRY: Final = "app.backups.carrying:carry"
 TRY_OUT: Final = "app.backups.carrying:try_out"
 NICE: Final = 10
-LOOK_S: Final = 1.0
-FOLLOW_US: Final = 60 * SECOND_US
-AGAIN_US: Final = 60 * SECOND_US
-CHAIN_US: Final = 7 * 86_400 * SECOND_US
+POLL_INTERVAL_S: Final = 1.0
+INCREMENT_INTERVAL_US: Final = 60 * SECOND_US
+RETRY_DELAY_US: Final = 60 * SECOND_US
+CHAIN_AGE_MAX_US: Final = 7 * 86_400 * SECOND_US
 """Maximum age of a backup chain before a new one is started.
 
 A chain holds all history since its start, including rows that retention has since deleted.
 """
-ROWS_S: Final = 60.0
+HISTORY_TIMEOUT_S: Final = 60.0
 
 CopyState = Callable[[Path], Awaitable[int]]
 """A function that writes the current state to a file and returns its last log index."""
 
 
-class Carrier:
+class BackupUploader:
     """Uploads backup pieces to a storage location through a subprocess.
 
     Args:
@@ -67,7 +77,7 @@ class Carrier:
         folder: the staging directory from which the subprocess reads them.
     """
 
-    def __init__(self, worker: WorkerProcess[Found], place: Place, folder: Path):
+    def __init__(self, worker: WorkerProcess[BackupFile], place: StorageLocation, folder: Path):
         self._worker = worker
         self._place = place
         self._folder = folder
@@ -76,17 +86,19 @@ class Carrier:
         """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
         if data:
             await asyncio.to_thread((self._folder / piece.name).write_bytes, data)
-        async for _ in self._worker.ask(Errand(place=self._place, chain=chain, send=[piece.name])):
+        async for _ in self._worker.ask(
+            TransferTask(place=self._place, chain=chain, send=[piece.name])
+        ):
             pass
 
     async def look(self, remove: Sequence[str] = ()) -> list[Chain]:
         """Delete the chains named in `remove`, and return the chains that remain in storage."""
-        task = Errand(place=self._place, remove=list(remove), is_asking=True)
+        task = TransferTask(place=self._place, remove=list(remove), is_asking=True)
         files = [file async for batch in self._worker.ask(task) for file in batch]
         return chains_of((file.name, file.size) for file in files)
 
 
-class Backups:
+class BackupWriter:
     """Writes and verifies all configured backups while this node is the leader.
 
     Args:
@@ -127,17 +139,17 @@ class Backups:
         self._sent: dict[str, tuple[str, set[str]]] = {}
         """For each backup, its latest chain and the plugin modules that the chain contains."""
         self._folder = folder
-        self._places = Places(node, egress, allowed)
+        self._places = LocationResolver(node, egress, allowed)
         self._known: dict[str, int] = {}
         """The version of each backup resource that this node has checked against its storage."""
-        self._tried: dict[str, Instant] = {}
+        self._failed_at: dict[str, Instant] = {}
         """The time of each backup's last failure."""
 
     async def run(self) -> None:
         """Run every enabled backup independently, until cancelled."""
         self._known.clear()
-        self._tried.clear()
-        watched = Tended("backup-writer", self._store.view, self._keep)
+        self._failed_at.clear()
+        watched = ResourceTasks("backup-writer", self._store.view, self._run_backup)
         try:
             while True:
                 backups = self._store.view.resources(BACKUP)
@@ -145,20 +157,20 @@ class Backups:
                 await watched.follow(
                     (backup, backup.body.get("connection", "")) for backup in enabled
                 )
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
             await watched.end()
 
-    async def _keep(self, backup: Resource) -> None:
+    async def _run_backup(self, backup: Resource) -> None:
         while True:
             await self.look(backup)
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def look(self, backup: Resource) -> None:
         """Write whatever is due for one backup, and record its progress in the Raft log."""
         archived, now = self._store.view.archived(backup.name), self._clock.now_us()
-        tried_us = self._tried.get(backup.name, 0)
-        if now - tried_us < AGAIN_US and archived.asked_us <= tried_us:
+        tried_us = self._failed_at.get(backup.name, 0)
+        if now - tried_us < RETRY_DELAY_US and archived.asked_us <= tried_us:
             return
         try:
             spec = BackupSpec.model_construct(None, **backup.body)
@@ -167,11 +179,11 @@ class Backups:
                 or archived.asked_us > archived.point_us
                 or now - archived.point_us >= parse_duration(spec.every)
             )
-            if not wants_state and now - archived.through_us < FOLLOW_US:
+            if not wants_state and now - archived.through_us < INCREMENT_INTERVAL_US:
                 return
-            archived = await self._add(backup, spec, archived, wants_state=wants_state)
+            archived = await self._update_backup(backup, spec, archived, wants_state=wants_state)
             self._known[backup.name] = backup.version
-            self._tried.pop(backup.name, None)
+            self._failed_at.pop(backup.name, None)
             report_item_success("backup", backup.name)
         except Exception as error:
             if isinstance(error, ChronosError | OSError | duckdb.Error):
@@ -180,7 +192,7 @@ class Backups:
             else:
                 report_item_failure("backup", backup.name, error)
                 reason = describe_error(error)
-            self._tried[backup.name] = now
+            self._failed_at[backup.name] = now
             self._known.pop(backup.name, None)
             archived = structs.replace(archived, fault=reason)
         command = NoteBackup(epoch=self._epoch(), backup=backup.name, archived=archived)
@@ -192,12 +204,12 @@ class Backups:
             )
             is_noted = False
         if not is_noted:
-            self._tried[backup.name] = now
+            self._failed_at[backup.name] = now
             self._known.pop(backup.name, None)
 
-    async def _add(
-        self, backup: Resource, spec: BackupSpec, archived: Archived, *, wants_state: bool
-    ) -> Archived:
+    async def _update_backup(
+        self, backup: Resource, spec: BackupSpec, archived: BackupProgress, *, wants_state: bool
+    ) -> BackupProgress:
         """Bring a backup up to date with the latest log entry.
 
         Raises:
@@ -206,21 +218,25 @@ class Backups:
         """
         location = await self._places.find(spec)
         folder = self._folder / backup.name
-        await asyncio.to_thread(_make_empty, folder)
-        async with WorkerProcess(CARRY, Found, folder, nice=NICE) as worker:
-            carrier = Carrier(worker, location, folder)
+        await asyncio.to_thread(_recreate_directory, folder)
+        async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
+            carrier = BackupUploader(worker, location, folder)
             if not wants_state:
                 await self._copy_modules(carrier, backup.name, archived.chain)
-            if not wants_state and (advanced := await self._follow(carrier, archived)):
+            if not wants_state and (advanced := await self._copy_log(carrier, archived)):
                 return structs.replace(advanced, fault="")
             chains, now = await carrier.look(), self._clock.now_us()
             current = next((chain for chain in chains if chain.name == archived.chain), None)
-            if current is None or not current.is_at(archived) or now - current.begun_us >= CHAIN_US:
-                archived = Archived(chain=chain_name(now))
+            if (
+                current is None
+                or not current.ends_at_progress(archived)
+                or now - current.begun_us >= CHAIN_AGE_MAX_US
+            ):
+                archived = BackupProgress(chain=chain_name(now))
             index = await self._copy_state(folder / STATE)
             point = Piece(STATE, 0, index, self._tail.at(index) or self._store.view.now_us)
             await self._copy_modules(carrier, backup.name, archived.chain)
-            advanced = await self._follow(carrier, archived, point) if archived.through else None
+            advanced = await self._copy_log(carrier, archived, point) if archived.through else None
             archived = advanced or structs.replace(archived, through=index, through_us=point.at_us)
             await self._copy_history(carrier, archived, point)
             (folder / STATE).rename(folder / point.name)
@@ -229,8 +245,10 @@ class Backups:
             chains = [chain for chain in chains if chain.name != archived.chain]
             expired = [chain.name for chain in chains if chain.last_us < old_us]
             chains = await carrier.look(remove=expired)
-        async with WorkerProcess(TRY_OUT, Found, folder, nice=NICE) as worker:
-            async for _ in worker.ask(Trial(place=location, chain=archived.chain, point=index)):
+        async with WorkerProcess(TRY_OUT, BackupFile, folder, nice=NICE) as worker:
+            async for _ in worker.ask(
+                VerifyTask(place=location, chain=archived.chain, point=index)
+            ):
                 pass
         return structs.replace(
             archived,
@@ -243,9 +261,9 @@ class Backups:
             fault="",
         )
 
-    async def _follow(
-        self, carrier: Carrier, archived: Archived, point: Piece | None = None
-    ) -> Archived | None:
+    async def _copy_log(
+        self, carrier: BackupUploader, archived: BackupProgress, point: Piece | None = None
+    ) -> BackupProgress | None:
         """Upload new log entries, at least up to `point`. Return None if some are already gone."""
         lines = self._tail.after(archived.through)
         if lines is None:
@@ -256,10 +274,10 @@ class Backups:
             return archived
         upto, at_us = max(ends)
         piece = Piece(LOG, archived.through, upto, at_us)
-        await carrier.send(archived.chain, piece, await asyncio.to_thread(packed, lines))
+        await carrier.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
         return structs.replace(archived, through=upto, through_us=at_us)
 
-    async def _copy_modules(self, carrier: Carrier, backup: str, chain: str) -> None:
+    async def _copy_modules(self, carrier: BackupUploader, backup: str, chain: str) -> None:
         """Upload the plugin modules that a chain lacks, before the pieces that refer to them."""
         named = modules_of(self._store.view.resources(PLUGIN))
         if not named or not chain:
@@ -277,19 +295,21 @@ class Backups:
             await carrier.send(chain, Module(digest), data)
             sent.add(digest)
 
-    async def _copy_history(self, carrier: Carrier, archived: Archived, point: Piece) -> None:
+    async def _copy_history(
+        self, carrier: BackupUploader, archived: BackupProgress, point: Piece
+    ) -> None:
         """Upload the history rows of all log entries up to a snapshot."""
         after = archived.rows
-        written = await asyncio.to_thread(self._history.wait_for, point.upto, ROWS_S)
+        written = await asyncio.to_thread(self._history.wait_for, point.upto, HISTORY_TIMEOUT_S)
         if not written:
             raise NotReady("the history has not caught up yet; the backup will be retried")
         while after < point.upto:
             data = await asyncio.to_thread(self._history.export_range, after, point.upto)
-            piece = Piece(ROWS, after, end_of(data), point.at_us)
+            piece = Piece(ROWS, after, packed_range_end(data), point.at_us)
             await carrier.send(archived.chain, piece, data)
             after = piece.upto
 
 
-def _make_empty(folder: Path) -> None:
+def _recreate_directory(folder: Path) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(mode=0o700, parents=True)

@@ -25,7 +25,7 @@ import msgspec
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.ids import Instant
-from engine.model.archived import Archived
+from engine.model.archived import BackupProgress
 from engine.raft.tail import Line
 
 STATE: Final = "state"
@@ -39,7 +39,7 @@ _MODULE: Final = re.compile(r"(\d{8}T\d{6}Z)/module-([0-9a-f]{64})")
 _lines = msgspec.msgpack.Decoder(list[Line])
 
 
-class NotThere(ChronosError):
+class NotInBackup(ChronosError):
     """Raised when a backup does not cover a requested time. The message says what it covers."""
 
 
@@ -93,7 +93,7 @@ class Chain:
         latest = (*self.states[-1:], *self.log[-1:])
         return max((piece.at_us for piece in latest), default=self.begun_us)
 
-    def is_at(self, archived: Archived) -> bool:
+    def ends_at_progress(self, archived: BackupProgress) -> bool:
         """Return whether this chain ends where the Raft log says it does.
 
         If it does not, another cluster has written to it.
@@ -104,7 +104,7 @@ class Chain:
             (piece.upto for piece in latest), default=0
         )
 
-    def log_behind(self, state: Piece) -> list[Piece]:
+    def log_after(self, state: Piece) -> list[Piece]:
         """Return the log pieces that follow a snapshot without a gap."""
         pieces, upto = [], state.upto
         for piece in self.log:
@@ -138,7 +138,7 @@ def chains_of(files: Iterable[tuple[str, int]]) -> list[Chain]:
     return list(chains.values())
 
 
-class Way(NamedTuple):
+class RestorePlan(NamedTuple):
     """The pieces needed for a restore: a snapshot, the history up to it, and the later log."""
 
     chain: str
@@ -151,53 +151,53 @@ class Way(NamedTuple):
         """Plan a restore up to and including a point in time, by default the latest.
 
         Raises:
-            NotThere: the time is before the first backup, after the last one, or in a gap.
+            NotInBackup: the time is before the first backup, after the last one, or in a gap.
         """
         chains = [chain for chain in chains if chain.states]
         if not chains:
-            raise NotThere("there is no backup")
+            raise NotInBackup("there is no backup")
         first_us, last_us = chains[0].states[0].at_us, chains[-1].last_us
         if until_us is None:
             until_us = last_us
         started = [chain for chain in chains if chain.states[0].at_us <= until_us]
         if not started or until_us > last_us:
-            raise NotThere(
+            raise NotInBackup(
                 f"the backup does not cover {rfc3339(until_us)}; "
                 f"choose a time from {rfc3339(first_us)} to {rfc3339(last_us)}"
             )
         chain = started[-1]
         state = [piece for piece in chain.states if piece.at_us <= until_us][-1]
-        log = chain.log_behind(state)
+        log = chain.log_after(state)
         reached = (log or [state])[-1]
         if reached.at_us < until_us:
-            raise _gap(reached, [chain, *chains[len(started) : len(started) + 1]])
+            raise _gap_error(reached, [chain, *chains[len(started) : len(started) + 1]])
         rows = [piece for piece in chain.rows if piece.upto <= state.upto]
         if [piece.after for piece in rows] != [0, *(piece.upto for piece in rows[:-1])] or (
             rows and rows[-1].upto != state.upto
         ):
-            raise NotThere(
+            raise NotInBackup(
                 f"backup chain {chain.name} is missing files of the history up to {state.name}"
             )
         return cls(chain.name, state, rows, log)
 
 
-def _gap(reached: Piece, chains: Iterable[Chain]) -> NotThere:
+def _gap_error(reached: Piece, chains: Iterable[Chain]) -> NotInBackup:
     """Return the error for a time in a gap of the backup, such as while no node was running."""
     later = (
         state.at_us for chain in chains for state in chain.states if state.at_us > reached.at_us
     )
     then = "".join(f" and {rfc3339(at_us)}" for at_us in islice(later, 1))
-    return NotThere(
+    return NotInBackup(
         f"nothing was copied between {rfc3339(reached.at_us)}{then}: choose one of these times"
     )
 
 
-def packed(lines: Sequence[Line]) -> bytes:
+def pack_entries(lines: Sequence[Line]) -> bytes:
     """Serialize and compress log entries into the content of a backup piece."""
     return zlib.compress(msgspec.msgpack.encode(lines), level=1)
 
 
-def unpacked(data: bytes, name: str) -> list[Line]:
+def unpack_entries(data: bytes, name: str) -> list[Line]:
     """Decode the log entries in a backup piece.
 
     Raises:

@@ -7,13 +7,13 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Egress
 from engine.model.kinds.placed import Placed
 
 
-class Places:
+class LocationResolver:
     """Resolves the storage location of a backup or of cold storage on this node.
 
     Args:
@@ -27,16 +27,16 @@ class Places:
         self._egress = egress
         self._allowed = [Path(os.path.realpath(folder)) for folder in allowed]
 
-    async def find(self, spec: Placed) -> Place:
+    async def find(self, spec: Placed) -> StorageLocation:
         """Return the storage location for a backup or cold storage definition.
 
         Raises:
             ChronosError: its connection cannot be opened, or this node may not write there.
         """
         if not spec.connection:
-            return Place(path=await asyncio.to_thread(self._permitted, spec.place))
+            return StorageLocation(path=await asyncio.to_thread(self._permitted, spec.place))
         server, route = await self._egress.open_for_cluster(spec.connection)
-        return Place(
+        return StorageLocation(
             path=spec.place,
             endpoint=server.url,
             region=server.scope.partition("/")[0],

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from app.backups.pieces import Module, Piece, Way, chains_of, unpacked
+from app.backups.pieces import Module, Piece, RestorePlan, chains_of, unpack_entries
 from app.backups.storage import Storage
 from app.plugins.book import modules_of
 from app.plugins.files import ModuleFiles
@@ -16,16 +16,16 @@ from engine.core.ids import Instant, new_request_id
 from engine.federation.register import Register
 from engine.history.store import History
 from engine.model.resource import PLUGIN, REGION
-from engine.raft.pysync.planting import plant
-from engine.raft.pysync.snapshots import SnapshotDamaged, opened
+from engine.raft.pysync.planting import write_initial_state
+from engine.raft.pysync.snapshots import SnapshotDamaged, open_snapshot
 from engine.raft.replica import Replica
 from engine.raft.tail import Line
 from engine.state.entry import Entry, encode
 from engine.state.messages.regions import NoteRegister
 from engine.state.messages.resources import ApplyResources
 
-WRITTEN_S: Final = 3_600.0
-BEHIND: Final = 50_000
+HISTORY_TIMEOUT_S: Final = 3_600.0
+HISTORY_LAG_MAX: Final = 50_000
 """Number of log entries by which the history may lag before log replay pauses."""
 
 
@@ -52,16 +52,16 @@ def restore(
         is_new_region: whether the result will be a new cluster alongside the original one.
 
     Raises:
-        NotThere: the backup does not cover that time.
+        NotInBackup: the backup does not cover that time.
         CorruptData: a piece is damaged.
     """
-    way = Way.to(chains_of(storage.files()), until_us)
+    way = RestorePlan.to(chains_of(storage.files()), until_us)
     history = History(data_dir, node="restored", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
         for piece in way.rows:
             load_rows(storage, way.chain, piece, history.import_range)
-        replica = Replica(watermark=lambda: history.watermark, on_gap=_lacks)
+        replica = Replica(watermark=lambda: history.watermark, on_gap=_raise_history_gap)
         replica.subscribe(history.project)
         load(storage, way.chain, way.state, replica.restore)
         reached = Restored(way.state.upto, way.state.at_us)
@@ -70,18 +70,18 @@ def restore(
                 break
             replica.apply(line.entry, line.raw)
             reached = Restored(line.entry, line.at_us)
-            if history.lag > BEHIND:
-                history.wait_for(line.entry - BEHIND // 2, WRITTEN_S)
+            if history.lag > HISTORY_LAG_MAX:
+                history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
         if is_new_region:
-            reached = _apart(replica, reached)
-        if not history.wait_for(reached.entry, WRITTEN_S):
+            reached = _detach_from_regions(replica, reached)
+        if not history.wait_for(reached.entry, HISTORY_TIMEOUT_S):
             raise CorruptData(
                 f"the history was not written: {history.fault or 'it takes too long'}"
             )
         if erased := replica.view.erased():
             history.forget(erased)  # the backed-up rows may predate the erasure
         _put_modules(storage, way.chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
-        plant(data_dir / "raft", reached.entry, replica.snapshot())
+        write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
     finally:
         history.stop()
     return reached
@@ -101,7 +101,7 @@ def _put_modules(storage: Storage, chain: str, named: Iterable[str], data_dir: P
                 raise CorruptData(f"{chain}/{Module(digest).name} is damaged")
 
 
-def _apart(replica: Replica, reached: Restored) -> Restored:
+def _detach_from_regions(replica: Replica, reached: Restored) -> Restored:
     """Remove all regions from a restored cluster, so that it does not act as the original."""
     view = replica.view
     forget = ApplyResources(delete=tuple(region.key for region in view.resources(REGION)))
@@ -128,7 +128,7 @@ def entries(storage: Storage, chain: str, pieces: Iterable[Piece], after: int) -
     """
     for piece in pieces:
         with storage.local(f"{chain}/{piece.name}") as path:
-            lines = unpacked(path.read_bytes(), piece.name)
+            lines = unpack_entries(path.read_bytes(), piece.name)
         yield from (line for line in lines if line.entry > after)
         after = piece.upto
 
@@ -143,7 +143,7 @@ def load(
     """
     with storage.local(f"{chain}/{piece.name}") as path:
         try:
-            with opened(path) as (_, last, state):
+            with open_snapshot(path) as (_, last, state):
                 take(state, last[1])
         except SnapshotDamaged as error:
             raise CorruptData(f"{piece.name} is damaged: {error}") from error
@@ -162,7 +162,7 @@ def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes]
             raise CorruptData(f"cannot read {chain}/{piece.name}: {error}") from error
 
 
-def _lacks(held: int, through: int) -> None:
+def _raise_history_gap(held: int, through: int) -> None:
     raise CorruptData(
         f"the backup has history only up to log entry {held}, but its snapshot needs it up to "
         f"{through}"

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from pyarrow import fs
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from engine.core.errors import ChronosError
 
 PIECE_BYTES: Final = 8 << 20
@@ -21,7 +21,7 @@ CONNECT_S: Final = 10
 REQUEST_S: Final = 60
 
 
-class PlaceFault(ChronosError):
+class StorageAccessError(ChronosError):
     """Raised when backup storage returns an error or does not respond."""
 
 
@@ -33,20 +33,22 @@ class Storage:
         spare: a local directory for temporary copies.
     """
 
-    def __init__(self, place: Place, spare: Path):
-        self._place = place
-        self._spare = spare
+    def __init__(self, place: StorageLocation, spare: Path):
+        self._location = place
+        self._temp_dir = spare
         self._fs = _bucket(place, spare) if place.is_bucket else fs.LocalFileSystem()
 
-    def _at(self, name: str) -> str:
-        return str(PurePosixPath(self._place.path, name))
+    def _full_path(self, name: str) -> str:
+        return str(PurePosixPath(self._location.path, name))
 
     def files(self, folder: str = "") -> list[tuple[str, int]]:
         """List file names and sizes, in one folder or all. A missing folder counts as empty."""
-        with _told():
-            selector = fs.FileSelector(self._at(folder), recursive=True, allow_not_found=True)
+        with _wrap_os_errors():
+            selector = fs.FileSelector(
+                self._full_path(folder), recursive=True, allow_not_found=True
+            )
             infos = self._fs.get_file_info(selector)
-        root = self._place.path
+        root = self._location.path
         return [
             (str(PurePosixPath(info.path).relative_to(root)), info.size)
             for info in infos
@@ -55,12 +57,15 @@ class Storage:
 
     def put(self, source: Path, name: str) -> None:
         """Upload a file to the storage location atomically."""
-        with _told():
-            if self._place.is_bucket:
-                with source.open("rb") as file, self._fs.open_output_stream(self._at(name)) as out:
+        with _wrap_os_errors():
+            if self._location.is_bucket:
+                with (
+                    source.open("rb") as file,
+                    self._fs.open_output_stream(self._full_path(name)) as out,
+                ):
                     shutil.copyfileobj(file, out, PIECE_BYTES)
                 return
-            target = Path(self._at(name))
+            target = Path(self._full_path(name))
             target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             part = target.with_name(f".{target.name}.part")
             with source.open("rb") as file, part.open("wb") as copy:
@@ -72,7 +77,7 @@ class Storage:
     @contextmanager
     def local(self, name: str) -> Iterator[Path]:
         """Download a stored file to a temporary path that exists for the `with` block."""
-        with tempfile.TemporaryDirectory(dir=self._spare) as folder:
+        with tempfile.TemporaryDirectory(dir=self._temp_dir) as folder:
             copy = Path(folder) / "copy"
             self.get(name, copy)
             yield copy
@@ -80,32 +85,32 @@ class Storage:
     def get(self, name: str, copy: Path) -> None:
         """Download a stored file to a local path."""
         with (
-            _told(),
-            self._fs.open_input_stream(self._at(name)) as file,
+            _wrap_os_errors(),
+            self._fs.open_input_stream(self._full_path(name)) as file,
             copy.open("wb") as out,
         ):
             shutil.copyfileobj(file, out, PIECE_BYTES)
 
     def discard(self, name: str) -> None:
         """Delete a file from the storage location."""
-        with _told():
-            self._fs.delete_file(self._at(name))
+        with _wrap_os_errors():
+            self._fs.delete_file(self._full_path(name))
 
     def remove(self, folder: str) -> None:
         """Delete a folder and its contents from the storage location."""
-        with _told():
-            self._fs.delete_dir(self._at(folder))
+        with _wrap_os_errors():
+            self._fs.delete_dir(self._full_path(folder))
 
 
 @contextmanager
-def _told() -> Iterator[None]:
+def _wrap_os_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise PlaceFault(str(error).partition(" Detail:")[0]) from error
+        raise StorageAccessError(str(error).partition(" Detail:")[0]) from error
 
 
-def _bucket(location: Place, spare: Path) -> Any:
+def _bucket(location: StorageLocation, spare: Path) -> Any:
     options: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
     if location.key:
         options |= {"access_key": location.key, "secret_key": location.secret}

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from app.cli.documents import reference
-from app.cli.session import say
+from app.cli.session import print_notice
 from app.client.client import Client
 from app.client.errors import ApiError
 from engine.core.errors import InvalidDocument, Problem
@@ -16,13 +16,13 @@ from engine.core.ids import new_request_id
 Json = dict[str, Any]
 BATCH: Final = 500
 BATCH_BYTES: Final = 8 << 20
-PATIENCE_S: Final = 60.0
-_FEW: Final = 20
+APPLY_TIMEOUT_S: Final = 60.0
+_FETCH_SINGLY_MAX: Final = 20
 _PAGE: Final = 1_000
-_NOT_THERE: Final = (404, 405)
+_UNSUPPORTED_STATUSES: Final = (404, 405)
 
 
-def refuse_twins(documents: Sequence[Json]) -> None:
+def reject_duplicate_jobs(documents: Sequence[Json]) -> None:
     """Reject a file that defines the same job twice.
 
     Raises:
@@ -68,8 +68,8 @@ def _apply(client: Client, batch: list[Json], **options: Any) -> list[Json]:
     try:
         results: list[Json] = client.apply_jobs(batch, **options)["jobs"]
     except ApiError as error:
-        if error.status not in _NOT_THERE:
-            raise _by_name(error, batch) from None
+        if error.status not in _UNSUPPORTED_STATUSES:
+            raise _with_job_names(error, batch) from None
         dry_run = options.get("dry_run", False)
         results = [_apply_one(client, document, dry_run=dry_run) for document in batch]
     return results
@@ -102,7 +102,7 @@ def check_new(client: Client, documents: Sequence[Json]) -> list[Json]:
     """
     if len(documents) == 1:
         return [client.create_job(documents[0], dry_run=True)]
-    refuse_twins(documents)
+    reject_duplicate_jobs(documents)
     plans = list(plan(client, documents, detail=True))
     taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
     if taken_names:
@@ -113,7 +113,7 @@ def check_new(client: Client, documents: Sequence[Json]) -> list[Json]:
 
 def jobs_of(client: Client, ids: Sequence[str]) -> list[Json]:
     """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
-    if len(ids) <= _FEW:
+    if len(ids) <= _FETCH_SINGLY_MAX:
         return [client.job(identity) for identity in ids]
     wanted_ids, jobs_by_id = set(ids), dict[str, Json]()
     cursor: str | None = None
@@ -135,7 +135,7 @@ def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
         if batch and (len(batch) >= BATCH or size + length > BATCH_BYTES):
             yield batch
             count += len(batch)
-            say(f"{count} of {len(documents)} jobs {done}")
+            print_notice(f"{count} of {len(documents)} jobs {done}")
             batch, size = [], 0
         batch.append(document)
         size += length
@@ -143,7 +143,7 @@ def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
         yield batch
 
 
-def _by_name(error: ApiError, batch: Sequence[Json]) -> ApiError:
+def _with_job_names(error: ApiError, batch: Sequence[Json]) -> ApiError:
     """Rewrite an error so that a field like `jobs[3].schedule` refers to the job by name."""
 
     def named(text: str) -> str:

@@ -18,9 +18,9 @@ def _options(kind: object) -> Iterator[str]:
                 yield f"dispatch.{protocol}.{name}"
 
 
-_OF_TEXTS: Final = ("tags", "webhook.headers", "webhook.auth", *_options(dict[str, str]))
+_STRING_MAPS: Final = ("tags", "webhook.headers", "webhook.auth", *_options(dict[str, str]))
 """Job fields that are maps of strings, whose keys may contain dots."""
-_TEXTS: Final = frozenset(_options(str))
+_STRING_OPTIONS: Final = frozenset(_options(str))
 
 
 def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
     patch: dict[str, Any] = {}
     for text in assignments:
         name, equals, value = text.partition("=")
-        texts = next((field for field in _OF_TEXTS if name.startswith(f"{field}.")), "")
+        texts = next((field for field in _STRING_MAPS if name.startswith(f"{field}.")), "")
         # A tag's key may itself contain dots.
         *above, last = name.split(".", texts.count(".") + 1 if texts else -1)
         if not equals or not all([*above, last]):
@@ -57,7 +57,7 @@ def patch_of(assignments: Iterable[str]) -> dict[str, Any]:
                 )
         if last in inner:
             raise InvalidDocument([Problem(name, "is set twice")])
-        inner[last] = _value(value, is_text=bool(texts) or name in _TEXTS)
+        inner[last] = _value(value, is_text=bool(texts) or name in _STRING_OPTIONS)
     return patch
 
 

@@ -10,10 +10,10 @@ from typing import Annotated, Final
 import typer
 
 from app.config import load_config, split_address
-from app.environment import URL, names_a_node
-from engine.core.certificates import Files, faults, mismatch
+from app.environment import URL, has_node_url
+from engine.core.certificates import TlsFiles, certificate_file_problems, certificate_key_problem
 from engine.core.errors import InvalidDocument
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.core.program import ROOT, program
 
 REFUSED: Final = 1
@@ -54,7 +54,7 @@ def console(
     ] = None,
 ) -> None:
     """Start the web console, with an embedded node unless another node is configured."""
-    if (missing := lacks("console")) is not None:
+    if (missing := missing_extra("console")) is not None:
         typer.echo(f"chronos: {missing}", err=True)
         raise typer.Exit(REFUSED)
     command = program("streamlit", "run", str(ROOT / "app"))
@@ -64,10 +64,10 @@ def console(
             host, port = split_address(http)
             command += ["--server.address", host, "--server.port", str(port)]
         if cert_file is not None or key_file is not None:
-            command += _secured(cert_file, key_file)
+            command += _https_flags(cert_file, key_file)
         if url is not None:
             environment[URL] = url
-        elif data_dir is not None or not names_a_node():
+        elif data_dir is not None or not has_node_url():
             folder = (data_dir or load_config().cluster.data_dir).resolve()
             environment |= {URL: "", "CHRONOS_CLUSTER__DATA_DIR": str(folder)}
         if data_dir is not None:
@@ -79,7 +79,7 @@ def console(
     os.execve(sys.executable, command, environment)  # noqa: S606  # the same Python, no shell
 
 
-def _secured(cert_file: Path | None, key_file: Path | None) -> list[str]:
+def _https_flags(cert_file: Path | None, key_file: Path | None) -> list[str]:
     """Return the flags that make Streamlit serve HTTPS.
 
     Raises:
@@ -88,8 +88,8 @@ def _secured(cert_file: Path | None, key_file: Path | None) -> list[str]:
     """
     if cert_file is None or key_file is None:
         raise ValueError("--cert-file and --key-file must be given together")
-    files = Files(cert_file, key_file)
-    problem = next(faults(files), None) or mismatch(files)
+    files = TlsFiles(cert_file, key_file)
+    problem = next(certificate_file_problems(files), None) or certificate_key_problem(files)
     if problem is not None:
         raise ValueError(f"{problem.reason}; {problem.hint}")
     flags = {"server.sslCertFile": cert_file, "server.sslKeyFile": key_file}

@@ -9,22 +9,22 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from app.cli.session import say
+from app.cli.session import print_notice
 from app.client.client import Client
 from app.client.crontab_import import create_jobs, over_ssh, present_jobs
 from app.client.errors import ApiError, Unreachable
-from app.importers.crontab.commands import Commands
+from app.importers.crontab.commands import CommandRunner
 from app.importers.crontab.rows import IMPORTED, KNOWN, Options, Row, read_crontab
 from engine.core.errors import InvalidDocument, Problem
 
-_NAMED: Final = re.compile(r"[A-Za-z0-9_-]+")
+_CRON_FILE_NAME: Final = re.compile(r"[A-Za-z0-9_-]+")
 """Names of the files that Debian's cron reads in a directory. It ignores all others."""
 _ZONE: Final = Path("/etc/localtime")
 
 
-def commands_of(
+def command_location(
     client: Client, *, here: bool, host: str, connection: str, user: str
-) -> Commands | None:
+) -> CommandRunner | None:
     """Return where crontab commands run unchanged, or None if jobs call a URL instead.
 
     Args:
@@ -60,34 +60,36 @@ def commands_of(
             hint = f"available SSH connections: {', '.join(available) or 'none'}"
             raise InvalidDocument([Problem("--connection", "names no ssh:// server", hint)])
         return available[connection]
-    return Commands(labels={"host": host} if host else {}, user=user) if chosen else None
+    return CommandRunner(labels={"host": host} if host else {}, user=user) if chosen else None
 
 
 def crontabs_of(path: Path) -> list[Path]:
     """Return a crontab file, or the files in a directory that cron would read."""
     if not path.is_dir():
         return [path]
-    return sorted(file for file in path.iterdir() if _NAMED.fullmatch(file.name) and file.is_file())
+    return sorted(
+        file for file in path.iterdir() if _CRON_FILE_NAME.fullmatch(file.name) and file.is_file()
+    )
 
 
-def machines_zone() -> str:
+def local_timezone() -> str:
     """Return this machine's time zone from /etc/localtime, or UTC if it is unknown."""
     _, separator, name = os.path.realpath(_ZONE).rpartition("/zoneinfo/")
     return name if separator else "UTC"
 
 
-def names_present(client: Client, namespace: str, *, dry_run: bool) -> dict[str, str]:
+def existing_job_names(client: Client, namespace: str, *, dry_run: bool) -> dict[str, str]:
     """Return the jobs that exist in a namespace. A dry run tolerates an inaccessible node."""
     try:
         return present_jobs(client, namespace)
     except (ApiError, Unreachable) as error:
         if not dry_run:
             raise
-        say(f"{error}; existing jobs were therefore not looked up")
+        print_notice(f"{error}; existing jobs were therefore not looked up")
         return {}
 
 
-def imported(
+def import_crontab_file(
     client: Client, file: Path, data: bytes, options: Options, *, dry_run: bool
 ) -> list[dict[str, Any]]:
     """Import the lines of one crontab as jobs, and return the outcome of each line.
@@ -130,7 +132,7 @@ def _create(client: Client, parsed: list[Row], report: list[dict[str, Any]]) -> 
             report[positions[row.number]] = _line(row) | {"id": identity or None}
         done += len(batch)
         if done < total:
-            say(f"{done} of {total} lines")
+            print_notice(f"{done} of {total} lines")
 
 
 def report_lines(report: Sequence[dict[str, Any]], files: Sequence[str]) -> Iterator[str]:
@@ -140,10 +142,10 @@ def report_lines(report: Sequence[dict[str, Any]], files: Sequence[str]) -> Iter
         if len(files) > 1 and lines:
             yield f"{file}:"
         for line in lines:
-            yield from _words(line)
+            yield from _outcome_lines(line)
 
 
-def _words(line: dict[str, Any]) -> Iterator[str]:
+def _outcome_lines(line: dict[str, Any]) -> Iterator[str]:
     text = f"{line['line']:>5}  {line['outcome']:<8}  {line['text'].strip()}"
     if line["outcome"] in (IMPORTED, KNOWN):
         yield f"{text}  -> {line['job']}"

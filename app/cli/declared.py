@@ -10,9 +10,9 @@ from typing import Annotated, Any, Final, TypeVar
 
 import typer
 
-from app.cli.files import read_text, typed_secret
+from app.cli.files import prompt_secret, read_text
 from app.files.text import read_bytes
-from engine.model.checked import has_lines
+from engine.model.checked import is_multiline_field
 from engine.model.kinds import KINDS
 
 Json = Mapping[str, Any]
@@ -38,7 +38,7 @@ def with_fields_of(kind: str) -> Callable[[F], F]:
     return declare
 
 
-def said_of(kind: str, options: Json) -> dict[str, Any]:
+def fields_from_options(kind: str, options: Json) -> dict[str, Any]:
     """Return the resource fields set by options, reading files and prompting for secrets.
 
     Raises:
@@ -83,7 +83,7 @@ def _option(name: str, field: Json) -> inspect.Parameter:
 
 
 def _is_file(field: Json) -> bool:
-    return has_lines(field) and not field.get("x-typed")
+    return is_multiline_field(field) and not field.get("x-typed")
 
 
 def _is_secret(field: Json) -> bool:
@@ -96,7 +96,7 @@ def _value(name: str, field: Json, value: Any) -> Any:
             return value and read_text(Path(value), is_secret=_is_secret(field))
         return b64encode(read_bytes(Path(value))).decode()
     if _is_secret(field):
-        return typed_secret(name.replace("_", " ").capitalize())
+        return prompt_secret(name.replace("_", " ").capitalize())
     if field.get("type") == "object":
         pairs = (pair.partition("=") for pair in filter(None, value))
         return {name: text for name, _, text in pairs}

@@ -8,7 +8,7 @@ from typing import Any
 
 from app.client.jobs import SET_BY_CHRONOS
 from app.files.document import write_yaml
-from app.files.workflow_text import text_of
+from app.files.workflow_text import workflow_source_text
 from engine.model.job import WORKFLOW
 from engine.model.workflow_document import as_workflow
 
@@ -23,14 +23,14 @@ def difference(
 
     The result is never empty: if the visible fields match, it reports that a secret differs.
     """
-    before = _written(live) if live is not None else []
+    before = _document_lines(live) if live is not None else []
     old, new = (f"{name} ({side})" for side in sides)
-    lines = list(difflib.unified_diff(before, _written(desired), old, new, lineterm=""))
+    lines = list(difflib.unified_diff(before, _document_lines(desired), old, new, lineterm=""))
     return lines or [f"{name}: a secret differs"]
 
 
-def _written(job: Mapping[str, Any]) -> list[str]:
+def _document_lines(job: Mapping[str, Any]) -> list[str]:
     """Return a document's YAML lines without server-set fields, or a workflow's source."""
     if (job.get("dispatch") or {}).get("type") == WORKFLOW:
-        return text_of(as_workflow(job)).splitlines()
+        return workflow_source_text(as_workflow(job)).splitlines()
     return write_yaml({k: v for k, v in job.items() if k not in SET_BY_CHRONOS}).splitlines()

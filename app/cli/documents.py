@@ -7,8 +7,8 @@ from typing import Any
 
 from app.cli.files import read_text
 from app.files.document import parse
-from app.files.text import name_of
-from app.files.workflow_text import keep_texts
+from app.files.text import file_display_name
+from app.files.workflow_text import attach_source_texts
 from engine.core.errors import InvalidDocument, Problem
 
 
@@ -23,7 +23,7 @@ def read_documents(
     Raises:
         InvalidDocument: the file cannot be read, is not YAML, or contains something else.
     """
-    name, text = name_of(path), read_text(path)
+    name, text = file_display_name(path), read_text(path)
     loaded = parse(text, name)
     documents: list[dict[str, Any]] = []
     problems: list[Problem] = []
@@ -38,7 +38,7 @@ def read_documents(
         problems.append(Problem(name, f"holds no {noun}", example))
     if problems:
         raise InvalidDocument(problems)
-    keep_texts(text, documents)
+    attach_source_texts(text, documents)
     return documents
 
 

@@ -11,11 +11,11 @@ from engine.model.reader import one_of
 Schema = Mapping[str, Any]
 
 
-class UnknownWord(ValueError):
+class UnknownKindOrField(ValueError):
     """Raised for an unknown kind or field name. The message lists the valid names."""
 
 
-def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
+def describe_field_path(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
     """Return lines that describe the field at a path, and the fields nested in it.
 
     Args:
@@ -24,7 +24,7 @@ def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
         path: nested field names, or empty for the whole document.
 
     Raises:
-        UnknownWord: there is no such field.
+        UnknownKindOrField: there is no such field.
     """
     inner, row = schema, [name]
     field: Schema = {}
@@ -32,9 +32,9 @@ def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
         properties = inner.get("properties", {})
         if step not in properties:
             hint = f": {one_of(step, properties)}" if properties else ""
-            raise UnknownWord(f"{name} has no field {step}{hint}")
+            raise UnknownKindOrField(f"{name} has no field {step}{hint}")
         row, field = _row(step, properties[step], inner, schema), properties[step]
-        inner, name = _resolved(field, schema), f"{name}.{step}"
+        inner, name = _resolve_schema(field, schema), f"{name}.{step}"
     fields = inner.get("properties", {})
     if not fields:
         return columns_of([row])
@@ -45,15 +45,15 @@ def explained(schema: Schema, name: str, path: Sequence[str]) -> list[str]:
     ]
 
 
-def _resolved(part: Schema, root: Schema) -> Schema:
+def _resolve_schema(part: Schema, root: Schema) -> Schema:
     """Resolve a schema through references, nullable unions and collection item types."""
     if "$ref" in part:
         definition: Schema = root["$defs"][part["$ref"].rpartition("/")[2]]
         return definition
     if "anyOf" in part:
-        return _resolved(part["anyOf"][0], root)
+        return _resolve_schema(part["anyOf"][0], root)
     if isinstance(many := part.get("items", part.get("additionalProperties")), dict):
-        return _resolved(many, root)
+        return _resolve_schema(many, root)
     return part
 
 
@@ -62,7 +62,7 @@ def _row(name: str, field: Schema, around: Schema, root: Schema) -> list[str]:
     default = "needed" if name in around.get("required", ()) else field.get("default")
     default_text = "" if default is None else str(default).partition("\n")[0]
     meaning = _sentence(field.get("description", ""))
-    if choices := _resolved(field, root).get("enum"):
+    if choices := _resolve_schema(field, root).get("enum"):
         meaning = f"{meaning} One of {', '.join(map(str, choices))}.".strip()
     return [name, default_text or "-", meaning]
 

@@ -19,8 +19,8 @@ from app.files.text import (
     STDIN,
     declared_charset,
     decode,
+    file_display_name,
     known_encoding,
-    name_of,
     read_bytes,
 )
 from engine.core.errors import InvalidDocument, Problem
@@ -32,12 +32,12 @@ Encoding = Annotated[
         help=("Encoding of input files that are not Unicode, such as cp1252. It is never guessed."),
     ),
 ]
-_NAMED: Final = ContextVar("encoding", default="")
+_ENCODING: Final = ContextVar("encoding", default="")
 
 
 def remember_encoding(named: str) -> None:
     """Store the --encoding option for the command that is about to run."""
-    _NAMED.set(named)
+    _ENCODING.set(named)
 
 
 def encoding() -> str:
@@ -46,7 +46,7 @@ def encoding() -> str:
     Raises:
         InvalidDocument: the encoding is unknown.
     """
-    return known_encoding(_NAMED.get()) if _NAMED.get() else ""
+    return known_encoding(_ENCODING.get()) if _ENCODING.get() else ""
 
 
 @contextmanager
@@ -62,7 +62,11 @@ def opened(file: Path) -> Iterator[BinaryIO]:
         except OSError as error:
             reason = f"cannot be read: {error.strerror}"
             raise InvalidDocument(
-                [Problem(name_of(file), reason, "give a file path, or - for standard input")]
+                [
+                    Problem(
+                        file_display_name(file), reason, "give a file path, or - for standard input"
+                    )
+                ]
             ) from None
         yield stream
 
@@ -79,10 +83,10 @@ def read_text(path: Path, *, bytes_max: int = BYTES_MAX, is_secret: bool = False
         InvalidDocument: the file cannot be read, is too large, or has an unknown encoding.
     """
     data = read_bytes(path, bytes_max)
-    return decode(data, name_of(path), encoding(), is_secret=is_secret)
+    return decode(data, file_display_name(path), encoding(), is_secret=is_secret)
 
 
-def typed_secret(label: str) -> str:
+def prompt_secret(label: str) -> str:
     """Prompt twice for a secret without echo, or read it from piped standard input.
 
     Raises:
@@ -108,10 +112,10 @@ def read_objects(path: Path, example: str) -> list[dict[str, Any]]:
     Raises:
         InvalidDocument: the file cannot be read, or contains something other than objects.
     """
-    documents = parse(read_text(path), name_of(path))
+    documents = parse(read_text(path), file_display_name(path))
     for document in documents:
         if not isinstance(document, dict):
-            raise InvalidDocument([Problem(name_of(path), "is not an object", example)])
+            raise InvalidDocument([Problem(file_display_name(path), "is not an object", example)])
     return documents
 
 
@@ -122,12 +126,12 @@ def read_events(path: Path) -> str:
         InvalidDocument: the file cannot be read, has no events, or has an unknown encoding.
     """
     data = read_bytes(path)
-    text = decode(data, name_of(path), encoding() or declared_charset(data))
+    text = decode(data, file_display_name(path), encoding() or declared_charset(data))
     if not text.strip():
         hint = "download the file again: an empty file would close no days"
-        raise InvalidDocument([Problem(name_of(path), "is empty", hint)])
+        raise InvalidDocument([Problem(file_display_name(path), "is empty", hint)])
     upper = text.upper()
     if "BEGIN:VCALENDAR" in upper and "BEGIN:VEVENT" not in upper:
         hint = "export the calendar with its events: this file would close no days"
-        raise InvalidDocument([Problem(name_of(path), "has no event", hint)])
+        raise InvalidDocument([Problem(file_display_name(path), "has no event", hint)])
     return text

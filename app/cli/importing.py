@@ -18,7 +18,7 @@ VALUE_MAX: Final = 200
 _INDENT: Final = " " * 9
 
 
-def packed(path: Path) -> bytes:
+def pack_import_input(path: Path) -> bytes:
     """Return the content of a file, or of a directory as a tar archive.
 
     Raises:

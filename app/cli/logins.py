@@ -7,37 +7,37 @@ import os
 from pathlib import Path
 from typing import Any, Final
 
-from app.environment import own_folder
+from app.environment import user_config_dir
 
 NAME: Final = "sessions.json"
 
 
 def token_of(url: str) -> str | None:
     """Return the saved session token for a node, or None if the user is not logged in."""
-    token = _read().get(_place(url), {}).get("token")
+    token = _read().get(_normalize_url(url), {}).get("token")
     return token if isinstance(token, str) else None
 
 
-def keep(url: str, session: dict[str, Any]) -> Path:
+def save_session(url: str, session: dict[str, Any]) -> Path:
     """Save a session returned by the API, to use for all later calls to a node."""
-    return _write(_read() | {_place(url): session})
+    return _write(_read() | {_normalize_url(url): session})
 
 
-def forget(url: str) -> None:
+def delete_session(url: str) -> None:
     """Delete the saved session for a node."""
     sessions = _read()
-    if sessions.pop(_place(url), None) is not None:
+    if sessions.pop(_normalize_url(url), None) is not None:
         _write(sessions)
 
 
-def _place(url: str) -> str:
+def _normalize_url(url: str) -> str:
     return (url if "://" in url else f"http://{url}").rstrip("/")
 
 
 def _read() -> dict[str, dict[str, Any]]:
     """Load the saved sessions. A damaged file counts as empty, and the next login fixes it."""
     try:
-        sessions = json.loads((own_folder() / NAME).read_text(encoding="utf-8"))
+        sessions = json.loads((user_config_dir() / NAME).read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
     if not isinstance(sessions, dict):
@@ -46,7 +46,7 @@ def _read() -> dict[str, dict[str, Any]]:
 
 
 def _write(sessions: dict[str, dict[str, Any]]) -> Path:
-    folder = own_folder()
+    folder = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     file, partial = folder / NAME, folder / f"{NAME}.{os.getpid()}"
     descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)

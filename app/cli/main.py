@@ -13,7 +13,7 @@ from typer.core import TyperGroup
 from typer.main import get_command, get_group
 
 from app.cli.files import Encoding, remember_encoding
-from app.cli.session import ApiKey, Confirmed, Url, remember
+from app.cli.session import ApiKey, Confirmed, Url, store_client_options
 from app.cli.version import VersionOption
 
 GROUPS: Final = {
@@ -169,7 +169,7 @@ def root(
     version: VersionOption = False,
 ) -> None:
     """Talk to a Chronos cluster."""
-    remember(context, url, api_key, confirmed)
+    store_client_options(context, url, api_key, confirmed)
     remember_encoding(encoding)
 
 

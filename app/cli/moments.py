@@ -22,7 +22,7 @@ def as_rfc3339(text: str) -> str:
     return rfc3339(parse_moment(text, None, SystemClock().now_us())) or ""
 
 
-def moment(text: str) -> str:
+def parse_time_argument(text: str) -> str:
     """Convert a command-line time argument to RFC 3339.
 
     Raises:
@@ -35,7 +35,7 @@ def moment(text: str) -> str:
         raise typer.BadParameter(f"{problem.reason}; write one {problem.hint}") from None
 
 
-TIME: Final[dict[str, Any]] = {"parser": moment, "metavar": "TIME"}
+TIME: Final[dict[str, Any]] = {"parser": parse_time_argument, "metavar": "TIME"}
 """Keyword arguments that make a Typer option or argument parse a time.
 
 For example: `typer.Option("--from", help="...", **TIME)`.

@@ -21,7 +21,7 @@ class Output(StrEnum):
     YAML = "yaml"
 
 
-Form = Annotated[Output, typer.Option("-o", "--output", help="Output format.")]
+OutputOption = Annotated[Output, typer.Option("-o", "--output", help="Output format.")]
 CELL_WIDTH_MAX: Final = 60
 
 

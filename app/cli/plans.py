@@ -10,7 +10,7 @@ import yaml
 
 from app.cli.changes import difference_lines
 from app.cli.output import write
-from app.cli.session import refuse, say
+from app.cli.session import print_notice, refuse
 from app.client.client import Client
 from engine.core.ids import new_request_id
 
@@ -18,13 +18,13 @@ Json = dict[str, Any]
 _VERBS: Final = {"create": ("Create it?", "is created"), "update": ("Change it?", "is changed")}
 
 
-def decide(client: Client, plan: Json, *, yes: bool) -> None:
+def confirm_and_apply(client: Client, plan: Json, *, yes: bool) -> None:
     """Show a plan and apply exactly that plan once the user confirms. Exit if it is refused."""
     for line in plan_lines(plan):
         write(line)
     if not plan["allowed"]:
         for problem in plan["against"]:
-            say(
+            print_notice(
                 f"{problem['field']}: {problem['reason']}"
                 if problem["field"]
                 else problem["reason"]

@@ -21,7 +21,7 @@ from engine.model.document import parse_job
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution
 from engine.raft.replica import Replica
 from engine.scheduler.agenda import BATCH_MAX, Agenda
-from engine.scheduler.regions import RegionTurns
+from engine.scheduler.regions import RegionRouter
 from engine.state.entry import Entry, encode
 from engine.state.messages import Command, Committed, Rejected
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
@@ -38,7 +38,7 @@ from engine.timing.parse import schedule_of
 NODE: Final = "rehearsal"
 
 
-class SetClock:
+class SimulatedClock:
     """A clock that only moves when its time is set explicitly."""
 
     is_known = True
@@ -63,7 +63,7 @@ class Rehearsal:
     """
 
     def __init__(self, start_us: Instant, documents: Iterable[Mapping[str, Any]]):
-        self.clock = SetClock(start_us)
+        self.clock = SimulatedClock(start_us)
         self._index = 0
         self._replica = Replica(watermark=lambda: self._index, on_gap=lambda *_: None)
         view = self._replica.view
@@ -73,7 +73,7 @@ class Rehearsal:
             self.clock,
             level=lambda: LEVEL,
             on_planned=lambda _: None,
-            regions=RegionTurns(view, self.clock, lambda: None),
+            regions=RegionRouter(view, self.clock, lambda: None),
         )
         self._apply(
             RegisterNode(node=NODE, raft_address="", http_address="", version=VERSION, level=LEVEL)
@@ -83,11 +83,11 @@ class Rehearsal:
         self._apply(RecoverExecutions(epoch=view.epoch))
         self._agenda.rebuild()
         self._replica.subscribe(self._take)
-        jobs = [self._new(index, document) for index, document in enumerate(documents)]
+        jobs = [self._new_job(index, document) for index, document in enumerate(documents)]
         if jobs:
             self._apply(CreateJobs(jobs=tuple(jobs)))
 
-    def _new(self, index: int, document: Mapping[str, Any]) -> NewJob:
+    def _new_job(self, index: int, document: Mapping[str, Any]) -> NewJob:
         spec, enabled = parse_job(document)
         identity = job_id(NODE, index)
         next_us = schedule_of(spec.timing, identity).next_after(self.clock.us)
@@ -111,7 +111,7 @@ class Rehearsal:
         """Advance simulated time, yielding each attempt and receiving its (success, error)."""
         agenda, clock = self._agenda, self.clock
         while True:
-            now = agenda.look_at_clock()
+            now = agenda.check_clock()
             while due := agenda.plan_due(now, now, BATCH_MAX):
                 jobs, planned = due
                 agenda.note(jobs, planned)
@@ -121,7 +121,9 @@ class Rehearsal:
                 self._apply(StartExecutions(epoch=self._replica.view.epoch, begins=begins))
             if self._begun:
                 execution = self._begun.pop(0)
-                self._apply(RecordExecutions(results=(self._ended(execution, *(yield execution)),)))
+                self._apply(
+                    RecordExecutions(results=(self._attempt_result(execution, *(yield execution)),))
+                )
                 continue
             wait_us = agenda.wait_us(now, now)
             if wait_us is None or now + wait_us > until_us:
@@ -135,7 +137,7 @@ class Rehearsal:
         assert job is not None
         return job.name
 
-    def _ended(self, execution: Execution, is_success: bool, error: str) -> AttemptResult:
+    def _attempt_result(self, execution: Execution, is_success: bool, error: str) -> AttemptResult:
         return AttemptResult(
             execution_id=execution.id,
             attempt=execution.attempt,

@@ -22,7 +22,7 @@ from app.cli.console import console
 from app.cli.version import VersionOption
 from app.cli.worker import worker
 from app.config import FOREVER, Config, load_config
-from app.datadir import KEYS, DataDirTaken, back_up, placed
+from app.datadir import KEYS, DataDirTaken, back_up, replacing_data_dir
 from app.datadir import restore as restore_archive
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.errors import ChronosError, InvalidDocument
@@ -44,7 +44,7 @@ OK: Final = 0
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
 SECRETS: Final = ("secret", "previous_secret", "client_secret", "key")
-SHOWN_INSTEAD: Final = "***"
+REDACTED_VALUE: Final = "***"
 BUCKET: Final = "s3://"
 
 Archive = Annotated[Path, typer.Argument(help="Path of the backup archive, a .tar.gz file.")]
@@ -105,7 +105,7 @@ def serve(
     gc.freeze()
     gc.enable()
 
-    with refusals():
+    with report_errors():
         set_up_logging(settings.logging, settings.cluster.data_dir)
         raise typer.Exit(run_node(settings))
 
@@ -123,7 +123,7 @@ def check_config(
     """Validate the configuration and print the effective settings, with secrets redacted."""
     settings = _load(config, _flags(node_id, data_dir, http, raft, peer, log_level))
     document = settings.model_dump(mode="json")
-    sys.stdout.write(yaml.safe_dump(shown(document), sort_keys=False))
+    sys.stdout.write(yaml.safe_dump(displayable_settings(document), sort_keys=False))
 
 
 @app.command()
@@ -133,7 +133,7 @@ def backup(archive: Archive, config: ConfigFile = None, data_dir: DataDir = None
     To back up a cluster in this way, stop one of its followers.
     """
     folder = _load(config, _flags(None, data_dir, None, None, None, None)).cluster.data_dir
-    with refusals():
+    with report_errors():
         count = back_up(folder, archive, VERSION)
     typer.echo(
         f"archived {count} files of {folder} in {archive}; it contains job data, so keep it safe"
@@ -178,9 +178,11 @@ def restore(
 ) -> None:
     """Restore a data directory from a backup, after verifying all of the backup's files."""
     folder = _load(config, _flags(None, data_dir, None, None, None, None)).cluster.data_dir
-    with refusals():
+    with report_errors():
         if source.startswith(BUCKET) or Path(source).is_dir():
-            message = _restored(source, folder, at, replace=replace, is_new_region=new_region)
+            message = _restore_online_backup(
+                source, folder, at, replace=replace, is_new_region=new_region
+            )
         elif at:
             raise ChronosError("an archive holds a single point in time: omit --at")
         elif new_region:
@@ -197,30 +199,32 @@ def restore(
         )
 
 
-def _restored(
+def _restore_online_backup(
     source: str, folder: Path, time_text: str, *, replace: bool, is_new_region: bool
 ) -> str:
     """Restore from an online backup, and return a message with the restored time."""
-    from app.backups.asked import Place
+    from app.backups.asked import StorageLocation
     from app.backups.restoring import restore
     from app.backups.storage import Storage
 
     now_us = SystemClock().now_us()
     until_us = parse_moment(time_text, None, now_us) if time_text else None
-    with placed(folder, replace=replace) as fresh:
+    with replacing_data_dir(folder, replace=replace) as fresh:
         if source.startswith(BUCKET):
             # Credentials come from the standard AWS environment variables and files.
             endpoint = os.environ.get("AWS_ENDPOINT_URL", "")
-            location = Place(path=source.removeprefix(BUCKET).rstrip("/"), endpoint=endpoint)
+            location = StorageLocation(
+                path=source.removeprefix(BUCKET).rstrip("/"), endpoint=endpoint
+            )
         else:
-            location = Place(path=str(Path(source).resolve()))
+            location = StorageLocation(path=str(Path(source).resolve()))
         storage = Storage(location, fresh)
         restored = restore(storage, fresh, until_us, is_new_region=is_new_region)
     return f"{folder} is as of {rfc3339(restored.at_us)}"
 
 
 @contextlib.contextmanager
-def refusals() -> Iterator[None]:
+def report_errors() -> Iterator[None]:
     """Print expected errors as messages and exit, instead of showing a traceback."""
     try:
         yield
@@ -249,7 +253,7 @@ def openapi(
     if output is None:
         sys.stdout.write(text)
         return
-    with refusals():
+    with report_errors():
         output.write_text(text, encoding="utf-8")
 
 
@@ -263,7 +267,7 @@ def openapi_text() -> str:
     return json.dumps(describe_app().openapi(), indent=2, ensure_ascii=False) + "\n"
 
 
-def shown(document: Any) -> Any:
+def displayable_settings(document: Any) -> Any:
     """Convert settings to the form in which users write them, with secrets redacted."""
     from engine.core.durations import format_duration
     from engine.model.redaction import redacted_url
@@ -272,20 +276,20 @@ def shown(document: Any) -> Any:
         result: dict[str, Any] = {}
         for key, value in document.items():
             if key in SECRETS and value:
-                result[key] = SHOWN_INSTEAD
+                result[key] = REDACTED_VALUE
             elif key in ("proxy", "endpoint"):
                 result[key] = redacted_url(value)
             elif key == "headers":  # some backends expect their API key in a custom header
-                result[key] = dict.fromkeys(value, SHOWN_INSTEAD)
+                result[key] = dict.fromkeys(value, REDACTED_VALUE)
             elif key.endswith("_days"):
                 result[key.removesuffix("_days")] = FOREVER if value is None else f"{value}d"
             elif key.endswith("_us"):
                 result[key.removesuffix("_us")] = format_duration(value)
             else:
-                result[key] = shown(value)
+                result[key] = displayable_settings(value)
         return result
     if isinstance(document, list):
-        return [shown(item) for item in document]
+        return [displayable_settings(item) for item in document]
     return document
 
 

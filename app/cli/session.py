@@ -48,7 +48,9 @@ Confirmed = Annotated[
 ]
 
 
-def remember(context: typer.Context, url: str | None, api_key: str | None, confirmed: bool) -> None:
+def store_client_options(
+    context: typer.Context, url: str | None, api_key: str | None, confirmed: bool
+) -> None:
     """Store the node URL, credentials and read consistency for the command about to run."""
     try:
         default_url, default_key = client_environment()
@@ -79,31 +81,33 @@ def connected(
         ):
             yield client
         for violation in violations:
-            say(f"warning: {warning_words(violation)}")
+            print_notice(f"warning: {warning_words(violation)}")
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
         message = f"you are not logged in at {url}" if is_unknown else error.message
-        say(f"{message} [{error.code}]")
-        for line in _faults(error):
-            say(f"  {line}")
+        print_notice(f"{message} [{error.code}]")
+        for line in _detail_lines(error):
+            print_notice(f"  {line}")
         raise typer.Exit(REFUSED) from None
     except Unreachable as error:
-        say(str(error))
-        say(f"  {remedy(error.reason)}")
+        print_notice(str(error))
+        print_notice(f"  {remedy(error.reason)}")
         raise typer.Exit(NOT_REACHABLE) from None
     except InvalidDocument as error:
         for problem in error.problems:
-            say(str(problem))
+            print_notice(str(problem))
         if isinstance(error, NotUnicode):
-            say(" if the file is in another encoding, name it: chronosctl --encoding cp1252 ...")
+            print_notice(
+                " if the file is in another encoding, name it: chronosctl --encoding cp1252 ..."
+            )
         raise typer.Exit(WRONG_USAGE) from None
     except ValueError as error:
         # The URL or the document is so malformed that no request can be built.
-        say(f"cannot send a request to {url}: {error}")
+        print_notice(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
 
 
-def _faults(error: ApiError) -> Iterator[str]:
+def _detail_lines(error: ApiError) -> Iterator[str]:
     """Yield the details and hints of an API error that its message does not include."""
     if error.is_forbidden or error.code == "UNAUTHENTICATED":
         yield error.remedy
@@ -126,12 +130,12 @@ def remedy(reason: str) -> str:
     return "start a node, or set CHRONOS_URL to the address that a running node prints"
 
 
-def say(text: str) -> None:
+def print_notice(text: str) -> None:
     """Write one line to standard error, prefixed with the program's name."""
     sys.stderr.write(f"chronosctl: {text}\n")
 
 
 def refuse(text: str, code: int = REFUSED) -> NoReturn:
     """Print an error message and exit with the given code."""
-    say(text)
+    print_notice(text)
     raise typer.Exit(code)

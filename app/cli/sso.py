@@ -15,14 +15,14 @@ from urllib.parse import parse_qsl, urlsplit
 
 import typer
 
-from app.auth.oidc_failures import WHY
-from app.cli.session import refuse, say
+from app.auth.oidc_failures import LOGIN_FAILURES
+from app.cli.session import print_notice, refuse
 from app.client.client import Client
 from app.client.logins import question
 from app.client.transport import Json
 
-WAIT_S: Final = 300
-_DONE: Final = "<!doctype html><meta charset=utf-8><title>Chronos</title><p>{}</p>"
+LOGIN_TIMEOUT_S: Final = 300
+_RESULT_PAGE: Final = "<!doctype html><meta charset=utf-8><title>Chronos</title><p>{}</p>"
 _HEADERS: Final = {
     "Content-Type": "text/html; charset=utf-8",
     "Cache-Control": "no-store",
@@ -42,7 +42,7 @@ def log_in(client: Client, *, by_browser: bool) -> Json:
 
 def _by_hand(login_url: str) -> tuple[str, str]:
     login = question(login_url)
-    say(f"open this address in any browser: {login.url}")
+    print_notice(f"open this address in any browser: {login.url}")
     return typer.prompt("Code", err=True).strip(), login.verifier
 
 
@@ -58,8 +58,10 @@ def _by_browser(login_url: str) -> tuple[str, str]:
             """Respond to the browser, and pass on the login code or error from the redirect."""
             query = dict(parse_qsl(urlsplit(self.path).query))
             is_answer = bool(query.keys() & {"code", "error"})
-            text = WHY.get(query.get("error", ""), "You are logged in. You can close this page.")
-            body = _DONE.format(text).encode()
+            text = LOGIN_FAILURES.get(
+                query.get("error", ""), "You are logged in. You can close this page."
+            )
+            body = _RESULT_PAGE.format(text).encode()
             self.send_response(200 if is_answer else 404)
             for name, value in _HEADERS.items():
                 self.send_header(name, value)
@@ -77,12 +79,12 @@ def _by_browser(login_url: str) -> tuple[str, str]:
         threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
         try:
             webbrowser.open(login.url)
-            say(f"log in using your browser; if none opens, open {login.url}")
-            result = results.get(timeout=WAIT_S)
+            print_notice(f"log in using your browser; if none opens, open {login.url}")
+            result = results.get(timeout=LOGIN_TIMEOUT_S)
         except queue.Empty:
-            refuse(f"the login was not completed within {WAIT_S // 60} minutes")
+            refuse(f"the login was not completed within {LOGIN_TIMEOUT_S // 60} minutes")
         finally:
             server.shutdown()
     if "code" not in result:
-        refuse(WHY.get(result["error"], WHY["refused"]))
+        refuse(LOGIN_FAILURES.get(result["error"], LOGIN_FAILURES["refused"]))
     return result["code"], login.verifier

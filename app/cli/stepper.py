@@ -16,7 +16,7 @@ from engine.core.errors import InvalidDocument
 
 PROMPT: Final = "(n b c p g r w q) "
 DETAIL_WIDTH: Final = 100
-LISTED: Final = 40
+STEPS_LISTED: Final = 40
 SPEED_MAX: Final = 1000
 HELP: Final = (
     ("n, next, empty line", "go forward one step"),
@@ -57,12 +57,12 @@ class Stepper:
         self._head()
         self._show()
         if prompt:
-            self._say(PROMPT)
+            self._print(PROMPT)
         for line in lines:
             if not self.do(line.strip()):
                 return
             if prompt:
-                self._say(PROMPT)
+                self._print(PROMPT)
 
     def show_all(self) -> None:
         """Print every step and the final state, for use when there is no interactive input."""
@@ -91,9 +91,11 @@ class Stepper:
                 self._goto(rest.strip())
             case "l" | "list":
                 recording, cursor = self.session.recording, self.session.cursor
-                self._list(recording.steps if rest else recording.near(cursor, LISTED))
+                self._list(
+                    recording.steps if rest else recording.steps_around(cursor, STEPS_LISTED)
+                )
             case "s" | "state":
-                self._say(json.dumps(self.session.view.document(), indent=2, ensure_ascii=False))
+                self._print(json.dumps(self.session.view.document(), indent=2, ensure_ascii=False))
             case "break":
                 self._add_breakpoint(rest)
             case "w" | "watch":
@@ -101,13 +103,13 @@ class Stepper:
             case "h" | "?" | "help":
                 self._help()
             case _:
-                self._say(f"{word[:40]!r} is not a command; help lists them")
+                self._print(f"{word[:40]!r} is not a command; help lists them")
         return True
 
     def _move(self, session: Session) -> None:
         if session.cursor == self.session.cursor:
             where = "the end" if session.cursor else "before the first step"
-            self._say(f"this is {where}")
+            self._print(f"this is {where}")
             return
         self.session = session
         self._show()
@@ -115,13 +117,13 @@ class Stepper:
     def _play(self, speed: str) -> None:
         """Show each step in turn until a breakpoint, the end, or Ctrl+C."""
         if not (speed.isdecimal() and 1 <= int(speed[:5]) <= SPEED_MAX):
-            self._say(
+            self._print(
                 f"{speed[:40]!r} is not a valid speed; give steps per second, from 1 to {SPEED_MAX}"
             )
             return
         session = self.session.play()
         if not session.playing:
-            self._say("this is the end")
+            self._print("this is the end")
         try:
             while session.playing:
                 session = session.forward()
@@ -130,7 +132,7 @@ class Stepper:
                     self._wait(1 / int(speed))
         except KeyboardInterrupt:
             self.session = self.session.pause()
-            self._say("paused")
+            self._print("paused")
 
     def _goto(self, text: str) -> None:
         total = len(self.session.recording)
@@ -138,16 +140,16 @@ class Stepper:
             self.session = self.session.go_to(int(text))
             self._show()
         else:
-            self._say(f"{text[:40]!r} is not a step; give a number from 0 to {total}")
+            self._print(f"{text[:40]!r} is not a step; give a number from 0 to {total}")
 
     def _add_breakpoint(self, text: str) -> None:
         try:
             parsed: Breakpoint = parse_breakpoint(text)
         except InvalidDocument as error:
-            self._say(str(error))
+            self._print(str(error))
             return
         self.session = replace(self.session, breakpoints=(*self.session.breakpoints, parsed))
-        self._say(f"stops at: {parsed.text}")
+        self._print(f"stops at: {parsed.text}")
 
     def _add_watch(self, text: str) -> None:
         if text:
@@ -156,9 +158,9 @@ class Stepper:
 
     def _help(self) -> None:
         for line in columns_of(HELP):
-            self._say(line)
+            self._print(line)
 
-    def _say(self, text: str) -> None:
+    def _print(self, text: str) -> None:
         """Print untrusted text, replacing control characters that could affect the terminal."""
         self._write("".join(c if c.isprintable() or c == "\n" else "\ufffd" for c in text))
 
@@ -168,20 +170,20 @@ class Stepper:
         facts = self.session.recording.execution
         name = facts.get("job_name") or facts.get("job_id") or "an execution"
         total = len(self.session.recording)
-        self._say(f"{name} {facts.get('id')}: {facts.get('status')}, {total} steps")
+        self._print(f"{name} {facts.get('id')}: {facts.get('status')}, {total} steps")
 
     def _show(self) -> None:
         session = self.session
         step, state = session.step, session.state
         position = f"step {session.cursor}/{len(session.recording)}"
         if step is None:
-            self._say(f"{position}  {session.status.value}")
+            self._print(f"{position}  {session.status.value}")
         else:
             offset = f"{step.offset_ms:+.1f}ms"
-            self._say(
+            self._print(
                 f"{position}  attempt {step.attempt}  {step.kind}  {offset}  {session.status.value}"
             )
-            self._say(f"  {_line(dict(step.detail))}")
+            self._print(f"  {_line(dict(step.detail))}")
             summary = {
                 "outcome": session.view.outcome,
                 "status": state.status,
@@ -189,23 +191,23 @@ class Stepper:
             }
             summary |= {"failures": state.failures or None, "retries": state.retries or None}
             text = "  ".join(f"{name}={cell(value)}" for name, value in summary.items() if value)
-            self._say(f"  {text}")
+            self._print(f"  {text}")
             if changes := session.changes:
                 text = ", ".join(
                     f"{change.name} {cell(change.before)} → {cell(change.after)}"
                     for change in changes
                 )
-                self._say(f"  changed: {text}")
+                self._print(f"  changed: {text}")
         for hit in session.hits:
             error = f": {hit.fault}" if hit.fault is not None else ""
-            self._say(f"  stops at: {hit.breakpoint.text}{error}")
+            self._print(f"  stops at: {hit.breakpoint.text}{error}")
         self._watches()
 
     def _watches(self) -> None:
         for watch in self.session.watched():
             error = watch.fault
             value = _line(watch.document()["value"]) if error is None else str(error)
-            self._say(f"  {watch.expression} = {value}" if error is None else f"  {value}")
+            self._print(f"  {watch.expression} = {value}" if error is None else f"  {value}")
 
     def _list(self, steps: Sequence[Step]) -> None:
         head = ["", "STEP", "ATTEMPT", "KIND", "AFTER", "DETAIL"]
@@ -221,10 +223,10 @@ class Stepper:
             for step in steps
         ]
         for line in columns_of([head, *lines]):
-            self._say(line)
+            self._print(line)
         total = len(self.session.recording)
         if len(steps) < total:
-            self._say(f"{len(steps)} of {total} steps; l all lists every step")
+            self._print(f"{len(steps)} of {total} steps; l all lists every step")
 
 
 def _line(value: Any) -> str:

@@ -99,17 +99,17 @@ def worker(
         hostname = _NOT_IN_NAMES.sub("-", host).strip("-.") or "worker"
         worker_labels = _labels(labels or []) or {"host": hostname}
         grace_us = parse_duration(grace, "--grace")
-        _must_allow(allowed)
+        _require_command_mode(allowed)
     except InvalidDocument as error:
         for problem in error.problems:
             typer.echo(f"chronos: {problem}", err=True)
         raise typer.Exit(WRONG_USAGE) from None
     # Imported late, because validating the flags does not need the code that runs commands.
     from app.observe.logs import set_up_logging
-    from app.worker.main import Wanted, serve
+    from app.worker.main import WorkerOptions, serve
 
     set_up_logging(allowed.logging, data_dir)
-    settings = Wanted(
+    settings = WorkerOptions(
         name=name or hostname,
         labels=worker_labels,
         urls=[address if "://" in address else f"http://{address}" for address in node or [url]],
@@ -133,7 +133,7 @@ def _flags(commands: str | None, users: str | None) -> dict[str, Any]:
     return {"dispatcher": {"commands": overrides}} if overrides else {}
 
 
-def _must_allow(config: Config) -> None:
+def _require_command_mode(config: Config) -> None:
     """Refuse to start a worker that is not allowed to run any commands.
 
     Raises:

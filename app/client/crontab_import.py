@@ -9,7 +9,7 @@ from typing import Final
 
 from app.client.client import Client
 from app.client.errors import ApiError
-from app.importers.crontab.commands import Commands
+from app.importers.crontab.commands import CommandRunner
 from app.importers.crontab.rows import REFUSED, Row, line_of
 from engine.core.ids import new_request_id
 
@@ -30,14 +30,14 @@ def present_jobs(client: Client, namespace: str) -> dict[str, str]:
             return lines_by_name
 
 
-def over_ssh(client: Client) -> dict[str, Commands]:
+def over_ssh(client: Client) -> dict[str, CommandRunner]:
     """Return the command settings for each SSH connection, keyed by `namespace/name`."""
     usernames = {
         f"{connection['namespace']}/{connection['name']}": connection["username"]
         for connection in client.resources("connections")
         if connection["url"].startswith("ssh:")
     }
-    return {ref: Commands(connection=ref, user=user) for ref, user in usernames.items()}
+    return {ref: CommandRunner(connection=ref, user=user) for ref, user in usernames.items()}
 
 
 def create_jobs(client: Client, rows: Sequence[Row]) -> Iterator[list[tuple[Row, str]]]:

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from app.client.columns import GUESSES
 from app.client.outcomes import plain
-from app.files.text import NotUnicode, is_text, undecoded
+from app.files.text import NotUnicode, describe_undecodable_line, is_text
 from engine.core.errors import InvalidDocument, Problem
 
 LINE_MAX: Final = 4 << 20
@@ -74,7 +74,7 @@ class CsvRows:
             )
         for name in self.columns:
             if not is_text(name):
-                raise NotUnicode([Problem("heading", *undecoded(name))])
+                raise NotUnicode([Problem("heading", *describe_undecodable_line(name))])
         twice = sorted(name for name, count in Counter(self.columns).items() if count > 1)
         if twice:
             reason = f"the column {twice[0]!r} appears more than once"
@@ -118,7 +118,7 @@ class CsvRows:
             return Line(number, {}, Problem("", reason, hint))
         for cell in cells:
             if not is_text(cell):
-                return Line(number, {}, Problem("", *undecoded(cell)))
+                return Line(number, {}, Problem("", *describe_undecodable_line(cell)))
         pairs = zip(names, cells, strict=False)  # any cells beyond the header's columns are empty
         return Line(number, {name: cell for name, cell in pairs if name})
 

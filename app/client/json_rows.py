@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from app.client.columns import GUESSES
 from app.client.outcomes import plain
-from app.files.document import object_once
+from app.files.document import reject_duplicate_keys
 
 _TIMES: Final = frozenset(
     name for field in ("started_at", "completed_at", "scheduled_time") for name in GUESSES[field]
@@ -24,7 +24,7 @@ def row_of(line: str) -> dict[str, Any]:
         ValueError: the line is not a JSON object, or is a list of rows or a response that contains
             such a list.
     """
-    value = json.loads(line, object_pairs_hook=object_once)
+    value = json.loads(line, object_pairs_hook=reject_duplicate_keys)
     if not isinstance(value, dict) or _list_in(value) is not None:
         raise ValueError("does not contain one JSON object per line")
     return flat(value)

@@ -18,12 +18,12 @@ from app.client.json_rows import flat, row_of, rows_in
 from app.files.document import parse
 from app.files.text import (
     decode,
+    describe_undecodable_line,
     encoding_of,
     is_text,
     known_encoding,
     refuse_binary,
     stream_lines,
-    undecoded,
 )
 from engine.core.errors import InvalidDocument, Problem
 
@@ -171,7 +171,7 @@ class Sheet:
                 if not text.strip():
                     continue
                 if not is_text(text):
-                    yield Line(number, {}, Problem("", *undecoded(text)))
+                    yield Line(number, {}, Problem("", *describe_undecodable_line(text)))
                     continue
                 yield Line(number, row_of(text))
             except (ValueError, RecursionError) as error:

@@ -15,11 +15,11 @@ from starlette.requests import Request
 from starlette.responses import StreamingResponse
 
 from app.client.reaching import reaching
-from app.console.cookie import name_of
+from app.console.cookie import session_cookie_name
 from app.environment import client_environment
 
 PATH: Final = "/live/changes"
-PACE_S: Final = 0.4
+DEBOUNCE_S: Final = 0.4
 """Delay before notifying the browser, so that the history includes the change.
 
 The history is written up to three times a second.
@@ -36,13 +36,15 @@ async def changes(request: Request) -> StreamingResponse:
     """
     headers = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
     return StreamingResponse(
-        relayed(request.url.query, request.cookies.get(name_of(client_environment()[0]), "")),
+        change_frames(
+            request.url.query, request.cookies.get(session_cookie_name(client_environment()[0]), "")
+        ),
         media_type="text/event-stream",
         headers=headers,
     )
 
 
-async def relayed(query: str, token: str = "") -> AsyncIterator[bytes]:
+async def change_frames(query: str, token: str = "") -> AsyncIterator[bytes]:
     """Yield the change stream's frames. `query` goes to the node's `GET /api/v1/events`.
 
     `token` is the user's session, so only events that the user may see cause a frame.
@@ -58,7 +60,7 @@ async def relayed(query: str, token: str = "") -> AsyncIterator[bytes]:
             except TimeoutError:
                 yield b": nothing new\n\n"
                 continue
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(DEBOUNCE_S)
             news.clear()
             yield b"data: changed\n\n"
     finally:

@@ -18,11 +18,11 @@ from app.environment import client_environment
 PATH: Final = "/session"
 HEADER: Final = "X-Chronos-Console"
 """Header that protects against CSRF: other sites cannot send it without CORS approval."""
-LASTS_S: Final = 12 * 3600
+COOKIE_MAX_AGE_S: Final = 12 * 3600
 _TOKEN: Final = re.compile(r"chs_[A-Za-z0-9_.=-]{1,4000}")
 
 
-def name_of(url: str) -> str:
+def session_cookie_name(url: str) -> str:
     """Return the session cookie's name for a node URL.
 
     The name is specific to the node because consoles on different ports of one host share cookies.
@@ -30,19 +30,19 @@ def name_of(url: str) -> str:
     return f"chronos_{hashlib.sha256(url.encode()).hexdigest()[:12]}"
 
 
-def keep(request: Request, response: Response, token: str) -> None:
+def set_session_cookie(request: Request, response: Response, token: str) -> None:
     """Set the session cookie on a response."""
     response.set_cookie(
-        name_of(client_environment()[0]),
+        session_cookie_name(client_environment()[0]),
         token,
-        max_age=LASTS_S,
+        max_age=COOKIE_MAX_AGE_S,
         httponly=True,
         samesite="lax",
-        secure=is_secured(request),
+        secure=is_https_request(request),
     )
 
 
-def is_secured(request: Request) -> bool:
+def is_https_request(request: Request) -> bool:
     """Return whether the browser connected over HTTPS, directly or to a proxy."""
     return "https" in (request.url.scheme, request.headers.get("x-forwarded-proto"))
 
@@ -53,10 +53,10 @@ async def session(request: Request) -> Response:
         return Response(status_code=403)
     response = Response(status_code=204)
     if request.method == "DELETE":
-        response.delete_cookie(name_of(client_environment()[0]))
+        response.delete_cookie(session_cookie_name(client_environment()[0]))
         return response
     token = (await request.body()).decode("latin-1")
     if not _TOKEN.fullmatch(token):
         return Response(status_code=400)
-    keep(request, response, token)
+    set_session_cookie(request, response, token)
     return response

@@ -20,7 +20,7 @@ _DRAFT: Final = "_draft_"
 Document = Mapping[str, Any]
 
 
-class Kept(TypedDict):
+class DraftFieldArguments(TypedDict):
     """Widget arguments that identify a form field and make its value persist."""
 
     key: str
@@ -56,7 +56,7 @@ class Draft:
         """The key of the form's button, which Streamlit drops when the user leaves the page."""
         return f"here_{self._form}"
 
-    def field(self, name: str) -> Kept:
+    def field(self, name: str) -> DraftFieldArguments:
         """Return a field's widget arguments: `st.text_input("Name", **draft.field("name"))`."""
         return {"key": f"{self._form}_{name}", "persist_state": "session"}
 
@@ -80,12 +80,14 @@ class Draft:
         return [str(key) for key in st.session_state if str(key).startswith(self._form)]
 
 
-def with_news(base: Document, written: Document, newest: Document) -> dict[str, Any] | None:
+def merge_concurrent_edits(
+    base: Document, written: Document, newest: Document
+) -> dict[str, Any] | None:
     """Merge the user's edits with changes that others saved; None if a field conflicts.
 
-    >>> with_news({"a": 1, "b": 1}, {"a": 2, "b": 1}, {"a": 1, "b": 3})
+    >>> merge_concurrent_edits({"a": 1, "b": 1}, {"a": 2, "b": 1}, {"a": 1, "b": 3})
     {'a': 2, 'b': 3}
-    >>> with_news({"a": 1}, {"a": 2}, {"a": 3}) is None
+    >>> merge_concurrent_edits({"a": 1}, {"a": 2}, {"a": 3}) is None
     True
     """
     saved_changes = {

@@ -20,18 +20,18 @@ import httpx
 
 from app.client.reaching import reaching
 from app.config import HttpServerSettings, load_config
-from app.datadir import holder
-from app.environment import USUAL_URL, node_environment, use_node
+from app.datadir import running_node_address
+from app.environment import DEFAULT_NODE_URL, node_environment, use_node
 from app.ports import free_ports
 from engine.core.errors import InvalidDocument
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.core.program import program
 
-HEALTHY_S: Final = 30.0
-STOP_S: Final = 20.0
-PAUSE_S: Final = 1.0
+STARTUP_TIMEOUT_S: Final = 30.0
+STOP_TIMEOUT_S: Final = 20.0
+POLL_INTERVAL_S: Final = 1.0
 """Interval between checks of the node, and delay before restarting it after it exits."""
-PAUSE_S_MAX: Final = 60.0
+RESTART_DELAY_MAX_S: Final = 60.0
 """Longest delay before restarting a node that never became healthy."""
 _PR_SET_PDEATHSIG: Final = 1
 
@@ -54,26 +54,26 @@ class EmbeddedNode:
         self._http = HttpServerSettings()
         self._settled = threading.Event()
         self._stopping = threading.Event()
-        self._thread = threading.Thread(target=self._keep, name="embedded-node", daemon=True)
+        self._thread = threading.Thread(target=self._supervise, name="embedded-node", daemon=True)
 
     def start(self) -> None:
         """Start or find the node, and wait until it is healthy or has failed to start."""
         self._thread.start()
-        self._settled.wait(HEALTHY_S)
+        self._settled.wait(STARTUP_TIMEOUT_S)
 
     def stop(self) -> None:
         """Stop the node if this console started it."""
         self._stopping.set()
-        self._thread.join(STOP_S + PAUSE_S)
+        self._thread.join(STOP_TIMEOUT_S + POLL_INTERVAL_S)
 
-    def _keep(self) -> None:
+    def _supervise(self) -> None:
         """Keep a node running until the console exits. The child process ends with this thread."""
         try:
             config = load_config()
         except InvalidDocument as error:
             self._give_up(f"no node: {error}")
             return
-        if (missing_reason := lacks("node")) is not None:
+        if (missing_reason := missing_extra("node")) is not None:
             self._give_up(
                 f"no node: {missing_reason}; to use one that runs elsewhere, set CHRONOS_URL"
             )
@@ -82,8 +82,8 @@ class EmbeddedNode:
         self._console_url = config.notifications.console_url or self._console_url
         http, raft = self._http.address, config.cluster.raft.address
         data_dir = self._root / config.cluster.data_dir
-        if not data_dir.exists() and answers(self._http.url()):
-            self._use(self._http.url(), "where it was already running")
+        if not data_dir.exists() and is_healthy_node(self._http.url()):
+            self._connect_to(self._http.url(), "where it was already running")
             return
         try:
             data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -91,14 +91,14 @@ class EmbeddedNode:
             refused = f"no node: {data_dir} cannot be created: {(error.strerror or '').lower()}"
             self._give_up(f"{refused}; choose another directory with --data-dir")
             return
-        pause_s = PAUSE_S
+        pause_s = POLL_INTERVAL_S
         while not self._stopping.is_set():
-            running_address = holder(data_dir)
+            running_address = running_node_address(data_dir)
             if running_address is None:
                 worked = self._run(data_dir, *free_ports(http), *free_ports(raft))
-                pause_s = PAUSE_S if worked else min(2 * pause_s, PAUSE_S_MAX)
-            elif running_address != self._address and answers(running_address):
-                self._use(running_address, f"which is already running on {data_dir}")
+                pause_s = POLL_INTERVAL_S if worked else min(2 * pause_s, RESTART_DELAY_MAX_S)
+            elif running_address != self._address and is_healthy_node(running_address):
+                self._connect_to(running_address, f"which is already running on {data_dir}")
             self._stopping.wait(pause_s)
 
     def _run(self, data_dir: Path, http: str, raft: str) -> bool:
@@ -115,16 +115,18 @@ class EmbeddedNode:
                 env=node_environment(self._console_url),
                 stdout=log,
                 stderr=log,
-                preexec_fn=lambda: _die_with(parent),  # noqa: PLW1509  # one prctl call, no locks
+                preexec_fn=lambda: _exit_with_parent(parent),  # noqa: PLW1509  # one prctl call, no locks
             )
         self._address = ""
-        while process.poll() is None and not self._stopping.wait(PAUSE_S if self._address else 0.1):
-            if not self._address and answers(url):
-                self._use(url, f"with data and log in {data_dir}")
+        while process.poll() is None and not self._stopping.wait(
+            POLL_INTERVAL_S if self._address else 0.1
+        ):
+            if not self._address and is_healthy_node(url):
+                self._connect_to(url, f"with data and log in {data_dir}")
         worked, self._address = bool(self._address), ""
         process.terminate()
         try:
-            process.wait(STOP_S)
+            process.wait(STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
@@ -135,19 +137,19 @@ class EmbeddedNode:
     def _give_up(self, reason: str) -> None:
         """Let the console start without a node, and print the reason."""
         self._settled.set()
-        say(reason)
+        print_notice(reason)
 
-    def _use(self, address: str, detail: str) -> None:
+    def _connect_to(self, address: str, detail: str) -> None:
         """Point the pages at the node's address, and print it in the console's terminal."""
         self._address, url = address, url_of(address)
         use_node(url)
         self._settled.set()
-        say(f"the node is at {url}, {detail}")
-        if url != USUAL_URL:
-            say(f"to use chronosctl with this node, set CHRONOS_URL={url}")
+        print_notice(f"the node is at {url}, {detail}")
+        if url != DEFAULT_NODE_URL:
+            print_notice(f"to use chronosctl with this node, set CHRONOS_URL={url}")
 
 
-def say(text: str) -> None:
+def print_notice(text: str) -> None:
     """Print a one-line notice in the console's terminal."""
     sys.stderr.write(f"  Chronos: {text}\n")
 
@@ -157,7 +159,7 @@ def url_of(address: str) -> str:
     return address if "://" in address else f"http://{address}"
 
 
-def answers(address: str) -> bool:
+def is_healthy_node(address: str) -> bool:
     """Return whether a healthy Chronos node, not just any server, responds at an address."""
     url = url_of(address)
     try:
@@ -168,7 +170,7 @@ def answers(address: str) -> bool:
     return isinstance(data, dict) and data.get("status") == "healthy" and "node_id" in data
 
 
-def _die_with(parent: int) -> None:
+def _exit_with_parent(parent: int) -> None:
     """Make Linux terminate this process when the parent thread that started it exits."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)

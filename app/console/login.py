@@ -12,15 +12,15 @@ from app.console.page import Page
 from app.console.session import TOKEN, WHO, Console, show_failure
 from app.console.widgets.format import plain
 from app.console.widgets.layout import not_permitted
-from app.console.widgets.provider import way_to_provider
+from app.console.widgets.provider import provider_login_button
 from app.environment import client_environment
 
 WIDTH_PX: Final = 380
-FIRST: Final = (
+FIRST_LOGIN_HELP: Final = (
     "For the first login, use `admin`. The password is in the file `admin-password` in "
     "the node's data directory."
 )
-_TO_KEEP: Final = "_session_to_keep"
+_PENDING_COOKIE: Final = "_session_to_keep"
 _VIEW: Final = Path(__file__).parent / "login_view"
 
 _browser = st.components.v2.component(
@@ -30,7 +30,7 @@ _browser = st.components.v2.component(
 )
 
 
-def is_known(console: Console) -> bool:
+def is_authenticated(console: Console) -> bool:
     """Return False if the user must log in, and True if authenticated or the node is down."""
     if WHO in st.session_state:
         return True
@@ -44,7 +44,7 @@ def is_known(console: Console) -> bool:
     return True
 
 
-def is_over(error: ApiError) -> bool:
+def has_session_expired(error: ApiError) -> bool:
     """Return whether an error means that the session has ended and a new login is needed."""
     is_over = error.is_of_stranger and client_environment()[1] is None
     if is_over:
@@ -58,7 +58,7 @@ def login_page(console: Console) -> None:
         st.container(horizontal_alignment="center"),
         st.container(border=True, width=WIDTH_PX, key="login"),
     ):
-        st.markdown("### Log in", help=FIRST)
+        st.markdown("### Log in", help=FIRST_LOGIN_HELP)
         with st.form("login_form", border=False):
             name = st.text_input("Name", autocomplete="username")
             password = st.text_input("Password", type="password", autocomplete="current-password")
@@ -69,12 +69,12 @@ def login_page(console: Console) -> None:
             except (ApiError, Unreachable) as error:
                 show_failure(error)
             else:
-                _use(session["token"])
+                _set_session_token(session["token"])
                 st.rerun()
-        way_to_provider(console)
+        provider_login_button(console)
 
 
-def person(console: Console) -> None:
+def account_menu(console: Console) -> None:
     """Show the logged-in user's name, with controls to log out or change the password."""
     name = console.person
     if not name:
@@ -84,10 +84,10 @@ def person(console: Console) -> None:
         return
     with st.popover(plain(name), icon=":material/person:", width="stretch", key="person"):
         if st.button("Log out", icon=":material/logout:", width="stretch"):
-            _leave(console, everywhere=False)
+            _log_out(console, everywhere=False)
         about = "Also ends your sessions in other browsers and in chronosctl"
         if st.button("Log out everywhere", width="stretch", help=about):
-            _leave(console, everywhere=True)
+            _log_out(console, everywhere=True)
         with st.form("own_password", border=False, clear_on_submit=True):
             old = st.text_input("Password", type="password", autocomplete="current-password")
             new = st.text_input("New password", type="password", autocomplete="new-password")
@@ -95,12 +95,12 @@ def person(console: Console) -> None:
         if submitted:
             changed = console.attempt(lambda: console.client.set_password(name, new, old))
             if changed is not None:
-                _use(changed["token"])
+                _set_session_token(changed["token"])
                 console.flash("Your password has been changed")
                 st.rerun()
 
 
-def refuse(page: Page, console: Console) -> None:
+def show_missing_permission(page: Page, console: Console) -> None:
     """Show which permission a page needs, or rerun if it has been granted in the meantime."""
     check = console.client.can_i(page.needs)
     if check["allowed"]:
@@ -112,21 +112,21 @@ def refuse(page: Page, console: Console) -> None:
     )
 
 
-def keep_session() -> None:
+def sync_session_cookie() -> None:
     """Tell the browser, once, to store or clear the session cookie."""
-    data = st.session_state.pop(_TO_KEEP, None)
+    data = st.session_state.pop(_PENDING_COOKIE, None)
     if data is not None:
         _browser(data=data, key="kept_session")
 
 
-def _use(token: str) -> None:
+def _set_session_token(token: str) -> None:
     """Use this session token for requests to the node. An empty token means logged out."""
     st.session_state[TOKEN] = token
-    st.session_state[_TO_KEEP] = {"token": token}
+    st.session_state[_PENDING_COOKIE] = {"token": token}
     st.session_state.pop(WHO, None)
 
 
-def _leave(console: Console, *, everywhere: bool) -> None:
+def _log_out(console: Console, *, everywhere: bool) -> None:
     try:
         console.client.log_out(everywhere=everywhere)
     except ApiError as error:
@@ -136,5 +136,5 @@ def _leave(console: Console, *, everywhere: bool) -> None:
     except Unreachable as error:
         show_failure(error)
         return
-    _use("")
+    _set_session_token("")
     st.rerun()

@@ -15,21 +15,21 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
 from app.client.reaching import reaching
-from app.console.cookie import name_of
+from app.console.cookie import session_cookie_name
 from app.environment import client_environment
 
 PATH: Final = "/live/rooms"
 FRAME_MAX: Final = 4 * 1024 * 1024
 SERVER_FAULT: Final = 500
-REFUSED: Final = 4000
+REJECTION_CODE_BASE: Final = 4000
 """Base of the close codes that report the node's HTTP errors: 403 becomes 4403."""
 TRY_AGAIN: Final = 1013
 
 
-async def enter(socket: WebSocket) -> None:
+async def proxy_room(socket: WebSocket) -> None:
     """Forward frames between a browser and a collaboration room until one disconnects."""
     url, api_key = client_environment()
-    credential = api_key or socket.cookies.get(name_of(url), "")
+    credential = api_key or socket.cookies.get(session_cookie_name(url), "")
     options = reaching(url)
     room = quote(socket.path_params["room"])
     try:
@@ -41,21 +41,21 @@ async def enter(socket: WebSocket) -> None:
             max_size=FRAME_MAX,
         ) as node:
             await socket.accept()
-            await _carry(socket, node)
+            await _relay(socket, node)
     except InvalidStatus as error:
         status = error.response.status_code
         if status < SERVER_FAULT:  # browsers hide the status of a rejected handshake from the page
             await socket.accept()
-            await socket.close(REFUSED + status)
+            await socket.close(REJECTION_CODE_BASE + status)
         else:
             await socket.close()
     except (OSError, WebSocketException):
         await socket.close()
 
 
-async def _carry(socket: WebSocket, node: ClientConnection) -> None:
+async def _relay(socket: WebSocket, node: ClientConnection) -> None:
     """Forward frames in both directions. When one direction ends, so does the other."""
-    forwarder = asyncio.create_task(_tell(socket, node))
+    forwarder = asyncio.create_task(_forward_to_browser(socket, node))
     try:
         while data := (await socket.receive()).get("bytes"):
             await node.send(data)
@@ -66,7 +66,7 @@ async def _carry(socket: WebSocket, node: ClientConnection) -> None:
         await asyncio.wait([forwarder])
 
 
-async def _tell(socket: WebSocket, node: ClientConnection) -> None:
+async def _forward_to_browser(socket: WebSocket, node: ClientConnection) -> None:
     with suppress(WebSocketDisconnect, RuntimeError):
         with suppress(ConnectionClosed):
             async for message in node:

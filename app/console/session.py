@@ -11,7 +11,7 @@ import streamlit as st
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words
-from app.console.cookie import name_of
+from app.console.cookie import session_cookie_name
 from app.console.widgets.format import clock, plain
 from app.environment import client_environment
 from engine.core.ids import new_request_id
@@ -30,7 +30,7 @@ WHO = "_who"
 _FLASH = "_flash"
 _INTENT = "_intent_"
 _SHOWN = "_shown"
-_NAMING = ("id", "run")
+_IDENTIFYING_PARAMS = ("id", "run")
 """URL parameters that identify which resource or run a page shows."""
 SERVER_FAULT = 500
 """Lowest HTTP status at which a write may or may not have been applied."""
@@ -70,7 +70,7 @@ class Console:
             return namespace not in (scope.get("except") or ())
         return namespace in scope["namespaces"]
 
-    def place_for(self, permission: str) -> str:
+    def default_namespace_for(self, permission: str) -> str:
         """Suggest a namespace for a new resource: one in which the user has the permission."""
         if self.may(permission, DEFAULT):
             return DEFAULT
@@ -114,7 +114,7 @@ class Console:
         """A caption that names the time zone used in a table of several jobs."""
         return "times in each job's zone" if self.by_job else f"times in {self.zone}"
 
-    def times_on_one_line(self) -> str:
+    def shared_axis_zone_caption(self) -> str:
         """Return a caption that names the time zone of an axis that several jobs share."""
         return f"one axis, in {self.zone}" if self.by_job else f"times in {self.zone}"
 
@@ -182,22 +182,22 @@ class Console:
                 show_failure(error)
                 return None
         if success or warnings:
-            self.flash_with(success, warnings)
+            self.flash_with_warnings(success, warnings)
         return result
 
-    def flash_with(self, text: str, warnings: Sequence[Mapping[str, Any]]) -> None:
+    def flash_with_warnings(self, text: str, warnings: Sequence[Mapping[str, Any]]) -> None:
         """Queue a toast message for after the next rerun, together with any policy warnings."""
         messages = [plain(warning_words(warning)) for warning in warnings]
         icon = ":material/warning:" if messages else ":material/check:"
         self.flash("\n\n".join(filter(None, [text, *messages])), icon)
 
 
-def keep_address(page: str) -> None:
+def sync_browser_url(page: str) -> None:
     """Update the browser's URL after a link to another item on the same page.
 
     Streamlit updates the URL only when the page itself changes.
     """
-    named = {name: st.query_params[name] for name in _NAMING if name in st.query_params}
+    named = {name: st.query_params[name] for name in _IDENTIFYING_PARAMS if name in st.query_params}
     before = st.session_state.get(_SHOWN, (page, named))
     st.session_state[_SHOWN] = page, named
     if before[0] == page and before[1] != named:
@@ -221,12 +221,12 @@ def show_error(error: ApiError) -> None:
         field, reason = detail.get("field", ""), detail.get("reason", "")
         if len(error.details) == 1 and f"{field}: {reason}" in error.message:
             break  # the message already describes this problem
-        parts = [f"`{field}`" if field else "", plain(reason), plain(_bracketed(detail))]
+        parts = [f"`{field}`" if field else "", plain(reason), plain(_hint_in_parentheses(detail))]
         lines.append(f"- {' '.join(filter(None, parts))}")
     st.error("\n".join(lines), icon=":material/error:")
 
 
-def _bracketed(detail: Mapping[str, Any]) -> str:
+def _hint_in_parentheses(detail: Mapping[str, Any]) -> str:
     return f"({detail['hint']})" if detail.get("hint") else ""
 
 
@@ -262,5 +262,5 @@ def _token(url: str) -> str | None:
     """Return the session token from this tab's login or the cookie; None after a logout."""
     token = st.session_state.get(TOKEN)
     if token is None:
-        token = st.context.cookies.get(name_of(url))
+        token = st.context.cookies.get(session_cookie_name(url))
     return str(token) if token else None

@@ -15,21 +15,21 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
-from app.auth.oidc_failures import WHY
+from app.auth.oidc_failures import LOGIN_FAILURES
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.logins import question
 from app.client.transport import Json
-from app.console.cookie import is_secured, keep
+from app.console.cookie import is_https_request, set_session_cookie
 from app.environment import client_environment
 
 BEGIN: Final = "/sso/begin"
 END: Final = "/sso/end"
 FAILURE: Final = "sso"
-"""URL parameter that reports why a login failed, as one of the codes in `WHY`."""
-_KEPT: Final = "chronos_login"
+"""URL parameter that reports why a login failed, as one of the codes in `LOGIN_FAILURES`."""
+_LOGIN_COOKIE: Final = "chronos_login"
 """Name of the cookie that holds the verifier and the page where the login started."""
-_PATIENCE_S: Final = 600
+_LOGIN_TIMEOUT_S: Final = 600
 _HEADERS: Final = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
 
 
@@ -40,29 +40,31 @@ async def begin(request: Request) -> Response:
     except (ApiError, Unreachable):
         provider = None
     if provider is None:
-        return _home("away")
+        return _redirect_home("away")
     login = question(provider["login_url"], _own_address(request, provider["console_url"]) + END)
     response = RedirectResponse(login.url, 303, _HEADERS)
-    _remember(request, response, f"{login.verifier}.{quote(_page(request), safe='')}")
+    _set_login_cookie(
+        request, response, f"{login.verifier}.{quote(_referring_page(request), safe='')}"
+    )
     return response
 
 
 async def end(request: Request) -> Response:
     """Complete a single sign-on login, and redirect the browser back to the console."""
     code = request.query_params.get("code")
-    verifier, _, page = request.cookies.get(_KEPT, "").partition(".")
+    verifier, _, page = request.cookies.get(_LOGIN_COOKIE, "").partition(".")
     if not code or not verifier:
         error = request.query_params.get("error", "")
-        return _home(error if error in WHY else "stale")
+        return _redirect_home(error if error in LOGIN_FAILURES else "stale")
     try:
         session = await anyio.to_thread.run_sync(_session, code, verifier)
     except ApiError:
-        return _home("stale")
+        return _redirect_home("stale")
     except Unreachable:
-        return _home("away")
-    response = RedirectResponse(unquote(page), 303, _HEADERS) if page else _home()
-    keep(request, response, session["token"])
-    _remember(request, response, "")
+        return _redirect_home("away")
+    response = RedirectResponse(unquote(page), 303, _HEADERS) if page else _redirect_home()
+    set_session_cookie(request, response, session["token"])
+    _set_login_cookie(request, response, "")
     return response
 
 
@@ -87,10 +89,10 @@ def _own_address(request: Request, configured_url: str) -> str:
     host = request.headers.get("host", "")
     if configured_url and urlsplit(configured_url).netloc == host:
         return configured_url.rstrip("/")
-    return f"{'https' if is_secured(request) else 'http'}://{host}"
+    return f"{'https' if is_https_request(request) else 'http'}://{host}"
 
 
-def _page(request: Request) -> str:
+def _referring_page(request: Request) -> str:
     """Return the console page on which the user started the login, or "" if unknown."""
     referer = urlsplit(request.headers.get("referer", ""))
     if referer.netloc != request.headers.get("host") or referer.path.startswith("//"):
@@ -102,23 +104,23 @@ def _page(request: Request) -> str:
     )
 
 
-def _remember(request: Request, response: Response, text: str) -> None:
+def _set_login_cookie(request: Request, response: Response, text: str) -> None:
     """Set the cookie that lasts until the browser returns, or clear it if `text` is empty.
 
     The cookie is sent only to the two single sign-on routes.
     """
     response.set_cookie(
-        _KEPT,
+        _LOGIN_COOKIE,
         text,
-        max_age=_PATIENCE_S if text else 0,
+        max_age=_LOGIN_TIMEOUT_S if text else 0,
         path=None,
-        secure=is_secured(request),
+        secure=is_https_request(request),
         httponly=True,
         samesite="lax",
     )
 
 
-def _home(failure: str = "") -> Response:
+def _redirect_home(failure: str = "") -> Response:
     """Redirect to the console's home page by a relative URL, which works behind any proxy."""
     query = f"?{urlencode({FAILURE: failure})}" if failure else ""
     return RedirectResponse(f"../{query}", 303, _HEADERS)

@@ -18,15 +18,15 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import new_request_id
 from engine.model.redaction import HIDDEN
 
-_WRITING: Final = "_writing_"
-_ANEW: Final = "_writing_anew_"
+_DRAFT_KEY_PREFIX: Final = "_writing_"
+_RESET_KEY_PREFIX: Final = "_writing_anew_"
 _IDENTITY: Final = re.compile(r"[A-Za-z0-9_-]{16,64}")
-DRAFT: Final = "draft"
+DRAFT_PARAM: Final = "draft"
 """URL parameter that identifies a new, unsaved resource, for other users and reloads."""
 
 
 @dataclass(slots=True)
-class Writing:
+class YamlDraft:
     """The unsaved YAML of one resource that is being edited.
 
     Attributes:
@@ -117,28 +117,30 @@ class Writing:
 
     def discard(self) -> None:
         """Discard all unsaved changes."""
-        st.session_state.pop(_WRITING + self.name, None)
-        st.session_state[_ANEW + self.name] = self.identity
+        st.session_state.pop(_DRAFT_KEY_PREFIX + self.name, None)
+        st.session_state[_RESET_KEY_PREFIX + self.name] = self.identity
 
 
-def writing_of(name: str, begun: str, version: int = 0) -> Writing:
+def yaml_draft_for(name: str, begun: str, version: int = 0) -> YamlDraft:
     """Return a resource's draft. A draft without changes restarts from the stored text."""
-    draft: Writing | None = st.session_state.get(_WRITING + name)
+    draft: YamlDraft | None = st.session_state.get(_DRAFT_KEY_PREFIX + name)
     is_old = draft is not None and draft.heard is None and not draft.is_changed
     if draft is None or (is_old and (draft.begun, draft.version) != (begun, version)):
-        draft = Writing(name, begun, version, begun)
-        draft.anew = st.session_state.pop(_ANEW + name, "")
-        st.session_state[_WRITING + name] = draft
+        draft = YamlDraft(name, begun, version, begun)
+        draft.anew = st.session_state.pop(_RESET_KEY_PREFIX + name, "")
+        st.session_state[_DRAFT_KEY_PREFIX + name] = draft
     draft.stored = version, begun
     return draft
 
 
-def new_writing(name: str, begun: str) -> Writing:
+def new_yaml_draft(name: str, begun: str) -> YamlDraft:
     """Return the draft of a resource that does not exist yet, using the draft ID in the URL."""
-    draft_id = st.query_params.get(DRAFT, "")
-    draft: Writing | None = st.session_state.get(_WRITING + name)
+    draft_id = st.query_params.get(DRAFT_PARAM, "")
+    draft: YamlDraft | None = st.session_state.get(_DRAFT_KEY_PREFIX + name)
     if _IDENTITY.fullmatch(draft_id) and (draft is None or draft.identity != draft_id):
-        st.session_state[_WRITING + name] = Writing(name, begun, 0, begun, identity=draft_id)
-    draft = writing_of(name, begun)
-    st.query_params[DRAFT] = draft.identity
+        st.session_state[_DRAFT_KEY_PREFIX + name] = YamlDraft(
+            name, begun, 0, begun, identity=draft_id
+        )
+    draft = yaml_draft_for(name, begun)
+    st.query_params[DRAFT_PARAM] = draft.identity
     return draft

@@ -18,19 +18,19 @@ from typing import Final
 import msgspec
 from msgspec import structs
 
-from app.backups.storage import PlaceFault, Storage
+from app.backups.storage import Storage, StorageAccessError
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
 from engine.history.elsewhere import DAYS, Day, Piece, sha256_of
-from engine.history.moving import due, let_go, moved, write_day
-from engine.history.retention import Settled
+from engine.history.moving import archived_days, days_to_archive, delete_archived_day, write_day
+from engine.history.retention import ClockStability
 from engine.history.store import History
-from engine.history.thinning import judged, thin
+from engine.history.thinning import apply_retention_to_day, retention_digest
 
-TRIAL: Final = "trial"
-TIDY_US: Final = 3600 * SECOND_US
-_OURS: Final = re.compile(r"(days|executions|attempts)/.*\.(json|parquet)\Z")
+PROBE_FILE: Final = "trial"
+ORPHAN_GRACE_US: Final = 3600 * SECOND_US
+_MANAGED_FILE: Final = re.compile(r"(days|executions|attempts)/.*\.(json|parquet)\Z")
 
 
 class Depot:
@@ -56,7 +56,7 @@ class Depot:
         *,
         leads: Callable[[], bool],
         clock: Clock,
-        settled: Settled,
+        settled: ClockStability,
         ended: threading.Event,
     ):
         self._name = name
@@ -71,8 +71,10 @@ class Depot:
     def learn(self, known_depots: set[str]) -> None:
         """Read new day manifests from cold storage, taking over the days of deleted locations."""
         elsewhere = self._history.elsewhere
-        for name, _ in sorted(self.storage.files(DAYS), key=lambda file: _edition(file[0])):
-            day, edition = _edition(name)
+        for name, _ in sorted(
+            self.storage.files(DAYS), key=lambda file: _parse_manifest_name(file[0])
+        ):
+            day, edition = _parse_manifest_name(name)
             known_day = elsewhere.days().get(day)
             if (
                 known_day is None
@@ -91,25 +93,25 @@ class Depot:
                 node's.
         """
         history = self._history
-        self._let_go()
+        self._delete_local_copies()
         with history.cursor() as db:
-            due_days = due(db, until) if self._leads() else []
+            due_days = days_to_archive(db, until) if self._leads() else []
         if self._leads() and all(
             stored_day.depot != self._name for stored_day in history.elsewhere.days().values()
         ):
-            self._try_out()
+            self._probe_storage()
         for day in due_days:
             if self._ended.is_set() or not self._leads():
                 return
             if day not in history.elsewhere.days():
                 begun = self._clock.monotonic_us()
-                with self._going() as folder, history.cursor() as db:
-                    self._put(folder, write_day(db, folder, day, self._name))
-                self._let_go()
+                with self._staging_folder() as folder, history.cursor() as db:
+                    self._upload_day(folder, write_day(db, folder, day, self._name))
+                self._delete_local_copies()
                 took_us = self._clock.monotonic_us() - begun
                 self._ended.wait(took_us / SECOND_US)  # leave half of the time for running jobs
 
-    def thin(self) -> None:
+    def apply_retention(self) -> None:
         """Apply the retention rules to the days in cold storage.
 
         Raises:
@@ -120,18 +122,18 @@ class Depot:
             return
         holds = history.held()
         for day in [*history.elsewhere.days().values()]:
-            retention_hash = judged(history.retention, holds, now, day)
+            retention_hash = retention_digest(history.retention, holds, now, day)
             if (
                 day.depot == self._name
                 and day.pieces
                 and retention_hash
                 and retention_hash != day.judged
             ):
-                with self._going() as folder:
-                    thinned = thin(history, day, holds, now, folder)
+                with self._staging_folder() as folder:
+                    thinned = apply_retention_to_day(history, day, holds, now, folder)
                     if history.held().entries != holds.entries:
                         return  # a legal hold has changed; start again on the next pass
-                    self._put(folder, thinned)
+                    self._upload_day(folder, thinned)
 
     def erase(self, names: Mapping[str, str]) -> None:
         """Rewrite the stored days that mention erased people. `names` is keyed by pseudonym."""
@@ -143,16 +145,16 @@ class Depot:
         for day in [*self._history.elsewhere.days().values()]:
             pending = [(index, eraser) for index, eraser in erasers if index > day.erased]
             if day.depot == self._name and pending and self._leads() and not self._ended.is_set():
-                with self._going() as folder:
-                    self._put(folder, erase_day(self._history, day, pending, folder))
+                with self._staging_folder() as folder:
+                    self._upload_day(folder, erase_day(self._history, day, pending, folder))
 
-    def tidy(self) -> None:
+    def delete_orphans(self) -> None:
         """Delete the files that no manifest lists, an hour after they were first noticed.
 
         The delay protects readers that may still be using them.
         """
         now = self._clock.monotonic_us()
-        is_early = self._tidied_us is not None and now - self._tidied_us < TIDY_US
+        is_early = self._tidied_us is not None and now - self._tidied_us < ORPHAN_GRACE_US
         if is_early or not self._leads():
             return
         days = [
@@ -160,8 +162,10 @@ class Depot:
             for stored_day in self._history.elsewhere.days().values()
             if stored_day.depot == self._name
         ]
-        referenced = {piece.name for day in days for piece in day.pieces} | {*map(_list_of, days)}
-        stray = {name for name, _ in self.storage.files() if _OURS.match(name)} - referenced
+        referenced = {piece.name for day in days for piece in day.pieces} | {
+            *map(_manifest_name, days)
+        }
+        stray = {name for name, _ in self.storage.files() if _MANAGED_FILE.match(name)} - referenced
         for name in stray & self._stray:
             self.storage.discard(name)
         self._stray, self._tidied_us = stray, now
@@ -174,29 +178,29 @@ class Depot:
         """
         try:
             self.storage.get(name, path)
-        except PlaceFault as error:
+        except StorageAccessError as error:
             raise NotReady(
                 f"cannot read {name} from the cold storage {self._name}: {error}"
             ) from error
 
-    def _try_out(self) -> None:
+    def _probe_storage(self) -> None:
         """Write and delete a test file, to detect a wrong location before the first day is due."""
-        with self._going() as folder:
-            (folder / TRIAL).write_bytes(b"chronos")
-            self.storage.put(folder / TRIAL, TRIAL)
-        self.storage.discard(TRIAL)
+        with self._staging_folder() as folder:
+            (folder / PROBE_FILE).write_bytes(b"chronos")
+            self.storage.put(folder / PROBE_FILE, PROBE_FILE)
+        self.storage.discard(PROBE_FILE)
 
-    def _let_go(self) -> None:
+    def _delete_local_copies(self) -> None:
         history = self._history
         with history.cursor() as db:
-            moved_days = moved(db)
+            moved_days = archived_days(db)
         mismatched = [
             day.day
             for day in history.elsewhere.days().values()
             if day.day not in moved_days
             and day.depot == self._name
             and day.upto <= history.watermark
-            and not let_go(history, day)
+            and not delete_archived_day(history, day)
         ]
         if mismatched:
             raise ChronosError(
@@ -205,7 +209,7 @@ class Depot:
             )
 
     @contextmanager
-    def _going(self) -> Iterator[Path]:
+    def _staging_folder(self) -> Iterator[Path]:
         """Yield an empty staging folder for uploads, in a location where DuckDB may write."""
         folder = self._history.elsewhere.folder / "going"
         shutil.rmtree(folder, ignore_errors=True)
@@ -215,28 +219,28 @@ class Depot:
         finally:
             shutil.rmtree(folder, ignore_errors=True)
 
-    def _put(self, folder: Path, day: Day) -> None:
+    def _upload_day(self, folder: Path, day: Day) -> None:
         """Upload a day's files, verify them by reading them back, and then upload its manifest."""
         for piece in day.pieces:
             if (folder / piece.name).exists():  # the other files are already stored
                 self.storage.put(folder / piece.name, piece.name)
-                self._check(piece)
+                self._verify_upload(piece)
         listed = folder / "list.json"
         listed.write_bytes(msgspec.json.encode(day))
-        self.storage.put(listed, _list_of(day))
+        self.storage.put(listed, _manifest_name(day))
         self._history.elsewhere.learn(day)
 
-    def _check(self, piece: Piece) -> None:
+    def _verify_upload(self, piece: Piece) -> None:
         with self.storage.local(piece.name) as path:
             if sha256_of(path) != piece.sha256:
                 raise NotReady(f"{piece.name} does not match its checksum after the upload")
 
 
-def _list_of(day: Day) -> str:
+def _manifest_name(day: Day) -> str:
     return f"{DAYS}/{day.day}.{day.edition}.json"
 
 
-def _edition(name: str) -> tuple[str, int]:
+def _parse_manifest_name(name: str) -> tuple[str, int]:
     """Return the day and edition from the file name of a day's manifest."""
     day, number, _ = Path(name).name.split(".")
     return day, int(number)

@@ -12,7 +12,7 @@ import duckdb
 import msgspec
 import structlog
 
-from app.backups.places import Places
+from app.backups.places import LocationResolver
 from app.backups.storage import Storage
 from app.depots.depot import Depot
 from engine.core.clock import SECOND_US, Clock
@@ -20,7 +20,7 @@ from engine.core.containment import describe_error, report_item_failure, report_
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.egress import Egress
-from engine.history.retention import DAY_US, Settled
+from engine.history.retention import DAY_US, ClockStability
 from engine.history.store import History
 from engine.model.kinds.depot import DepotSpec
 from engine.model.resource import CONNECTION, DEPOT, Resource
@@ -28,11 +28,11 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 5.0
-AGAIN_US: Final = 300 * SECOND_US
+POLL_INTERVAL_S: Final = 5.0
+MAINTENANCE_INTERVAL_US: Final = 300 * SECOND_US
 
 
-class Depots:
+class ColdStorageManager:
     """Moves old history to every cold storage location, and maintains the data there.
 
     Args:
@@ -60,9 +60,9 @@ class Depots:
         self._history = history
         self._leads = leads
         self._clock = clock
-        self._places = Places(node, egress, allowed)
+        self._places = LocationResolver(node, egress, allowed)
         self._folder = folder
-        self._settled = Settled(history.data_dir / "depots.json")
+        self._settled = ClockStability(history.data_dir / "depots.json")
         self._depots: dict[str, Depot] = {}
         self._ended = threading.Event()
         history.elsewhere.fetch = self._fetch
@@ -80,10 +80,12 @@ class Depots:
                     *((resource, self._connection(resource)) for resource in resources),
                 )
                 now = self._clock.monotonic_us()
-                if config != last_config or (resources and now - looked_us >= AGAIN_US):
+                if config != last_config or (
+                    resources and now - looked_us >= MAINTENANCE_INTERVAL_US
+                ):
                     last_config, looked_us = config, now
                     await self.look()
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
             self._ended.set()
 
@@ -98,7 +100,7 @@ class Depots:
             errors.pop(name, None)
         for resource in resources:
             try:
-                await self._tend(resource)
+                await self._maintain(resource)
                 errors.pop(resource.name, None)
                 report_item_success("cold storage", resource.name)
             except (ChronosError, OSError, duckdb.Error, msgspec.MsgspecError) as error:
@@ -110,7 +112,7 @@ class Depots:
                 report_item_failure("cold storage", resource.name, error)
                 errors[resource.name] = describe_error(error)
 
-    async def _tend(self, resource: Resource) -> None:
+    async def _maintain(self, resource: Resource) -> None:
         spec = DepotSpec.model_construct(None, **resource.body)
         location = await self._places.find(spec)
         self._folder.mkdir(parents=True, exist_ok=True)
@@ -130,8 +132,8 @@ class Depots:
             now = self._clock.now_us()
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
             await asyncio.to_thread(depot.erase, self._view.erased())
-            await asyncio.to_thread(depot.thin)
-            await asyncio.to_thread(depot.tidy)
+            await asyncio.to_thread(depot.apply_retention)
+            await asyncio.to_thread(depot.delete_orphans)
 
     def _fetch(self, depot: str, name: str, path: Path) -> None:
         """Download a file from a cold storage location. Safe to call from any thread."""

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from app.exporters.exporter import Servers, Unwritable
+from app.exporters.exporter import Servers, UnsupportedByFormat
 from engine.model.job import Job
 from engine.model.redaction import HIDDEN
 from engine.model.target_document import webhook_document
 
 
-def curl_of(job: Job, servers: Servers) -> tuple[list[str], tuple[str, ...]]:
+def curl_arguments(job: Job, servers: Servers) -> tuple[list[str], tuple[str, ...]]:
     """Return the `curl` arguments for a job, and notes on what the user must still add.
 
     Raises:
-        Unwritable: the job does not call a URL.
+        UnsupportedByFormat: the job does not call a URL.
     """
     spec = job.spec
     if not spec.calls_a_url:
-        raise Unwritable(f"the {spec.protocol} protocol is not supported by the export format")
+        raise UnsupportedByFormat(
+            f"the {spec.protocol} protocol is not supported by the export format"
+        )
     webhook = webhook_document(spec.webhook, spec.namespace)
     url, notes = webhook["url"], []
     if spec.webhook.connection:

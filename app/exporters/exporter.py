@@ -14,7 +14,7 @@ Servers: TypeAlias = Callable[[str], Connection]
 """Function that returns a connection by `namespace/name`, without its secrets."""
 
 
-class Unwritable(ValueError):
+class UnsupportedByFormat(ValueError):
     """Raised when a job uses a feature that the export format cannot express."""
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from app.exporters.exporter import Unwritable
-from app.importers.comparing import compared, fires_of
+from app.exporters.exporter import UnsupportedByFormat
+from app.importers.comparing import compare_fire_times, fires_of
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
@@ -15,18 +15,18 @@ from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import DESCRIPTORS
 from engine.timing.parse import REBOOT, Timing, is_reboot, schedule_of
-from engine.timing.schedule import Every, Never, Once, Within
+from engine.timing.schedule import BoundedSchedule, Every, Never, Once
 from engine.timing.union import CronUnion
 
 _HOUR: Final = 60
 _DAY: Final = 1440
-_FIVE: Final = 5
+_CRON_FIELDS: Final = 5
 _NAME: Final = re.compile(r"[A-Za-z]{3}(?![A-Za-z#])")
 _SPECIAL: Final = re.compile("[LlWw#]")
-_CALLED: Final = re.compile(r"cron\((.*)\)")
+_AWS_CRON_WRAPPER: Final = re.compile(r"cron\((.*)\)")
 
 
-class Times(NamedTuple):
+class CronSchedule(NamedTuple):
     """A job's schedule as a cron expression, with notes on how the two behave differently."""
 
     cron: str
@@ -34,36 +34,36 @@ class Times(NamedTuple):
     differs: tuple[str, ...]
 
 
-def times_of(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> Times:
+def cron_schedule_for(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) -> CronSchedule:
     """Convert a job's schedule to a cron expression for a scheduler of the given dialect.
 
     Raises:
-        Unwritable: five fields cannot express the schedule, or the job queues its runs.
+        UnsupportedByFormat: five fields cannot express the schedule, or the job queues its runs.
     """
     spec = job.spec
     if spec.concurrency is Concurrency.QUEUE:
-        raise Unwritable("concurrency: queue has no equivalent in the export format")
+        raise UnsupportedByFormat("concurrency: queue has no equivalent in the export format")
     if is_reboot(spec.schedule):
         if dialect is not Dialect.DEBIAN:
-            raise Unwritable(f"{REBOOT} has no equivalent in the export format")
+            raise UnsupportedByFormat(f"{REBOOT} has no equivalent in the export format")
         differs = ("runs when the machine boots, not when Chronos starts", *_unsupported(job))
-        return Times(REBOOT, spec.timezone, differs)
+        return CronSchedule(REBOOT, spec.timezone, differs)
     schedule = schedule_of(spec.timing, job.id)
-    inner = schedule.schedule if isinstance(schedule, Within) else schedule
+    inner = schedule.schedule if isinstance(schedule, BoundedSchedule) else schedule
     if isinstance(inner, CronUnion):
-        raise Unwritable("it has several schedules, but the export format allows only one")
+        raise UnsupportedByFormat("it has several schedules, but the export format allows only one")
     if isinstance(inner, Every):
         cron, timezone = _by_period(inner), "UTC"
     else:
         if isinstance(inner, Once | Never):
-            raise Unwritable(f"{spec.schedule} is not a recurring schedule")
+            raise UnsupportedByFormat(f"{spec.schedule} is not a recurring schedule")
         cron, timezone = _by_fields(job), spec.timezone
     try:
         exported = schedule_of(Timing(text=cron, timezone=timezone, dialect=dialect, dst=dst))
     except InvalidDocument as error:
-        raise Unwritable(f"{spec.schedule}: {error.problems[0].reason}") from None
-    difference = compared(schedule, fires_of(exported), spec.timezone, now).how
-    return Times(
+        raise UnsupportedByFormat(f"{spec.schedule}: {error.problems[0].reason}") from None
+    difference = compare_fire_times(schedule, fires_of(exported), spec.timezone, now).how
+    return CronSchedule(
         cron, timezone, (*([f"the job {difference}"] if difference else []), *_unsupported(job))
     )
 
@@ -86,15 +86,17 @@ def _unsupported(job: Job) -> list[str]:
 def _by_fields(job: Job) -> str:
     """Convert a job's cron expression to Debian's syntax, resolving its hashed values."""
     text = job.spec.schedule.strip()
-    text = _CALLED.sub(r"\1", DESCRIPTORS.get(text.lower(), text))
+    text = _AWS_CRON_WRAPPER.sub(r"\1", DESCRIPTORS.get(text.lower(), text))
     fields = canonical(job.spec.dialect, text, job.id).split()
-    if len(fields) > _FIVE:
+    if len(fields) > _CRON_FIELDS:
         second, *fields = fields
-        if second != "0" or len(fields) > _FIVE:
-            raise Unwritable(f"{text} has a seconds or years field, which cron does not support")
+        if second != "0" or len(fields) > _CRON_FIELDS:
+            raise UnsupportedByFormat(
+                f"{text} has a seconds or years field, which cron does not support"
+            )
     cron = " ".join(fields)
     if _SPECIAL.search(_NAME.sub("", cron)):
-        raise Unwritable(f"{text} uses L, W or #, which cron does not support")
+        raise UnsupportedByFormat(f"{text} uses L, W or #, which cron does not support")
     return cron
 
 
@@ -108,4 +110,4 @@ def _by_period(every: Every) -> str:
         hour, minute = divmod(start, _HOUR)
         hours = f"{hour}-23/{period // _HOUR}" if period < _DAY else hour
         return f"{minute} {hours} * * *"
-    raise Unwritable("its interval does not evenly divide an hour or a day")
+    raise UnsupportedByFormat("its interval does not evenly divide an hour or a day")

@@ -20,7 +20,7 @@ from yaml.reader import Reader
 from yaml.resolver import Resolver
 from yaml.scanner import Scanner
 
-from app.files.text import lines, size
+from app.files.text import format_size_limit, lines
 from engine.core.errors import InvalidDocument, Problem
 
 try:
@@ -36,7 +36,7 @@ except ImportError:  # PyYAML without libyaml, which is ten times slower
             Parser.__init__(self)
 
 
-COPIES_MAX: Final = 200_000
+ALIAS_EXPANSION_MAX: Final = 200_000
 """Maximum total number of values that a document's aliases may expand to."""
 
 _TAG: Final = "tag:yaml.org,2002:"
@@ -50,7 +50,7 @@ These are NO (Norway) and ON (Ontario), which would be booleans; country calling
 lose their plus sign; and numbers that JSON cannot represent.
 """
 
-_TYPESET: Final = re.compile(r"[“„‟«].*[”“»]|[‘‚‛].*[’‘]", re.DOTALL)
+_TYPOGRAPHIC_QUOTES: Final = re.compile(r"[“„‟«].*[”“»]|[‘‚‛].*[’‘]", re.DOTALL)
 _PROSE: Final = frozenset({"title", "description", "documentation", "changes"})
 """Keys whose values may be in typographic quotes.
 
@@ -58,7 +58,7 @@ Elsewhere such quotes are probably plain quotes that a chat program has converte
 """
 
 _BLANKS: Final = re.compile(r"[ \t\r\n]*")
-_HALF: Final = re.compile(r"\\u[dD][89a-fA-F]")
+_SURROGATE_ESCAPE: Final = re.compile(r"\\u[dD][89a-fA-F]")
 _BEGINS_JSON: Final = re.compile(r"""\s*(?:\{\s*(?:"|\})|\[\s*[\[{"\]])""")
 _COMMENT: Final = re.compile(r"\s*(?://|/\*)")
 _NO_COMMENT: Final = "leave out comments with // or /* */; in YAML, comments start with #"
@@ -82,7 +82,7 @@ _REASONS: Final = (
 )
 
 
-class _Trap(ComposerError):
+class _AmbiguousYamlError(ComposerError):
     """Raised for valid YAML that would be silently misread."""
 
     def __init__(self, reason: str, mark: Any):
@@ -118,19 +118,19 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         event = self.peek_event()
         is_alias, mark = isinstance(event, yaml.events.AliasEvent), event and event.start_mark
         if is_alias and not self.allows_aliases:
-            raise _Trap("an alias is not allowed", mark)
+            raise _AmbiguousYamlError("an alias is not allowed", mark)
         node = super().compose_node(parent, index)
         if node is None:
             return None
         if not is_alias:
-            self._sizes[id(node)] = 1 + sum(map(self._size, _inner(node)))
+            self._sizes[id(node)] = 1 + sum(map(self._size, _child_nodes(node)))
             return node
         if id(node) not in self._sizes:
-            raise _Trap("the value of an alias contains itself", mark)
+            raise _AmbiguousYamlError("the value of an alias contains itself", mark)
         self._copies += self._sizes[id(node)]
-        if self._copies > COPIES_MAX:
-            reason = f"an alias expands to more than {COPIES_MAX} values"
-            raise _Trap(reason, mark)
+        if self._copies > ALIAS_EXPANSION_MAX:
+            reason = f"an alias expands to more than {ALIAS_EXPANSION_MAX} values"
+            raise _AmbiguousYamlError(reason, mark)
         return node
 
     def _size(self, node: Node) -> int:
@@ -145,35 +145,35 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
                 continue
             if key.value in keys:
                 reason = f"the key {key.value!r} stands twice"
-                raise _Trap(reason, key.start_mark)
+                raise _AmbiguousYamlError(reason, key.start_mark)
             keys.add(key.value)
-            if not self.is_lenient and key.value not in _PROSE and _is_typeset(value):
+            if not self.is_lenient and key.value not in _PROSE and _has_typographic_quotes(value):
                 reason = f"the value of {key.value!r} is in typographic quotes"
-                raise _Trap(reason, value.start_mark)
+                raise _AmbiguousYamlError(reason, value.start_mark)
             if key.tag not in (f"{_TAG}str", f"{_TAG}merge"):
                 text = ScalarNode(f"{_TAG}str", key.value, key.start_mark, key.end_mark)
                 node.value[index] = (text, value)
         return node
 
 
-class _Plain(_Loader):
+class _NoAliasLoader(_Loader):
     """Strict YAML loader that also rejects aliases."""
 
     allows_aliases = False
 
 
-class _Kept(_Plain):
+class _LenientLoader(_NoAliasLoader):
     """YAML loader for stored texts that were accepted before the stricter rules existed."""
 
     is_lenient = True
 
 
-def _is_typeset(node: Node) -> bool:
+def _has_typographic_quotes(node: Node) -> bool:
     is_bare = isinstance(node, ScalarNode) and not node.style
-    return is_bare and _TYPESET.fullmatch(node.value) is not None
+    return is_bare and _TYPOGRAPHIC_QUOTES.fullmatch(node.value) is not None
 
 
-def _inner(node: Node) -> list[Node]:
+def _child_nodes(node: Node) -> list[Node]:
     if isinstance(node, MappingNode):
         return [child for pair in node.value for child in pair]
     return node.value if isinstance(node, CollectionNode) else []
@@ -199,13 +199,15 @@ def parse(
             the line number.
     """
     if bytes_max and len(text.encode("utf-8", "replace")) > bytes_max:
-        raise InvalidDocument([Problem(name, f"is longer than {size(bytes_max)}", "shorten it")])
-    loader = _Kept if is_kept else _Loader if aliases else _Plain
+        raise InvalidDocument(
+            [Problem(name, f"is longer than {format_size_limit(bytes_max)}", "shorten it")]
+        )
+    loader = _LenientLoader if is_kept else _Loader if aliases else _NoAliasLoader
     if _BEGINS_JSON.match(text):
         try:
             return _json(text, name)
         except (ValueError, RecursionError) as error:
-            if _slip(error):
+            if _json_mistake_hint(error):
                 raise _not_json(error, name) from None
             # It may be YAML that resembles JSON (a trailing comma), or YAML may locate the error.
             try:
@@ -223,14 +225,14 @@ def _yaml(text: str, name: str, loader: type[_Loader]) -> list[Any]:
     except (yaml.YAMLError, RecursionError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         location = f"{name}:{mark.line + 1}" if mark is not None else name
-        reason = getattr(error, "problem", None) or _words(error)
+        reason = getattr(error, "problem", None) or _describe_parse_error(error)
         hint = _hint(reason, text, mark)
-        message = reason if isinstance(error, _Trap) else f"is not YAML: {reason}"
+        message = reason if isinstance(error, _AmbiguousYamlError) else f"is not YAML: {reason}"
         raise InvalidDocument([Problem(location, message, hint)]) from None
     return [document for document in loaded if document is not None]
 
 
-def _words(error: Exception) -> str:
+def _describe_parse_error(error: Exception) -> str:
     deep = isinstance(error, RecursionError)
     return "it is nested too deeply" if deep else str(error).splitlines()[0]
 
@@ -270,14 +272,16 @@ def parse_json(text: str, name: str) -> Any:
 
 def _json(text: str, name: str) -> list[Any]:
     """Parse a sequence of JSON values that are separated only by whitespace."""
-    decoder = json.JSONDecoder(object_pairs_hook=object_once, parse_constant=_no_number)
+    decoder = json.JSONDecoder(
+        object_pairs_hook=reject_duplicate_keys, parse_constant=_reject_constant
+    )
     values = []
     offset = _after_blank(text, 0)
     while offset < len(text):
         value, offset = decoder.raw_decode(text, offset)
         values.append(value)
         offset = _after_blank(text, offset)
-    if _HALF.search(text):
+    if _SURROGATE_ESCAPE.search(text):
         try:
             json.dumps(values, ensure_ascii=False).encode()
         except UnicodeEncodeError as error:
@@ -297,7 +301,7 @@ def _after_blank(text: str, offset: int) -> int:
     return match.end()
 
 
-def object_once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def reject_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Build a JSON object for `object_pairs_hook`, rejecting duplicate keys.
 
     Raises:
@@ -311,18 +315,18 @@ def object_once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return mapping
 
 
-def _no_number(constant: str) -> Any:
+def _reject_constant(constant: str) -> Any:
     raise ValueError(f"{constant} is not a valid JSON number")
 
 
 def _not_json(error: Exception, name: str) -> InvalidDocument:
     location = f"{name}:{error.lineno}" if isinstance(error, json.JSONDecodeError) else name
-    reason = getattr(error, "msg", None) or _words(error)
-    hint = _slip(error) or "check quotes and commas"
+    reason = getattr(error, "msg", None) or _describe_parse_error(error)
+    hint = _json_mistake_hint(error) or "check quotes and commas"
     return InvalidDocument([Problem(location, f"is not JSON: {reason}", hint)])
 
 
-def _slip(error: Exception) -> str:
+def _json_mistake_hint(error: Exception) -> str:
     """Return a hint for a JSON mistake that YAML would misread, or "" to let YAML try."""
     if not isinstance(error, json.JSONDecodeError):
         return ""

@@ -23,10 +23,10 @@ from app.files.document import write_yaml
 from app.files.edited import read_object
 from engine.core.errors import InvalidDocument, Problem
 
-Place = tuple[str | int, ...]
+YamlPath = tuple[str | int, ...]
 _LOADER: Final[Any] = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-_GONE: Final = object()
-_REFUSED: Final = Problem(
+_MISSING: Final = object()
+_CANNOT_EDIT: Final = Problem(
     "text",
     "cannot be edited at this path, which does not exist or is behind an alias",
     "edit the YAML text directly",
@@ -34,7 +34,7 @@ _REFUSED: Final = Problem(
 
 
 @lru_cache(maxsize=8)
-def read_once(text: str) -> Mapping[str, Any]:
+def read_object_cached(text: str) -> Mapping[str, Any]:
     """Parse a YAML object like `read_object`, with caching. Do not modify the result.
 
     Editing parses the same text many times.
@@ -42,7 +42,7 @@ def read_once(text: str) -> Mapping[str, Any]:
     return read_object(text)
 
 
-def with_values(text: str, values: Mapping[Place, Any]) -> str:
+def with_values(text: str, values: Mapping[YamlPath, Any]) -> str:
     r"""Return a YAML text with the given values set or added at their paths.
 
     An index just past the end of a list appends to it. Missing parents are created.
@@ -53,62 +53,62 @@ def with_values(text: str, values: Mapping[Place, Any]) -> str:
     Raises:
         InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
     """
-    expected = copy.deepcopy(read_once(text))  # aliased values stay shared in the copy
-    with _refusing():
-        draft = _Draft(text)
+    expected = copy.deepcopy(read_object_cached(text))  # aliased values stay shared in the copy
+    with _as_edit_error():
+        draft = _PendingEdits(text)
         for path, value in values.items():
             _put(expected, path, value)
             draft.put(path, value)
         return _checked(draft.written(), expected)
 
 
-def without(text: str, paths: Iterable[Place]) -> str:
+def without_values(text: str, paths: Iterable[YamlPath]) -> str:
     r"""Return a YAML text with the values at the given paths removed.
 
     A comment above a removed value is kept. A comment on the same line is removed.
 
-    >>> without("a: 1\n# why\nb: 2 # two\nc: [1, 2, 3]\n", [("b",), ("c", 1)])
+    >>> without_values("a: 1\n# why\nb: 2 # two\nc: [1, 2, 3]\n", [("b",), ("c", 1)])
     'a: 1\n# why\nc: [1, 3]\n'
 
     Raises:
         InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
     """
-    expected = copy.deepcopy(read_once(text))
-    keys_by_parent: dict[Place, set[str | int]] = defaultdict(set)
+    expected = copy.deepcopy(read_object_cached(text))
+    keys_by_parent: dict[YamlPath, set[str | int]] = defaultdict(set)
     for path in paths:
         keys_by_parent[path[:-1]].add(path[-1])
-    with _refusing():
-        draft = _Draft(text)
+    with _as_edit_error():
+        draft = _PendingEdits(text)
         for parent, keys in keys_by_parent.items():
             inner = _at(expected, parent)
             for key in sorted(keys, reverse=True) if isinstance(inner, list) else keys:
                 del inner[key]
-            draft.take_out(parent, keys)
+            draft.remove_keys(parent, keys)
         return _checked(draft.written(), expected)
 
 
-def brought(text: str, parsed: Mapping[str, Any], now: Mapping[str, Any]) -> str:
+def with_changes(text: str, parsed: Mapping[str, Any], now: Mapping[str, Any]) -> str:
     r"""Update a YAML text with every difference between its parsed content and `now`.
 
-    >>> brought("a: 1 # why\nb: {c: 2}\n", {"a": 1, "b": {"c": 2}}, {"a": 3, "b": {}})
+    >>> with_changes("a: 1 # why\nb: {c: 2}\n", {"a": 1, "b": {"c": 2}}, {"a": 3, "b": {}})
     'a: 3 # why\nb: {}\n'
 
     Raises:
         InvalidDocument: the text cannot be parsed, or cannot be edited at a path.
     """
     changed = dict(_differences(parsed, now))
-    removed = [path for path, value in changed.items() if value is _GONE]
-    values = {path: value for path, value in changed.items() if value is not _GONE}
-    text = without(text, removed) if removed else text
+    removed = [path for path, value in changed.items() if value is _MISSING]
+    values = {path: value for path, value in changed.items() if value is not _MISSING}
+    text = without_values(text, removed) if removed else text
     return with_values(text, values) if values else text
 
 
 def _differences(
-    parsed: Mapping[str, Any], now: Mapping[str, Any], prefix: Place = ()
-) -> Iterator[tuple[Place, Any]]:
+    parsed: Mapping[str, Any], now: Mapping[str, Any], prefix: YamlPath = ()
+) -> Iterator[tuple[YamlPath, Any]]:
     """Yield the path and new value of each difference, recursing into nested objects."""
     for name in dict.fromkeys([*parsed, *now]):
-        before, after = parsed.get(name, _GONE), now.get(name, _GONE)
+        before, after = parsed.get(name, _MISSING), now.get(name, _MISSING)
         if isinstance(before, dict) and isinstance(after, dict):
             yield from _differences(before, after, (*prefix, name))
         elif before != after:
@@ -116,27 +116,27 @@ def _differences(
 
 
 @contextmanager
-def _refusing() -> Iterator[None]:
+def _as_edit_error() -> Iterator[None]:
     """Report a missing path or a broken reference in the YAML text as `InvalidDocument`."""
     try:
         yield
     except (LookupError, TypeError, ValueError, InvalidDocument, yaml.YAMLError):
-        raise InvalidDocument([_REFUSED]) from None
+        raise InvalidDocument([_CANNOT_EDIT]) from None
 
 
 def _checked(text: str, expected: Any) -> str:
-    if read_once(text) != expected:
-        raise InvalidDocument([_REFUSED])
+    if read_object_cached(text) != expected:
+        raise InvalidDocument([_CANNOT_EDIT])
     return text
 
 
-def _at(value: Any, path: Place) -> Any:
+def _at(value: Any, path: YamlPath) -> Any:
     for key in path:
         value = value[key]
     return value
 
 
-def _put(value: Any, path: Place, new: Any) -> None:
+def _put(value: Any, path: YamlPath, new: Any) -> None:
     for key, after in pairwise(path):
         if isinstance(value, dict) and value.get(key) is None:
             value[key] = [] if isinstance(after, int) else {}
@@ -202,7 +202,7 @@ def _part(event: Any, events: Iterator[Any]) -> _Part:
 
 
 @dataclass(slots=True)
-class _Draft:
+class _PendingEdits:
     """A YAML text with pending changes, each as (start, end, replacement)."""
 
     text: str
@@ -221,13 +221,13 @@ class _Draft:
             offset = max(offset, end)
         return "".join([*parts, self.text[offset:]])
 
-    def put(self, place: Place, value: Any) -> None:
+    def put(self, place: YamlPath, value: Any) -> None:
         """Set the value at a path in the YAML text."""
         if self.is_stale:  # the path may lead into a value that the previous change added
             self.text, self.changes = self.written(), []
             self.root = _parts(self.text)
         holder, entry, part = None, None, self.root
-        missing: Place = ()
+        missing: YamlPath = ()
         for depth, key in enumerate(place):
             if not part.inner or key not in part.inner:
                 missing = place[depth:]
@@ -250,29 +250,29 @@ class _Draft:
         first, last = entries[0], entries[-1].part
         addition = [value] if isinstance(key, int) else {key: value}
         if holder.is_flow:
-            self._change(last.end, last.end, f", {_in_line(addition)[1:-1]}")
+            self._change(last.end, last.end, f", {_flow_text(addition)[1:-1]}")
             return
         begin = self.text.rindex("-", 0, first.start) if isinstance(key, int) else first.start
-        indent = " " * (begin - self._line(begin))
+        indent = " " * (begin - self._line_start(begin))
         new = "\n".join(indent + line for line in _lines(addition))
-        end = self._line_end(self._break(last))
+        end = self._line_end(self._value_end(last))
         self._change(end, end, f"\n{new}")
 
     def _replace(self, entry: _Entry, value: Any, *, is_flow: bool) -> None:
         part = entry.part
-        first, *rest = [_in_line(value)] if is_flow else _lines({"k": value})
+        first, *rest = [_flow_text(value)] if is_flow else _lines({"k": value})
         first = first if is_flow else first[2:].strip()
-        end = self._break(part)
+        end = self._value_end(part)
         if first:
             self._change(part.start, end, first if part.start < end else f" {first}")
         else:
             self._change(self.text.index(":", entry.after) + 1, end, "")
         if rest:
-            indent = " " * (entry.start - self._line(entry.start))
+            indent = " " * (entry.start - self._line_start(entry.start))
             end = self._line_end(end)
             self._change(end, end, "".join(f"\n{indent}{line}" for line in rest))
 
-    def take_out(self, path: Place, keys: set[str | int]) -> None:
+    def remove_keys(self, path: YamlPath, keys: set[str | int]) -> None:
         """Remove the given keys or indexes from the object or list at a path."""
         holder, entry = self.root, None
         for key in path:
@@ -286,31 +286,31 @@ class _Draft:
         if len(removed) == len(entries):
             empty = "[]" if 0 in inner else "{}"
             if holder.is_flow or (path and isinstance(path[-1], int)):
-                self._change(holder.start, self._break(holder), empty)
+                self._change(holder.start, self._value_end(holder), empty)
                 return
             if entry:
                 colon = self.text.index(":", entry.after) + 1
                 self._change(colon, colon, f" {empty}")
         if holder.is_flow:
-            self._take_from_line(entries, removed)
+            self._remove_flow_entries(entries, removed)
         else:
-            self._take_lines(entries, removed)
+            self._remove_block_entries(entries, removed)
 
-    def _take_lines(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
+    def _remove_block_entries(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
         remaining = [index for index in range(len(entries)) if index not in set(removed)]
         for index in removed:
             entry = entries[index]
             is_item = entry.start == entry.after
             begin = self.text.rindex("-", 0, entry.start) if is_item else entry.start
-            line = self._line(begin)
+            line = self._line_start(begin)
             if not self.text[line:begin].strip():
-                self._change(line, self._line_end(self._break(entry.part)) + 1, "")
+                self._change(line, self._line_end(self._value_end(entry.part)) + 1, "")
             elif (
                 remaining
             ):  # it shares a line with its parent's dash, which the next entry takes over
                 self._change(entry.start, entries[remaining[0]].start, "")
 
-    def _take_from_line(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
+    def _remove_flow_entries(self, entries: Sequence[_Entry], removed: Sequence[int]) -> None:
         """Remove entries from a flow-style list or object, each with one comma."""
         last = max(set(range(len(entries))) - set(removed))
         for index in removed:
@@ -324,7 +324,7 @@ class _Draft:
     def _change(self, start: int, end: int, new: str) -> None:
         self.changes.append((start, end, new))
 
-    def _line(self, offset: int) -> int:
+    def _line_start(self, offset: int) -> int:
         """Return the offset at which the line containing an offset starts."""
         return self.text.rfind("\n", 0, offset) + 1
 
@@ -333,13 +333,13 @@ class _Draft:
         newline = self.text.find("\n", offset)
         return len(self.text) if newline < 0 else newline
 
-    def _break(self, part: _Part) -> int:
+    def _value_end(self, part: _Part) -> int:
         """Return the offset at which a value ends, excluding a block's trailing newline."""
         is_after = part.end > part.start and self.text[part.end - 1] == "\n"
         return part.end - is_after
 
 
-def _in_line(value: Any) -> str:
+def _flow_text(value: Any) -> str:
     """Format a value as flow-style YAML, for use inside a line."""
     return write_yaml([value], flow=True, width=math.inf)[1:-2]
 

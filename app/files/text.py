@@ -19,7 +19,7 @@ from engine.core.errors import InvalidDocument, Problem
 
 BYTES_MAX: Final = 64 << 20
 STDIN: Final = Path("-")
-_MARKS: Final = (
+_BYTE_ORDER_MARKS: Final = (
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -52,7 +52,7 @@ _BINARY: Final = (
     (b"PAR1", "is a Parquet file", "Parquet is supported only for importing history"),
     (b"%PDF", "is a PDF", "save it as text"),
 )
-_SHOWN: Final = 40
+_EXCERPT_BYTES: Final = 40
 _LINE_END: Final = re.compile(r"\r\n|\r|\n")
 
 
@@ -66,7 +66,7 @@ def encoding_of(head: bytes) -> str:
     >>> encoding_of(b"\xff\xfea\x00"), encoding_of(b"a\x00b\x00"), encoding_of(b"ab")
     ('utf-16', 'utf-16-le', 'utf-8')
     """
-    for mark, encoding in _MARKS:
+    for mark, encoding in _BYTE_ORDER_MARKS:
         if head.startswith(mark):
             return encoding
     shape = bytes(0 if byte == 0 else 0x2E for byte in head[:4])
@@ -142,21 +142,25 @@ def _undecodable(data: bytes, name: str, encoding: str, offset: int) -> Problem:
         hint = "save it as UTF-8, or name its encoding"
         return Problem(name, f"is not valid {encoding}, starting at byte {offset}", hint)
     line = len(re.findall(rb"\r\n|\r|\n", data[:offset])) + 1
-    return Problem(f"{name}:{line}", *legacy(data, offset))
+    return Problem(f"{name}:{line}", *describe_invalid_utf8(data, offset))
 
 
-def legacy(data: bytes, offset: int) -> tuple[str, str]:
+def describe_invalid_utf8(data: bytes, offset: int) -> tuple[str, str]:
     r"""Return the reason and the hint for data that is invalid UTF-8 at a given offset.
 
-    >>> legacy(b"Umzug nach K\xf6ln", 12)[0]
+    >>> describe_invalid_utf8(b"Umzug nach K\xf6ln", 12)[0]
     "is not UTF-8; in Windows-1252 it would read 'Umzug nach Köln'"
     """
     if not _is_legacy(data):
         reason = f"contains the byte 0x{data[offset]:02X}, which is invalid in UTF-8"
         return reason, "remove the byte, or retype the character"
-    begin = max(data.rfind(b"\n", 0, offset), data.rfind(b"\r", 0, offset), offset - _SHOWN) + 1
+    begin = (
+        max(data.rfind(b"\n", 0, offset), data.rfind(b"\r", 0, offset), offset - _EXCERPT_BYTES) + 1
+    )
     excerpt = (
-        re.split(rb"[\r\n]", data[begin : offset + _SHOWN])[0].decode("cp1252", "replace").strip()
+        re.split(rb"[\r\n]", data[begin : offset + _EXCERPT_BYTES])[0]
+        .decode("cp1252", "replace")
+        .strip()
     )
     reason = f"is not UTF-8; in Windows-1252 it would read {excerpt!r}"
     return reason, "save it as UTF-8, or name its encoding"
@@ -172,7 +176,7 @@ def _is_legacy(data: bytes) -> bool:
     return 2 * text.count("\ufffd") > beyond_ascii
 
 
-def undecoded(line: str) -> tuple[str, str]:
+def describe_undecodable_line(line: str) -> tuple[str, str]:
     """Return the reason and the hint for a line from `stream_lines` that fails `is_text`."""
     offset = next(index for index, sign in enumerate(line) if "\ud800" <= sign <= "\udfff")
     try:
@@ -182,7 +186,7 @@ def undecoded(line: str) -> tuple[str, str]:
             "contains an unpaired UTF-16 surrogate (half a character)",
             "remove it, or retype the character",
         )
-    return legacy(data, len(line[:offset].encode("utf-8", "surrogateescape")))
+    return describe_invalid_utf8(data, len(line[:offset].encode("utf-8", "surrogateescape")))
 
 
 def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
@@ -191,7 +195,7 @@ def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
     Raises:
         InvalidDocument: the file cannot be read, or is larger than the limit.
     """
-    name = name_of(path)
+    name = file_display_name(path)
     try:
         if path == STDIN:
             data = sys.stdin.buffer.read(bytes_max + 1)
@@ -203,20 +207,22 @@ def read_bytes(path: Path, bytes_max: int = BYTES_MAX) -> bytes:
         hint = "specify a readable file, or - for standard input"
         raise InvalidDocument([Problem(name, reason, hint)]) from None
     if len(data) > bytes_max:
-        raise InvalidDocument([Problem(name, f"is longer than {size(bytes_max)}", "divide it")])
+        raise InvalidDocument(
+            [Problem(name, f"is longer than {format_size_limit(bytes_max)}", "divide it")]
+        )
     return data
 
 
-def size(count: int) -> str:
+def format_size_limit(count: int) -> str:
     """Format a size limit in bytes as kB or MB.
 
-    >>> size(64 << 20), size(32 << 10)
+    >>> format_size_limit(64 << 20), format_size_limit(32 << 10)
     ('64 MB', '32 kB')
     """
     return f"{count >> 20} MB" if count >= 1 << 20 else f"{count >> 10} kB"
 
 
-def name_of(path: Path) -> str:
+def file_display_name(path: Path) -> str:
     """Return the name by which error messages refer to a file."""
     return "standard input" if path == STDIN else str(path)
 

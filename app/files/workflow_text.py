@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from app.files.document import write_yaml
 from app.files.edited import read_object
-from app.files.spliced import brought
+from app.files.spliced import with_changes
 from engine.core.errors import InvalidDocument
 from engine.model.document import parse_job
 from engine.model.targets.workflow import SOURCE_MAX
@@ -19,10 +19,10 @@ Json = dict[str, Any]
 SOURCE: Final = "source"
 _EDGES: Final = "edges"
 _ALWAYS: Final = ("kind", "name", "namespace", "nodes")
-_BETWEEN: Final = re.compile(r"^---[ \t]*(?:#.*)?\r?\n", re.MULTILINE)
+_DOCUMENT_SEPARATOR: Final = re.compile(r"^---[ \t]*(?:#.*)?\r?\n", re.MULTILINE)
 
 
-def text_of(stored: Json) -> str:
+def workflow_source_text(stored: Json) -> str:
     """Return the YAML text of a stored workflow.
 
     Changes that were made by other means since it was written, such as through the API, are applied
@@ -30,20 +30,20 @@ def text_of(stored: Json) -> str:
     """
     text = str(stored.get(SOURCE) or "")
     try:
-        now = _written(stored)
+        now = _non_default_fields(stored)
     except InvalidDocument:  # a newer node may have stored unknown fields
         return text or write_yaml({name: stored[name] for name in (*_ALWAYS, _EDGES)}, flow=None)
     now[_EDGES] = [_arrow(edge) for edge in now.get(_EDGES, ())]
     if text:
         try:
-            text = _brought(text, now)
+            text = _updated_text(text, now)
         except InvalidDocument:
             text = ""
     fields = {name: value for name, value in now.items() if name != _EDGES}
     return text or write_yaml(fields, flow=None) + write_yaml({_EDGES: now[_EDGES]})
 
 
-def document_of(text: str) -> Json:
+def workflow_document_from_text(text: str) -> Json:
     """Return the workflow document to save for a YAML text, with the text as its `source`.
 
     Raises:
@@ -52,14 +52,14 @@ def document_of(text: str) -> Json:
     return {**read_object(text), SOURCE: text}
 
 
-def keep_texts(text: str, documents: Iterable[Json]) -> None:
+def attach_source_texts(text: str, documents: Iterable[Json]) -> None:
     """Attach to each workflow in a multi-document YAML file its own part of the file's text."""
     workflows = [
         document
         for document in documents
         if document.get("kind") == KIND and SOURCE not in document
     ]
-    for part in _BETWEEN.split(text) if workflows else ():
+    for part in _DOCUMENT_SEPARATOR.split(text) if workflows else ():
         if part.lstrip().startswith("{") or len(part) > SOURCE_MAX:
             continue  # JSON has no comments or formatting worth preserving
         try:
@@ -70,20 +70,20 @@ def keep_texts(text: str, documents: Iterable[Json]) -> None:
             workflows[workflows.index(written)][SOURCE] = part
 
 
-def _brought(text: str, now: Json) -> str:
+def _updated_text(text: str, now: Json) -> str:
     """Update a workflow's text to match the stored workflow, or return "" if that fails.
 
     Raises:
         InvalidDocument: the text cannot be parsed or edited.
     """
     parsed = _with_arrows(text)
-    text = brought(text, parsed, now)
+    text = with_changes(text, parsed, now)
     is_so = parsed == now or _with_arrows(text) == now  # the text may use an alias for a field
     return text if is_so else ""
 
 
 def _with_arrows(text: str) -> Json:
-    parsed = _written(read_object(text))
+    parsed = _non_default_fields(read_object(text))
     return parsed | {_EDGES: [_arrow(edge) for edge in parsed.get(_EDGES, ())]}
 
 
@@ -94,17 +94,17 @@ def _arrow(edge: Mapping[str, str]) -> str:
     )
 
 
-def _written(document: Json) -> Json:
+def _non_default_fields(document: Json) -> Json:
     """Return a workflow's fields, without those that have their default value."""
-    usual = _said({"name": "any", "nodes": {"one": {"type": "join"}}})
+    usual = _normalized({"name": "any", "nodes": {"one": {"type": "join"}}})
     return {
         name: value
-        for name, value in _said(document).items()
+        for name, value in _normalized(document).items()
         if name in _ALWAYS
         or (name != SOURCE and value != usual.get(name) and value not in ({}, []))
     }
 
 
-def _said(document: Json) -> Json:
+def _normalized(document: Json) -> Json:
     spec, enabled = parse_job(as_job(document))
     return as_workflow(as_written(spec, enabled))

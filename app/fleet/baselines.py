@@ -7,15 +7,15 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from app.fleet.calls import Calls, Unread
-from app.fleet.pushes import BROUGHT, Push, delivery_of, enforced
+from app.fleet.calls import ClusterClient, ClusterRequestError
+from app.fleet.pushes import DELIVERIES_KEY, Push, delivery_of, enforced_push
 from engine.core.ids import new_request_id
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.things import JOB
 from engine.state.view import View
 
-APPLY_S: Final = 60.0
+APPLY_TIMEOUT_S: Final = 60.0
 
 
 class Plan(NamedTuple):
@@ -38,18 +38,20 @@ class _Applied(msgspec.Struct):
     documents: list[_Result]
 
 
-async def plan(calls: Calls, view: View, cluster: Resource, push: Push) -> Plan:
+async def plan(calls: ClusterClient, view: View, cluster: Resource, push: Push) -> Plan:
     """Query a fleet member for what a baseline push would change, without writing anything.
 
     Raises:
-        Unread: the member does not respond or rejects a document, or another baseline manages one
-            of the documents on that member.
+        ClusterRequestError: the member does not respond or rejects a document, or another baseline
+            manages one of the documents on that member.
     """
     keys, owners = push.things, _other_owners(view, cluster, push)
     if conflicts := [
         f"{key} belongs to the baseline {owners[key]}" for key in keys if key in owners
     ]:
-        raise Unread(f"{'; '.join(conflicts)} (keep each document in one baseline)", 409)
+        raise ClusterRequestError(
+            f"{'; '.join(conflicts)} (keep each document in one baseline)", 409
+        )
     # A node that is cut off from its leader would otherwise respond with outdated state.
     results = await _post(calls, push, {"dry_run": "true", "consistency": "linearizable"})
     return Plan(
@@ -63,7 +65,7 @@ def _other_owners(view: View, cluster: Resource, push: Push) -> dict[str, str]:
 
     Two baselines that manage the same resource would undo each other's changes.
     """
-    pushes = (enforced(view, cluster, name) for name in cluster.own.get(BROUGHT, {}))
+    pushes = (enforced_push(view, cluster, name) for name in cluster.own.get(DELIVERIES_KEY, {}))
     return {
         key: other_push.baseline
         for other_push in pushes
@@ -72,43 +74,45 @@ def _other_owners(view: View, cluster: Resource, push: Push) -> dict[str, str]:
     }
 
 
-async def apply(calls: Calls, push: Push) -> None:
+async def apply(calls: ClusterClient, push: Push) -> None:
     """Create or update the documents of a baseline push on a fleet member.
 
     Raises:
-        Unread: the member does not respond or rejects a document.
+        ClusterRequestError: the member does not respond or rejects a document.
     """
     await _post(calls, push, {})
 
 
-async def _post(calls: Calls, push: Push, params: Mapping[str, str]) -> list[str]:
+async def _post(calls: ClusterClient, push: Push, params: Mapping[str, str]) -> list[str]:
     """Send a push's documents to a member's apply API, and return the result for each."""
     body, key = {"documents": push.documents}, new_request_id()
     response = await calls.ask(
-        "POST", "/api/v1/apply", body, params=params, key=key, silent_s=APPLY_S
+        "POST", "/api/v1/apply", body, params=params, key=key, silent_s=APPLY_TIMEOUT_S
     )
     try:
         rows = msgspec.convert(response, _Applied).documents
     except msgspec.ValidationError as error:
-        raise Unread(f"its response is not valid: {error}") from None
+        raise ClusterRequestError(f"its response is not valid: {error}") from None
     if len(rows) != len(push.documents):
-        raise Unread(f"its response has {len(rows)} results for {len(push.documents)} documents")
+        raise ClusterRequestError(
+            f"its response has {len(rows)} results for {len(push.documents)} documents"
+        )
     return [row.result for row in rows]
 
 
-async def delete(calls: Calls, keys: list[str]) -> dict[str, Unread]:
+async def delete(calls: ClusterClient, keys: list[str]) -> dict[str, ClusterRequestError]:
     """Delete resources on a fleet member by key, and return the error for each that remains.
 
     Resources may refer to each other, so rejected deletions are retried as long as others succeed.
     """
-    errors = dict[str, Unread]()
+    errors = dict[str, ClusterRequestError]()
     for key in keys:
         kind, _, name = key.partition("/")
         plural = "jobs" if kind == JOB else KINDS[kind].plural
         try:
             path = f"/api/v1/{plural}/{name.removeprefix('/')}"
             await calls.ask("DELETE", path, key=new_request_id())
-        except Unread as error:
+        except ClusterRequestError as error:
             if error.status != 404:
                 errors[key] = error
     return await delete(calls, list(errors)) if 0 < len(errors) < len(keys) else errors

@@ -13,18 +13,18 @@ from engine.core.errors import ChronosError, Problem
 from engine.dispatch.egress import Egress, Route
 from engine.dispatch.headers import auth_header
 from engine.dispatch.http_client import http_client
-from engine.dispatch.through import SCHEMES, auth_of
+from engine.dispatch.through import SCHEMES, static_auth_of
 from engine.model.connection import Connection
 from engine.model.job import WebhookAuth
 from engine.model.resource import Resource
 from engine.model.targets.server import hosts_of
 
-ANSWER_MAX: Final = 8 << 20
-ANSWER_S: Final = 5.0
+RESPONSE_BYTES_MAX: Final = 8 << 20
+RESPONSE_TIMEOUT_S: Final = 5.0
 """How long to wait for a node to respond before trying the next one."""
 
 
-class Unread(ChronosError):
+class ClusterRequestError(ChronosError):
     """Raised when a cluster does not respond or rejects a request. `status` is the HTTP code."""
 
     def __init__(self, message: str, status: int = 0):
@@ -60,14 +60,14 @@ class Failure(msgspec.Struct):
         )
 
 
-class Answer(msgspec.Struct):
+class ResponseEnvelope(msgspec.Struct):
     """The envelope of every API response: its data or its error."""
 
     data: Any = None
     error: Failure | None = None
 
 
-class Calls:
+class ClusterClient:
     """Client for the REST API of one fleet cluster. Use it with `async with`.
 
     Args:
@@ -75,17 +75,19 @@ class Calls:
         route: the connection's network route.
 
     Raises:
-        Unread: the connection is not suitable for a cluster's API.
+        ClusterRequestError: the connection is not suitable for a cluster's API.
     """
 
     def __init__(self, server: Connection, route: Route):
         if not server.url.startswith(SCHEMES):
-            raise Unread(
+            raise ClusterRequestError(
                 f"its connection points to {server.url}, which is not an HTTP or HTTPS URL"
             )
         path = f"/{server.path}".rstrip("/")
         self._nodes = [f"{server.scheme}://{host}{path}" for host in hosts_of(server)]
-        self._http = http_client(route, server, headers=_login(server), timeout=ANSWER_S)
+        self._http = http_client(
+            route, server, headers=_auth_headers(server), timeout=RESPONSE_TIMEOUT_S
+        )
 
     async def __aenter__(self) -> Self:
         return self
@@ -101,57 +103,63 @@ class Calls:
         *,
         params: Mapping[str, str] | None = None,
         key: str = "",
-        silent_s: float = ANSWER_S,
+        silent_s: float = RESPONSE_TIMEOUT_S,
     ) -> Any:
         """Send a request and return the response's `data`. A write needs an idempotency `key`.
 
         Raises:
-            Unread: no node responds, or the responding node rejects the request.
+            ClusterRequestError: no node responds, or the responding node rejects the request.
         """
         headers = {"Idempotency-Key": key} if key else {}
         options = {"params": params, "headers": headers, "json": document, "timeout": silent_s}
         errors = dict[str, str]()
         for node in (*self._nodes, self._nodes[0]):  # a pooled connection may have just closed
             try:
-                return await self._answer(method, node, path, options)
+                return await self._request_node(method, node, path, options)
             except (httpx.HTTPError, httpx.InvalidURL) as error:
                 is_late = isinstance(error, httpx.TimeoutException)
                 reason = f"no response within {silent_s:g} s" if is_late else str(error)
                 errors[node] = f"{node}: {reason or type(error).__name__}"
                 self._nodes.append(self._nodes.pop(0))
-        raise Unread("; ".join(sorted(errors.values())))  # sorted, so the message is stable
+        raise ClusterRequestError(
+            "; ".join(sorted(errors.values()))
+        )  # sorted, so the message is stable
 
-    async def _answer(self, method: str, node: str, path: str, options: Mapping[str, Any]) -> Any:
+    async def _request_node(
+        self, method: str, node: str, path: str, options: Mapping[str, Any]
+    ) -> Any:
         content = bytearray()
         async with self._http.stream(method, node + path, **options) as response:
             async for part in response.aiter_bytes():
                 content += part
-                if len(content) > ANSWER_MAX:
-                    raise Unread(
-                        f"the response from {node}{path} is larger than {ANSWER_MAX >> 20} MiB"
+                if len(content) > RESPONSE_BYTES_MAX:
+                    raise ClusterRequestError(
+                        f"the response from {node}{path} is larger than {RESPONSE_BYTES_MAX >> 20} MiB"
                     )
         try:
-            envelope = msgspec.json.decode(content, type=Answer)
+            envelope = msgspec.json.decode(content, type=ResponseEnvelope)
         except (msgspec.DecodeError, UnicodeDecodeError):
             message = (
                 f"{node} answers HTTP {response.status_code} with a body that is not a Chronos "
                 "response"
             )
-            raise Unread(message, response.status_code) from None
+            raise ClusterRequestError(message, response.status_code) from None
         if response.is_success:
             return envelope.data
         message = str(envelope.error or "") or response.reason_phrase
-        raise Unread(f"{node} answers HTTP {response.status_code}: {message}", response.status_code)
+        raise ClusterRequestError(
+            f"{node} answers HTTP {response.status_code}: {message}", response.status_code
+        )
 
 
-def _login(server: Connection) -> dict[str, str]:
+def _auth_headers(server: Connection) -> dict[str, str]:
     """Return a connection's authentication header. A password without a user is an API key."""
-    auth = auth_of(server)
+    auth = static_auth_of(server)
     if server.auth == "password" and server.password and not server.username:
         auth = WebhookAuth(type="bearer", token=server.password)
     if auth is None:
         if server.auth != "password":
-            raise Unread(
+            raise ClusterRequestError(
                 f"its connection authenticates with {server.auth}, but a cluster requires an "
                 "API key"
             )
@@ -160,7 +168,7 @@ def _login(server: Connection) -> dict[str, str]:
     return {name: value}
 
 
-class Dialer:
+class ClusterConnector:
     """Creates API clients for the clusters of the fleet.
 
     Args:
@@ -170,7 +178,7 @@ class Dialer:
     def __init__(self, egress: Egress):
         self._egress = egress
 
-    async def calls(self, cluster: Resource) -> Calls:
+    async def calls(self, cluster: Resource) -> ClusterClient:
         """Return an API client for a cluster, using its connection's current secrets.
 
         Raises:
@@ -178,4 +186,4 @@ class Dialer:
             ValueError: the connection's certificate cannot be used.
         """
         server, route = await self._egress.open_for_cluster(cluster.body["connection"])
-        return await asyncio.to_thread(Calls, server, route)  # it may load CA certificates
+        return await asyncio.to_thread(ClusterClient, server, route)  # it may load CA certificates

@@ -5,14 +5,14 @@ from __future__ import annotations
 import structlog
 
 from app.fleet import baselines
-from app.fleet.calls import Calls, Unread
+from app.fleet.calls import ClusterClient, ClusterRequestError
 from app.fleet.pushes import (
     LAST_PUSH,
     PUSHED,
     Delivery,
     Push,
     delivery_of,
-    enforced,
+    enforced_push,
     fingerprint,
     last_push,
     with_delivery,
@@ -28,11 +28,11 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-AGAIN_US = 60 * SECOND_US
+CHECK_INTERVAL_US = 60 * SECOND_US
 """How often a member cluster is compared with a pushed baseline."""
 
 
-class Keeper:
+class BaselineEnforcer:
     """Checks member clusters against pushed baselines and corrects them. Runs on the leader.
 
     Args:
@@ -69,7 +69,7 @@ class Keeper:
                     error=str(error),
                 )
 
-    async def keep(self, key: str, dialed: str, calls: Calls) -> None:
+    async def keep(self, key: str, dialed: str, calls: ClusterClient) -> None:
         """Check a member cluster against each baseline push that is due, and correct it.
 
         Args:
@@ -82,7 +82,7 @@ class Keeper:
             if cluster is None or fingerprint(self._view, cluster) != dialed:
                 return
             checks = self._states.known[cluster.name].baselines
-            push = enforced(self._view, cluster, baseline.name)
+            push = enforced_push(self._view, cluster, baseline.name)
             if push is None:
                 checks.pop(baseline.name, None)
             elif self._is_due(checks.get(baseline.name), push):
@@ -91,18 +91,21 @@ class Keeper:
     def _is_due(self, last: Check | None, push: Push) -> bool:
         if last is None or last.push != push.id or not last.is_conclusive:
             return True
-        return not 0 <= self._clock.now_us() - last.at_us < AGAIN_US
+        return not 0 <= self._clock.now_us() - last.at_us < CHECK_INTERVAL_US
 
-    async def _check(self, cluster: Resource, push: Push, calls: Calls) -> Check:
+    async def _check(self, cluster: Resource, push: Push, calls: ClusterClient) -> Check:
         try:
             drifted = await self._enforce(cluster, push, calls)
         except ChronosError as error:
-            reason, is_refusal = str(error), isinstance(error, Unread) and error.is_refusal
+            reason, is_refusal = (
+                str(error),
+                isinstance(error, ClusterRequestError) and error.is_refusal,
+            )
             log.info("a push failed", cluster=cluster.name, baseline=push.baseline, error=reason)
             return Check(push.id, self._clock.now_us(), fault=reason, is_conclusive=is_refusal)
         return Check(push.id, self._clock.now_us(), drifted)
 
-    async def _enforce(self, cluster: Resource, push: Push, calls: Calls) -> list[str]:
+    async def _enforce(self, cluster: Resource, push: Push, calls: ClusterClient) -> list[str]:
         """Apply a baseline push to a member, and return the keys that still differ afterwards."""
         plan = await baselines.plan(calls, self._view, cluster, push)
         before = delivery_of(cluster, push)
@@ -118,7 +121,9 @@ class Keeper:
             await self._record(cluster, push, after)
         if errors:
             reasons = (f"{key} was not deleted: {error}" for key, error in errors.items())
-            raise Unread("; ".join(reasons), min(error.status for error in errors.values()))
+            raise ClusterRequestError(
+                "; ".join(reasons), min(error.status for error in errors.values())
+            )
         if must_apply:
             plan = await baselines.plan(calls, self._view, cluster, push)
         return list(plan.differing)
@@ -126,7 +131,7 @@ class Keeper:
     def _require_enforced(self, cluster: Resource, push: Push) -> None:
         """Raise `ChronosError` unless a baseline push is still the one enforced on a member."""
         latest = self._view.resource(cluster.key)
-        if latest is None or enforced(self._view, latest, push.baseline) != push:
+        if latest is None or enforced_push(self._view, latest, push.baseline) != push:
             raise ChronosError("the baseline or the cluster changed during the check")
 
     async def _record(self, cluster: Resource, push: Push, delivery: Delivery) -> None:

@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from app.fleet.calls import Calls, Unread
+from app.fleet.calls import ClusterClient, ClusterRequestError
 from engine.model.job import Document
 
 if TYPE_CHECKING:
     from packaging.version import Version
 
 WINDOW: Final = "24h"
-SHOWN_MAX: Final = 5
+REPORTED_ITEMS_MAX: Final = 5
 """Maximum number of alarms and of failing jobs that are stored per cluster."""
 LENGTH_MAX: Final = 300
 
@@ -46,7 +46,7 @@ class _Overview(msgspec.Struct):
     attention: list[dict[str, Any]] = []  # a struct copies its default
 
 
-class Look(msgspec.Struct, frozen=True, kw_only=True):
+class ClusterHealth(msgspec.Struct, frozen=True, kw_only=True):
     """Snapshot of a cluster's health. `troubles` lists problems, `failing` failing jobs."""
 
     version: str
@@ -61,19 +61,21 @@ class Look(msgspec.Struct, frozen=True, kw_only=True):
     uptime_s: float
 
 
-async def look(calls: Calls) -> Look:
+async def fetch_cluster_health(calls: ClusterClient) -> ClusterHealth:
     """Query a fleet cluster for its current health.
 
     Raises:
-        Unread: the cluster does not respond, or its response is not valid.
+        ClusterRequestError: the cluster does not respond, or its response is not valid.
     """
     status_data = await calls.ask("GET", "/api/v1/cluster/status")
     runs = await calls.ask("GET", "/api/v1/overview", params={"window": WINDOW})
     try:
         status, overview = msgspec.convert(status_data, _Status), msgspec.convert(runs, _Overview)
     except msgspec.ValidationError as error:
-        raise Unread(f"its response does not match any Chronos release: {error}") from None
-    return Look(
+        raise ClusterRequestError(
+            f"its response does not match any Chronos release: {error}"
+        ) from None
+    return ClusterHealth(
         version=_oldest_version(status)[:LENGTH_MAX],
         nodes=len(status.nodes),
         nodes_up=sum(node.connected for node in status.nodes),
@@ -81,8 +83,8 @@ async def look(calls: Calls) -> Look:
         running=status.running,
         failed=overview.counts.get("failed", 0),
         success_rate=overview.success_rate,
-        failing=tuple(_failing(overview.attention))[:SHOWN_MAX],
-        troubles=tuple(text[:LENGTH_MAX] for text in _troubles(status)[:SHOWN_MAX]),
+        failing=tuple(_failing(overview.attention))[:REPORTED_ITEMS_MAX],
+        troubles=tuple(text[:LENGTH_MAX] for text in _health_problems(status)[:REPORTED_ITEMS_MAX]),
         uptime_s=status.uptime_s,
     )
 
@@ -112,7 +114,7 @@ def _oldest_version(status: _Status) -> str:
     return unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
 
 
-def _troubles(status: _Status) -> list[str]:
+def _health_problems(status: _Status) -> list[str]:
     """List a cluster's problems that need attention, most severe first."""
     away = [node.node_id for node in status.nodes if not node.connected]
     return [

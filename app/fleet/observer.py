@@ -12,12 +12,12 @@ from typing import Final
 
 import structlog
 
-from app.fleet.calls import Dialer
-from app.fleet.keeper import Keeper
-from app.fleet.looks import look
+from app.fleet.calls import ClusterConnector
+from app.fleet.keeper import BaselineEnforcer
+from app.fleet.looks import fetch_cluster_health
 from app.fleet.pushes import fingerprint
 from app.fleet.states import AILING, UNREACHABLE, ClusterState, FleetStates
-from app.operate.tended import Tended
+from app.operate.tended import ResourceTasks
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
@@ -27,25 +27,25 @@ from engine.state.messages.callers import NoteUses
 
 log = structlog.get_logger(__name__)
 
-TEND_S: Final = 1.0
+CONFIG_POLL_S: Final = 1.0
 """Interval between checks for changed clusters or connections."""
-PACE_S: Final = 15.0
+POLL_INTERVAL_S: Final = 15.0
 """Interval between health checks of a cluster."""
-LOOK_S: Final = 15.0
+POLL_TIMEOUT_S: Final = 15.0
 """Timeout for one health check of a cluster."""
-KEEP_S: Final = 120.0
+ENFORCE_TIMEOUT_S: Final = 120.0
 """Timeout for enforcing the baselines on one cluster."""
-AGAIN_S: Final = 4.0
-"""Delay after the first failed health check. It doubles each time, up to `AGAIN_S_MAX`."""
-AGAIN_S_MAX: Final = 60.0
-AT_ONCE: Final = 100
-SEEN_US: Final = 300 * SECOND_US
+RETRY_DELAY_S: Final = 4.0
+"""Delay after the first failed health check. It doubles each time, up to `RETRY_DELAY_MAX_S`."""
+RETRY_DELAY_MAX_S: Final = 60.0
+CONCURRENT_POLLS_MAX: Final = 100
+RECORD_SEEN_INTERVAL_US: Final = 300 * SECOND_US
 """How often the time of each cluster's last response is recorded in the Raft log."""
-UNHEALTHY_US: Final = 60 * SECOND_US
+RECORD_UNHEALTHY_INTERVAL_US: Final = 60 * SECOND_US
 """How often the Raft log records that a cluster is still unhealthy."""
 
 
-class Observer:
+class FleetMonitor:
     """Polls the health of every fleet cluster, and enforces baselines on it.
 
     Args:
@@ -62,16 +62,16 @@ class Observer:
         node: str,
         store: Store,
         states: FleetStates,
-        dialer: Dialer,
-        keeper: Keeper,
+        dialer: ClusterConnector,
+        keeper: BaselineEnforcer,
     ):
         self._node = node
         self._store = store
         self._states = states
         self._dialer = dialer
         self._keeper = keeper
-        self._at_once = asyncio.Semaphore(AT_ONCE)
-        self._watched = Tended("fleet-poller", store.view, self._watch)
+        self._at_once = asyncio.Semaphore(CONCURRENT_POLLS_MAX)
+        self._watched = ResourceTasks("fleet-poller", store.view, self._watch)
 
     async def run(self) -> None:
         """Poll the fleet's clusters until the task is cancelled."""
@@ -84,7 +84,7 @@ class Observer:
                 ):
                     self._states.keep({cluster.name for cluster in clusters})
                 await self._note(clusters)
-                await asyncio.sleep(TEND_S)
+                await asyncio.sleep(CONFIG_POLL_S)
         finally:
             await self._watched.end()
             self._states.forget()
@@ -102,12 +102,15 @@ class Observer:
                 continue
             server = f"{CONNECTION}/{cluster.body['connection']}"
             seen_us = state.seen_us - (view.last_use(server) or 0)
-            if seen_us > (0 if state.state == UNREACHABLE else SEEN_US):
+            if seen_us > (0 if state.state == UNREACHABLE else RECORD_SEEN_INTERVAL_US):
                 used[server] = state.seen_us
             noted_us = view.last_use(cluster.key) or 0
             if state.well_us > noted_us:
                 used[cluster.key] = state.well_us
-            elif state.state in (AILING, UNREACHABLE) and now - noted_us > UNHEALTHY_US:
+            elif (
+                state.state in (AILING, UNREACHABLE)
+                and now - noted_us > RECORD_UNHEALTHY_INTERVAL_US
+            ):
                 used[cluster.key] = now
         if used:
             try:
@@ -126,22 +129,22 @@ class Observer:
                 dialed = fingerprint(view, cluster)
                 async with await self._dialer.calls(cluster) as calls:
                     while True:
-                        async with self._at_once, asyncio.timeout(LOOK_S):
-                            health = await look(calls)
+                        async with self._at_once, asyncio.timeout(POLL_TIMEOUT_S):
+                            health = await fetch_cluster_health(calls)
                         self._states.answered(cluster.name, health)
                         failures = 0
-                        async with asyncio.timeout(KEEP_S):
+                        async with asyncio.timeout(ENFORCE_TIMEOUT_S):
                             await self._keeper.keep(cluster.key, dialed, calls)
-                        await asyncio.sleep(_about(PACE_S))
+                        await asyncio.sleep(_jittered(POLL_INTERVAL_S))
             except TimeoutError:
-                reason = f"no response within {LOOK_S:g} s"
+                reason = f"no response within {POLL_TIMEOUT_S:g} s"
             except Exception as error:  # a bad response from one cluster must not stop the others
                 reason = str(error) or type(error).__name__
             self._states.failed(cluster.name, reason)
-            await asyncio.sleep(_about(min(AGAIN_S * 2.0**failures, AGAIN_S_MAX)))
+            await asyncio.sleep(_jittered(min(RETRY_DELAY_S * 2.0**failures, RETRY_DELAY_MAX_S)))
             failures += 1
 
 
-def _about(seconds: float) -> float:
+def _jittered(seconds: float) -> float:
     """Shorten a delay by a random 0 to 20%, so that clusters are not all polled at once."""
     return seconds * random.uniform(0.8, 1.0)  # noqa: S311  # not used for security

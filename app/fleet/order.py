@@ -24,23 +24,27 @@ WAITS: Final = "waits"
 NAMED_MAX: Final = 5
 
 
-def order_of(clusters: Iterable[Document], version: Version, now: Instant) -> list[Document]:
+def plan_upgrade_order(
+    clusters: Iterable[Document], version: Version, now: Instant
+) -> list[Document]:
     """List the clusters by wave, each with its state in the upgrade to a version and why.
 
     Args:
-        clusters: the cluster documents, as `fleet_of` returns them.
+        clusters: the cluster documents, as `fleet_status` returns them.
         version: the target version. A cluster with a later version counts as upgraded.
         now: the current time.
     """
     ordered, before = list[Document](), list[str]()
     for _, wave in groupby(sorted(clusters, key=itemgetter("wave", "cluster")), itemgetter("wave")):
-        parts = [_part(cluster, version, now, before) for cluster in wave]
+        parts = [_upgrade_state(cluster, version, now, before) for cluster in wave]
         before = before or [part["cluster"] for part in parts if part["state"] != DONE]
         ordered += parts
     return ordered
 
 
-def _part(cluster: Document, version: Version, now: Instant, before: Sequence[str]) -> Document:
+def _upgrade_state(
+    cluster: Document, version: Version, now: Instant, before: Sequence[str]
+) -> Document:
     """Return one cluster's upgrade state. `before` lists an earlier wave's unfinished ones."""
     current = parse_version(cluster["version"])
     is_well, has_it = cluster["state"] == HEALTHY, current is not None and current >= version

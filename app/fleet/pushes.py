@@ -14,14 +14,14 @@ import msgspec
 from engine.core.ids import Instant
 from engine.model.job import Document
 from engine.model.resource import BASELINE, CLUSTER, CONNECTION, Resource, key_of
-from engine.model.things import key_in
+from engine.model.things import document_key
 from engine.state.view import View
 
 LAST_PUSH: Final = "last_push"
 """Key of the last `Push` in a baseline's internal `own` data."""
 PUSHED: Final = "pushed"
 """Key of the documents' digest in a baseline's `own`. Release 0.1.0 stores only this."""
-BROUGHT: Final = "brought"
+DELIVERIES_KEY: Final = "brought"
 """Key in a cluster's `own` data that holds the `Delivery` of each baseline, by name."""
 
 
@@ -57,7 +57,7 @@ class Push(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def things(self) -> list[str]:
         """The resource keys of the pushed documents."""
-        return [key_in(document) for document in self.documents]
+        return [document_key(document) for document in self.documents]
 
     @property
     def settings(self) -> tuple[object, ...]:
@@ -141,7 +141,7 @@ def last_push(view: View, baseline: Resource) -> Push | None:
     return msgspec.structs.replace(push, members=members)
 
 
-def enforced(view: View, cluster: Resource, name: str) -> Push | None:
+def enforced_push(view: View, cluster: Resource, name: str) -> Push | None:
     """Return the push of a baseline that is enforced on a cluster, or None.
 
     Only an enforced push may change a member cluster.
@@ -159,7 +159,7 @@ def fingerprint(view: View, cluster: Resource) -> str:
 
 def delivery_of(cluster: Resource, push: Push) -> Delivery:
     """Return what a push's baseline has applied to a cluster, in this or earlier pushes."""
-    delivery = msgspec.convert(cluster.own.get(BROUGHT, {}).get(push.baseline, {}), Delivery)
+    delivery = msgspec.convert(cluster.own.get(DELIVERIES_KEY, {}).get(push.baseline, {}), Delivery)
     return delivery if delivery.created_us in (0, push.created_us) else Delivery()
 
 
@@ -169,10 +169,10 @@ def with_delivery(
     """Return a cluster's `own` data with a new delivery, dropping those of deleted baselines."""
     existing = {
         name: stored
-        for name, stored in cluster.own.get(BROUGHT, {}).items()
+        for name, stored in cluster.own.get(DELIVERIES_KEY, {}).items()
         if view.resource(key_of(BASELINE, "", name))
     }
-    return cluster.own | {BROUGHT: existing | {baseline: msgspec.to_builtins(delivery)}}
+    return cluster.own | {DELIVERIES_KEY: existing | {baseline: msgspec.to_builtins(delivery)}}
 
 
 def _matches(selector: dict[str, str], cluster: Resource) -> bool:

@@ -19,14 +19,14 @@ _UNKNOWN: Final[dict[str, Any]] = {
     "fault": "",
     **dict.fromkeys(("since", "seen_at", "well_since", "look")),
 }
-_SILENT: Final[dict[str, Any]] = {
+_NO_HEALTH_DATA: Final[dict[str, Any]] = {
     **dict.fromkeys(("version", "nodes", "nodes_up", "jobs", "running", "failed", "success_rate")),
     "failing": [],
     "troubles": [],
 }
 
 
-def fleet_of(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Document]:
+def fleet_status(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Document]:
     """Return each fleet cluster with its known state, unhealthy clusters first."""
     clusters = list(_clusters(view, states))
     return sorted(
@@ -38,7 +38,7 @@ def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[D
     for cluster in view.resources(CLUSTER):
         spec = ClusterSpec.model_construct(None, **cluster.body)
         state = states.get(cluster.name, _UNKNOWN)
-        health = state["look"] or _SILENT
+        health = state["look"] or _NO_HEALTH_DATA
         yield {
             "cluster": cluster.name,
             "state": state["state"],
@@ -50,7 +50,7 @@ def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[D
             "wave": spec.wave,
             "proof": spec.proof,
             "console": spec.console,
-            **{name: health[name] for name in _SILENT if name != "troubles"},
+            **{name: health[name] for name in _NO_HEALTH_DATA if name != "troubles"},
         }
 
 

@@ -10,7 +10,7 @@ import msgspec
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.fleet.looks import Look
+from app.fleet.looks import ClusterHealth
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 
@@ -61,7 +61,7 @@ class ClusterState:
     state: str = NEW
     since_us: Instant = 0
     fault: str = ""
-    look: Look | None = None
+    look: ClusterHealth | None = None
     baselines: dict[str, Check] = field(default_factory=dict)
 
 
@@ -76,7 +76,7 @@ class FleetStates(Collector):
     clock: Clock
     known: dict[str, ClusterState] = field(default_factory=dict)
 
-    def answered(self, name: str, health: Look) -> None:
+    def answered(self, name: str, health: ClusterHealth) -> None:
         """Record the health that a fleet cluster reported."""
         now, cluster = self.clock.now_us(), self.known[name]
         if health.troubles:

@@ -29,7 +29,9 @@ class Backfills:
             Refused: the job was deleted or edited, too many backfills are running, or a policy
                 currently denies runs of the job.
         """
-        command = StartBackfill(backfill=backfill, generation=self._level.stated(generation))
+        command = StartBackfill(
+            backfill=backfill, generation=self._level.generation_if_supported(generation)
+        )
         if self._proposer.accepted(request_id) is None:
             self._proposer.check(command, actor)
             self._policies.check_run(known_job(self._view, backfill.job_id))

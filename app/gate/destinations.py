@@ -13,12 +13,12 @@ from urllib.parse import urljoin
 
 from app.gate.refused import Refused
 from engine.core.errors import Problem
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.connection import Connection, connection_of
-from engine.model.hosts import Bound, withheld
+from engine.model.hosts import SecretHostRestriction, host_restriction_error
 from engine.model.job import JobSpec
-from engine.model.reach import reach_through
-from engine.model.references import in_vault
+from engine.model.reach import combined_egress_policy
+from engine.model.references import parse_vault_reference
 from engine.model.resource import CONNECTION, SECRET, VAULT, key_of
 from engine.model.targets import options_of
 from engine.model.targets.server import Server, hosts_of
@@ -27,9 +27,9 @@ from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.view import View
 
-_NAMED_HOST: Final = re.compile(r"[^/?#]*//[^/?#]*\$\{")
+_TEMPLATED_HOST: Final = re.compile(r"[^/?#]*//[^/?#]*\$\{")
 """Matches a URL whose host is not known until the request is sent."""
-_HOSTS: Final = (
+_SECRET_HOST_HINT: Final = (
     "call a host that the secret allows, or allow this one with chronosctl secret set --host"
 )
 
@@ -42,22 +42,22 @@ def check_destinations(view: View, command: Command) -> None:
             sent to it.
     """
     for spec in (part for job_spec in _specs(view, command) for part in job_spec.parts):
-        bounds = _bounds(view, spec)
-        reach = reach_through(view.reach, spec.namespace, spec.connection)
+        bounds = _secret_host_limits(view, spec)
+        reach = combined_egress_policy(view.reach, spec.namespace, spec.connection)
         if not bounds and reach is None and not spec.webhook.connection:
             continue
         webhook = spec.webhook
         named = [value for name, value in webhook.headers.items() if name.lower() == "host"]
         named = [value for value in named if "${" not in value]
         for field, url in _urls(view, spec):
-            if _NAMED_HOST.match(url):
+            if _TEMPLATED_HOST.match(url):
                 continue
             if reach is not None and (reason := reach.refusal_of(url)):
                 raise _refused(
                     spec, field, reason, "check the namespace's allowed_hosts and denied_hosts"
                 )
-            if reason := withheld(bounds, url, named):
-                raise _refused(spec, field, reason, _HOSTS)
+            if reason := host_restriction_error(bounds, url, named):
+                raise _refused(spec, field, reason, _SECRET_HOST_HINT)
 
 
 def _refused(spec: JobSpec, field: str, reason: str, hint: str) -> Refused:
@@ -108,26 +108,26 @@ def _specs(view: View, command: Command) -> Iterator[JobSpec]:
         if (
             job is None
             or job.namespace != spec.namespace
-            or not job.spec.calls_like(spec)
+            or not job.spec.has_same_request(spec)
             or job.spec.secrets != spec.secrets
         ):
             yield spec
     elif isinstance(command, TriggerJob) and command.change and (job := view.job(command.job_id)):
-        yield changed(job, command.change).spec
+        yield job_with_change(job, command.change).spec
 
 
-def _bounds(view: View, spec: JobSpec) -> list[Bound]:
+def _secret_host_limits(view: View, spec: JobSpec) -> list[SecretHostRestriction]:
     """Return the host restrictions of those of a job's secrets that have any."""
-    resources = ((name, view.resource(_keeper(name))) for name in spec.secrets)
+    resources = ((name, view.resource(_host_rule_key(name))) for name in spec.secrets)
     bounds = (
-        Bound(name, tuple(resource.body.get("hosts", ())))
+        SecretHostRestriction(name, tuple(resource.body.get("hosts", ())))
         for name, resource in resources
         if resource
     )
     return [bound for bound in bounds if bound.hosts]
 
 
-def _keeper(name: str) -> str:
+def _host_rule_key(name: str) -> str:
     """Return the key of the resource that limits a secret's hosts: itself or its vault."""
-    reference = in_vault(name)
+    reference = parse_vault_reference(name)
     return key_of(VAULT, "", reference.vault) if reference else f"{SECRET}/{name}"

@@ -28,14 +28,14 @@ TEXT_MAX: Final = 4_000
 COMMENTS_MAX: Final = 200
 """Maximum comments on one subject. Each new comment writes all of them to the Raft log."""
 CHARACTERS_MAX: Final = 100_000
-A_MINUTE: Final = 10
+COMMENTS_PER_MINUTE_MAX: Final = 10
 """Maximum number of comments per minute by one user on one subject."""
-CALLED_MAX: Final = 20
+MENTIONS_MAX: Final = 20
 _MENTION: Final = re.compile(r"(?<![\w@/.])@([A-Za-z0-9](?:[\w.-]*\w)?)")
-_EVERYBODYS: Final = "default"
+_FALLBACK_NAMESPACE: Final = "default"
 
 
-class About(NamedTuple):
+class CommentSubject(NamedTuple):
     """The subject of a comment: `job/ID`, `run/ID` or `finding/ID`, in its job's namespace."""
 
     name: str
@@ -56,7 +56,9 @@ class Discussions:
         self._view = view
         self._clock = clock
 
-    async def say(self, about: About, text: str, *, actor: str, request_id: str, id: str) -> None:
+    async def say(
+        self, about: CommentSubject, text: str, *, actor: str, request_id: str, id: str
+    ) -> None:
         """Add a comment. Its `id` must be the same when the request is repeated.
 
         Raises:
@@ -71,12 +73,14 @@ class Discussions:
         if any(existing["id"] == id for existing in comments):
             return
         now = self._clock.now_us()
-        _bound(comments, str(actor), text, now)
-        called = [key for _, key in self._called(text, about.namespace) if key]
+        _check_limits(comments, str(actor), text, now)
+        called = [key for _, key in self._mentions(text, about.namespace) if key]
         comment = {"id": id, "by": str(actor), "at_us": now, "text": text, WAITING: called}
-        await self._keep(stored, about, [*comments, comment], actor, request_id)
+        await self._save_comments(stored, about, [*comments, comment], actor, request_id)
 
-    async def take_back(self, about: About, id: str, *, actor: str, request_id: str) -> None:
+    async def take_back(
+        self, about: CommentSubject, id: str, *, actor: str, request_id: str
+    ) -> None:
         """Remove a comment. Removing another user's requires permission to delete discussions.
 
         Raises:
@@ -93,12 +97,12 @@ class Discussions:
                 "FORBIDDEN", f"this comment belongs to {comment['by']}, so you cannot remove it"
             )
         remaining = [other for other in comments if other is not comment]
-        await self._keep(stored, about, remaining, actor, request_id)
+        await self._save_comments(stored, about, remaining, actor, request_id)
 
-    async def _keep(
+    async def _save_comments(
         self,
         stored: Resource | None,
-        about: About,
+        about: CommentSubject,
         comments: list[Document],
         actor: str,
         request_id: str,
@@ -115,17 +119,17 @@ class Discussions:
             kind, document, if_version=0, actor=actor, request_id=request_id, own=data
         )
 
-    def nobody(self, text: str, namespace: str) -> list[str]:
+    def unknown_mentions(self, text: str, namespace: str) -> list[str]:
         """Return the names mentioned in a text that match no channel or on-call schedule."""
-        return [name for name, key in self._called(text, namespace) if not key]
+        return [name for name, key in self._mentions(text, namespace) if not key]
 
-    def _called(self, text: str, namespace: str) -> Iterator[tuple[str, str]]:
+    def _mentions(self, text: str, namespace: str) -> Iterator[tuple[str, str]]:
         """Yield each mentioned name with the key of its channel or on-call schedule, or "".
 
         The given namespace is searched first, and then the default namespace.
         """
-        for name in list(dict.fromkeys(_MENTION.findall(text)))[:CALLED_MAX]:
-            namespaces = dict.fromkeys((namespace, _EVERYBODYS))
+        for name in list(dict.fromkeys(_MENTION.findall(text)))[:MENTIONS_MAX]:
+            namespaces = dict.fromkeys((namespace, _FALLBACK_NAMESPACE))
             keys = (
                 key_of(kind, candidate, name)
                 for candidate in namespaces
@@ -139,15 +143,16 @@ def comments_of(discussion: Resource | None) -> list[Document]:
     return list(discussion.own.get(COMMENTS, ())) if discussion else []
 
 
-def _bound(comments: list[Document], actor: str, text: str, now: int) -> None:
+def _check_limits(comments: list[Document], actor: str, text: str, now: int) -> None:
     latest = [
         comment
         for comment in comments
         if comment["by"] == actor and comment["at_us"] > now - MINUTE_US
     ]
-    if len(latest) >= A_MINUTE:
+    if len(latest) >= COMMENTS_PER_MINUTE_MAX:
         raise Refused(
-            "RATE_LIMITED", f"{actor} has reached the limit of {A_MINUTE} comments within a minute"
+            "RATE_LIMITED",
+            f"{actor} has reached the limit of {COMMENTS_PER_MINUTE_MAX} comments within a minute",
         )
     size = sum(len(comment["text"]) for comment in comments) + len(text)
     if len(comments) >= COMMENTS_MAX or size > CHARACTERS_MAX:

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from app.gate.gathering import ENTRY_BYTES, ENTRY_EVENTS, Gathering
+from app.gate.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.gate.proposer import DECIDE_TRIES, Proposer
 from app.gate.refused import Refused, refused
 from app.gate.schemas import Schemas
@@ -24,24 +24,24 @@ from engine.core.ids import (
     started_execution_id,
 )
 from engine.guard.caller import access_of
-from engine.guard.places import Places
-from engine.model.event import EVENT_BYTES_MAX, OWN, Event
+from engine.guard.places import NamespaceSet
+from engine.model.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event
 from engine.model.event_batch import Intake
-from engine.model.expression import Faulty, as_text, evaluate
+from engine.model.expression import ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
 from engine.state.messages import Accepted
 from engine.state.messages.events import LeftEvent, TakeEvents, TakenEvent
-from engine.state.rules.events import ITS_OWN
-from engine.state.rules.sequences import PART
+from engine.state.rules.events import OWN_RUN_MARKER
+from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
 from engine.state.view import View
 
 FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
-OnUnfit = Callable[[Event, Exception], None]
-UNDER_WAY_BYTES: Final = 8 << 20
+OnInvalidEvent = Callable[[Event, Exception], None]
+IN_FLIGHT_BYTES_MAX: Final = 8 << 20
 """Maximum size of the events that a node has in flight. A single request may exceed it."""
-TYPES_KEPT: Final = 10_000
-LEFT_US: Final = SECOND_US
+CACHED_TYPES_MAX: Final = 10_000
+IGNORED_RECORD_INTERVAL_US: Final = SECOND_US
 """Minimum interval between recording two events that the same trigger ignored."""
 _TOO_FAST: Final = (
     "events are arriving faster than this node can process them; resend them after "
@@ -51,7 +51,7 @@ _PART: Final = "the event was accepted as part of the trigger's sequence"
 _FILTERED: Final = "the filter is not true for it"
 
 
-class Fate(NamedTuple):
+class TriggerOutcome(NamedTuple):
     """The outcome of an event at one trigger: the run it started, or why it started none.
 
     `trigger` is `namespace/name`. `repeated` is true if the trigger had already taken the event.
@@ -87,7 +87,7 @@ class _Listeners:
         """Return the triggers that listen to an event type."""
         listeners = self._by_type.get(type_)
         if listeners is None:
-            if len(self._by_type) >= TYPES_KEPT:
+            if len(self._by_type) >= CACHED_TYPES_MAX:
                 self._by_type.clear()
             listeners = tuple(listener for listener in self._all if _listens(listener.spec, type_))
             self._by_type[type_] = listeners
@@ -108,7 +108,7 @@ def _listener(trigger: Resource) -> _Listener:
     return _Listener(trigger, spec, name, spec.job_in(trigger.namespace), spec.intake(trigger.key))
 
 
-class _Passed(NamedTuple):
+class _MatchedEvent(NamedTuple):
     """An event that matched a trigger, in Raft log form. Its intake number is not set yet."""
 
     intake: Intake
@@ -141,7 +141,7 @@ class Events:
         self._clock = clock
         self._find_taken = find_taken
         self._found_upto = found_upto
-        self._gathering = Gathering(self._propose)
+        self._gathering = RequestBatcher(self._propose)
         self._listeners = _Listeners(view, view.resource_changes)
         self._schemas = Schemas(view)
         self._under_way = 0
@@ -154,8 +154,8 @@ class Events:
         namespace: str | None = None,
         only: str = "",
         dry_run: bool = False,
-        on_unfit: OnUnfit | None = None,
-    ) -> list[list[Fate]]:
+        on_unfit: OnInvalidEvent | None = None,
+    ) -> list[list[TriggerOutcome]]:
         """Deliver events to the triggers in the namespaces where the caller may send events.
 
         Args:
@@ -177,14 +177,14 @@ class Events:
         """
         namespaces = access_of(actor).where("event:create")
         if namespace is not None:
-            namespaces = namespaces.within(Places(frozenset((namespace,))))
+            namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
         fates, passed, ignored = await asyncio.to_thread(
             self._match, events, namespaces, only, on_unfit
         )
         if dry_run or not (passed or ignored):
             return fates
         size = sum(len(match.event.event) for _, _, match in passed)
-        if self._under_way and self._under_way + size > UNDER_WAY_BYTES:
+        if self._under_way and self._under_way + size > IN_FLIGHT_BYTES_MAX:
             raise Refused("RATE_LIMITED", _TOO_FAST)
         self._under_way += size
         try:
@@ -193,8 +193,8 @@ class Events:
             self._under_way -= size
         for (number, index, _), (run, repeated) in zip(passed, runs, strict=True):
             name = fates[number][index].trigger
-            is_part = run == PART
-            fates[number][index] = Fate(
+            is_part = run == PARTIAL_MATCH_MARKER
+            fates[number][index] = TriggerOutcome(
                 name, "" if is_part else run, repeated, _PART if is_part else ""
             )
         return fates
@@ -212,11 +212,19 @@ class Events:
     # ---- matching events to triggers --------------------------------------------------------
 
     def _match(
-        self, events: Sequence[Event], namespaces: Places, only: str, on_unfit: OnUnfit | None
-    ) -> tuple[list[list[Fate]], list[tuple[int, int, _Passed]], list[tuple[Intake, str, str]]]:
+        self,
+        events: Sequence[Event],
+        namespaces: NamespaceSet,
+        only: str,
+        on_unfit: OnInvalidEvent | None,
+    ) -> tuple[
+        list[list[TriggerOutcome]],
+        list[tuple[int, int, _MatchedEvent]],
+        list[tuple[Intake, str, str]],
+    ]:
         """Match events to triggers; return the outcomes, indexed matches and ignored events."""
-        fates: list[list[Fate]] = []
-        passed: list[tuple[int, int, _Passed]] = []
+        fates: list[list[TriggerOutcome]] = []
+        passed: list[tuple[int, int, _MatchedEvent]] = []
         ignored = []
         listeners = self._listeners
         if (edition := self._view.resource_changes) != listeners.edition:
@@ -244,19 +252,19 @@ class Events:
                     refusal = self._view.suspension(listener.resource.key) or self._schemas.fault(
                         event
                     )
-                    outcome = refusal or _ask(listener, intake, event, text)
+                    outcome = refusal or _match_trigger(listener, intake, event, text)
                 except Exception as error:
                     report_item_failure("trigger", listener.name, error)
                     intake, outcome = (
                         listener.intake,
                         f"the trigger failed: {describe_error(error)}",
                     )
-                if isinstance(outcome, _Passed):
+                if isinstance(outcome, _MatchedEvent):
                     passed.append((number, len(fates[-1]), outcome))
-                    fates[-1].append(Fate(listener.name))
+                    fates[-1].append(TriggerOutcome(listener.name))
                     continue
-                fates[-1].append(Fate(listener.name, reason=outcome))
-                if now - listeners.noted.get(listener.name, 0) >= LEFT_US:
+                fates[-1].append(TriggerOutcome(listener.name, reason=outcome))
+                if now - listeners.noted.get(listener.name, 0) >= IGNORED_RECORD_INTERVAL_US:
                     listeners.noted[listener.name] = now
                     ignored.append((intake, text, outcome))
         return fates, passed, ignored
@@ -264,27 +272,27 @@ class Events:
     def _intake(self, listener: _Listener, now: Instant) -> Intake:
         job = self._view.job(listener.job)
         return listener.intake._replace(
-            job_id=job.id if job else "", from_us=listener.spec.opens(now)
+            job_id=job.id if job else "", from_us=listener.spec.next_window_start(now)
         )
 
     # ---- writing to the Raft log ------------------------------------------------------------
 
     async def _propose(
-        self, requests: list[tuple[list[_Passed], list[tuple[Intake, str, str]]]]
+        self, requests: list[tuple[list[_MatchedEvent], list[tuple[Intake, str, str]]]]
     ) -> list[list[tuple[ExecutionId, bool]]]:
         """Write several callers' events to the Raft log, and return each caller's results."""
         passed = [match for matches, _ in requests for match in matches]
         ignored = [entry for _, entries in requests for entry in entries]
         runs: list[tuple[ExecutionId, bool]] = []
         while passed or ignored:
-            count = _fitting(passed)
+            count = _count_fitting_in_entry(passed)
             runs += await self._write(passed[:count], ignored)
             passed, ignored = passed[count:], []
         results = iter(runs)
         return [[next(results) for _ in matches] for matches, _ in requests]
 
     async def _write(
-        self, passed: Sequence[_Passed], ignored: Sequence[tuple[Intake, str, str]]
+        self, passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]]
     ) -> list[tuple[ExecutionId, bool]]:
         for number in range(DECIDE_TRIES):
             await asyncio.sleep(0.02 * number)
@@ -299,7 +307,7 @@ class Events:
             if isinstance(result, Accepted):
                 results = chain.from_iterable(repeat(run, times) for run, times in result.value)
                 runs = (
-                    match.event.run if run == ITS_OWN else run
+                    match.event.run if run == OWN_RUN_MARKER else run
                     for match, run in zip(fresh, results, strict=True)
                 )
                 return [
@@ -318,8 +326,8 @@ class Events:
     def _known(self, marks: Collection[int]) -> tuple[dict[int, ExecutionId], int]:
         """Return the runs of events taken earlier, and the log index up to which that is known."""
         view = self._view
-        upto, forgotten = view.applied_index, view.forgotten_events
-        taken = dict.fromkeys(filter(view.is_taken, marks), "")
+        upto, forgotten = view.applied_index, view.evicted_events_index
+        taken = dict.fromkeys(filter(view.is_event_accepted, marks), "")
         if forgotten and marks:
             # Runs must still start if the history cannot be written.
             upto = self._found_upto(forgotten)
@@ -337,15 +345,17 @@ def _encode(event: Event) -> str:
     return text
 
 
-def _ask(listener: _Listener, intake: Intake, event: Event, text: str) -> _Passed | str:
+def _match_trigger(
+    listener: _Listener, intake: Intake, event: Event, text: str
+) -> _MatchedEvent | str:
     """Return the event in the form that the trigger takes it, or the reason why it does not."""
     spec, context = listener.spec, {"event": event}
     try:
         if spec.filter and evaluate(spec.filter, context) is not True:
             return _FILTERED
         key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
-        fits = _fits(spec, context)
-    except Faulty as error:
+        fits = _matching_steps(spec, context)
+    except ExpressionError as error:
         return str(error)
     if spec.sequence and not fits:
         return "it is no step of the sequence"
@@ -354,10 +364,10 @@ def _ask(listener: _Listener, intake: Intake, event: Event, text: str) -> _Passe
     resource = listener.resource
     mark = event_mark(resource.key, resource.created_us, event["source"], event["id"])
     run = started_execution_id(intake.job_id, mark)
-    return _Passed(intake, TakenEvent(0, mark, run, key, text, fits))
+    return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits))
 
 
-def _fits(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
+def _matching_steps(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
     """Return a bit mask of the sequence steps that an event matches, as `TakenEvent.fits`."""
     if not spec.sequence:
         return 0
@@ -367,15 +377,17 @@ def _fits(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
 
 def _listens(spec: TriggerSpec, type_: str) -> bool:
     patterns = spec.event_types
-    if type_.startswith(OWN) and not spec.has_own_source:
+    if type_.startswith(CLUSTER_EVENT_PREFIX) and not spec.has_own_source:
         # Otherwise a trigger for all events would be triggered by the runs that it starts.
-        patterns = tuple(pattern for pattern in patterns if pattern.startswith(OWN))
+        patterns = tuple(
+            pattern for pattern in patterns if pattern.startswith(CLUSTER_EVENT_PREFIX)
+        )
     elif not patterns:
         return True
     return any(fnmatchcase(type_, pattern) for pattern in patterns)
 
 
-def _fitting(passed: Sequence[_Passed]) -> int:
+def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
     """Return how many of the events fit in one Raft log entry."""
     size = 0
     for count, match in enumerate(passed[:ENTRY_EVENTS]):
@@ -386,7 +398,7 @@ def _fitting(passed: Sequence[_Passed]) -> int:
 
 
 def _command(
-    passed: Sequence[_Passed], ignored: Sequence[tuple[Intake, str, str]], upto: int
+    passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]], upto: int
 ) -> TakeEvents:
     """Build the Raft log command, listing each intake once and referring to it by number."""
     intakes = dict.fromkeys(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from app.gate.proposer import Proposer
 from app.gate.refused import Refused
 from engine.core.errors import Problem
-from engine.guard.caller import ANONYMOUS, behind
-from engine.model.kinds.exception import APPROVED_BY, asked_by
+from engine.guard.caller import ANONYMOUS, responsible_user
+from engine.model.kinds.exception import APPROVED_BY, exception_requesters
 from engine.model.resource import Resource
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.view import View
@@ -27,8 +27,8 @@ class Exceptions:
         Raises:
             Refused: the caller requested the exception, or it was edited in the meantime.
         """
-        askers = {behind(self._view, name) for name in asked_by(resource)}
-        if actor != ANONYMOUS and askers & {behind(self._view, actor), ""}:
+        askers = {responsible_user(self._view, name) for name in exception_requesters(resource)}
+        if actor != ANONYMOUS and askers & {responsible_user(self._view, actor), ""}:
             reason = f"{actor} requested or owns this exception"
             hint = "ask another user who has exception:approve to approve it"
             if "" in askers:

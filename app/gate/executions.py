@@ -15,12 +15,12 @@ from app.gate.refused import Refused, known_job, values_not_stored
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, requested_execution_id
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.change_document import parse_change
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import Execution, Status, Trigger
-from engine.model.expression import Faulty
-from engine.model.inputs import lacks_values, with_values
+from engine.model.expression import ExpressionError
+from engine.model.inputs import evaluate_request, lacks_values
 from engine.model.job import Job
 from engine.model.reader import one_of
 from engine.model.resource import key_of
@@ -33,7 +33,7 @@ from engine.state.state import REQUESTS_MAX
 from engine.state.view import View
 
 FindExecution = Callable[[str], dict[str, Any] | None]
-_ROOM: Final = 1_000
+_SEARCH_MARGIN: Final = 1_000
 """Number of Raft log entries that may be added while the history is being searched."""
 
 
@@ -99,10 +99,10 @@ class Executions:
         command = TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
-            version=self._tried(job),
+            version=self._canary_version(job),
             traceparent=valid_traceparent(traceparent) if self._view.level() >= 4 else "",
         )
-        return await self._start(given(command, job, inputs or {}), actor, request_id)
+        return await self._start(with_inputs(command, job, inputs or {}), actor, request_id)
 
     async def restart(
         self,
@@ -140,17 +140,17 @@ class Executions:
             execution_id=requested_execution_id(job.id, request_id),
             trigger=Trigger.REPLAY,
             replay_of=run,
-            version=self._tried(job),
+            version=self._canary_version(job),
         )
         if overrides:
             fresh = structs.replace(command, replay_of="")
-            self._proposer.check(given(fresh, job, overrides), actor)
+            self._proposer.check(with_inputs(fresh, job, overrides), actor)
             inputs = {**inputs, **overrides}
         if self._level.has_checkpoints or checkpoint.entries or checkpoint.sub_runs:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:
             command = structs.replace(command, kept=checkpoint.steps)
-        return await self._start(given(command, job, inputs), actor, request_id)
+        return await self._start(with_inputs(command, job, inputs), actor, request_id)
 
     async def answer_step(
         self, run: str, node: str, *, is_approved: bool, note: str, actor: str, request_id: str
@@ -195,11 +195,11 @@ class Executions:
             execution_id=requested_execution_id(job.id, request_id),
             trigger=Trigger.REPLAY,
             replay_of=execution_id,
-            version=self._tried(job),
+            version=self._canary_version(job),
             change=None if change is None else parse_change(change, job),
         )
         trigger = active.trigger if active else (finished or {})["trigger"]
-        if lacks_values(changed(job, command.change).spec, trigger):
+        if lacks_values(job_with_change(job, command.change).spec, trigger):
             raise values_not_stored(job)
         return await self._start(command, actor, request_id)
 
@@ -224,7 +224,7 @@ class Executions:
         message = f"{job.name} cannot run here: {reason}; {hint}"
         raise Refused("CONFLICT", message, (Problem("region_config", reason, hint),))
 
-    def _tried(self, job: Job) -> int:
+    def _canary_version(self, job: Job) -> int:
         """Return the job version that a command must name during a canary rollout, or else 0."""
         return job.version if self._view.canary(job.id) else 0
 
@@ -238,7 +238,7 @@ class Executions:
         if self._proposer.accepted(request_id) is None:
             self._proposer.check(command, actor)
             job = self._view.asked(known_job(self._view, command.job_id), command.version)
-            requested = changed(job, command.change)
+            requested = job_with_change(job, command.change)
             if requested is not job:  # a changed request must pass the policies again
                 self._policies.check_jobs([(requested.spec, job.enabled)], job)
             self._policies.check_run(requested)
@@ -246,27 +246,29 @@ class Executions:
 
         def make() -> TriggerJob:
             forgotten = self._view.applied_index - REQUESTS_MAX  # the state covers later requests
-            upto = self._found_upto(forgotten + _ROOM)  # first, so that no run is missed
+            upto = self._found_upto(forgotten + _SEARCH_MARGIN)  # first, so that no run is missed
             earlier = None if self._view.execution(identity) else self._find(identity)
             if earlier is not None:
-                raise _RanBefore(earlier)
+                raise _AlreadyRan(earlier)
             if self._view.applied_index - upto >= REQUESTS_MAX:
                 upto = 0  # runs must still start if the history cannot be written
             return structs.replace(command, known_upto=upto)
 
         try:
             await self._proposer.decide(make, actor, request_id)
-        except _RanBefore as before:
+        except _AlreadyRan as before:
             scheduled_us = from_datetime(datetime.fromisoformat(before.run["scheduled_time"]))
-            return _as_asked(command, before.run["job_version"], scheduled_us)
+            return _as_requested(command, before.run["job_version"], scheduled_us)
         execution = self._view.execution(identity)
         if execution is not None:
             return execution
         # The run finished between the response and this lookup.
-        return _as_asked(command, known_job(self._view, command.job_id).version, self._view.now_us)
+        return _as_requested(
+            command, known_job(self._view, command.job_id).version, self._view.now_us
+        )
 
 
-def given(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJob:
+def with_inputs(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJob:
     """Return a trigger command with the run's inputs added.
 
     Raises:
@@ -290,8 +292,8 @@ def given(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJo
     if not inputs:
         return command
     try:
-        change = with_values(job.spec, {"inputs": inputs})
-    except Faulty as error:
+        change = evaluate_request(job.spec, {"inputs": inputs})
+    except ExpressionError as error:
         raise InvalidDocument([Problem("inputs", str(error))]) from None
     if change is None:
         reason = "are not read by this job"
@@ -321,7 +323,7 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
         )
 
 
-class _RanBefore(Exception):
+class _AlreadyRan(Exception):
     """Raised when the history already contains the run that a request would start."""
 
     def __init__(self, run: dict[str, Any]):
@@ -329,7 +331,7 @@ class _RanBefore(Exception):
         self.run = run
 
 
-def _as_asked(command: TriggerJob, version: int, scheduled_us: Instant) -> Execution:
+def _as_requested(command: TriggerJob, version: int, scheduled_us: Instant) -> Execution:
     """Reconstruct a run that has already finished as it was when it was requested."""
     return Execution(
         id=command.execution_id,

@@ -27,7 +27,7 @@ from app.gate.jobs import CheckJobs, Jobs
 from app.gate.level import ClusterLevel
 from app.gate.log_clock import LogClock
 from app.gate.models import Models
-from app.gate.moved_secrets import MovedSecrets
+from app.gate.moved_secrets import SecretExtractor
 from app.gate.ownerships import Ownerships
 from app.gate.pauses import Pauses
 from app.gate.pings import Pings
@@ -35,7 +35,7 @@ from app.gate.policies import Policies
 from app.gate.proposer import OnForbidden, Proposer
 from app.gate.redrives import Redrives
 from app.gate.repositories import Repositories
-from app.gate.resources import CheckHolds, Confirm, Resources, all_is_well
+from app.gate.resources import CheckHolds, Confirm, Resources, confirm_nothing
 from app.gate.saved_queries import SavedQueries
 from app.gate.schemas import Schemas
 from app.gate.sessions import EndedSessions
@@ -87,7 +87,7 @@ class Gate:
         is_held: Callable[[], bool] = lambda: False,
         on_forbidden: OnForbidden = lambda *_: None,
         check_jobs: CheckJobs = lambda _: None,
-        confirm: Confirm = all_is_well,
+        confirm: Confirm = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
     ):
         view = store.view
@@ -127,4 +127,4 @@ class Gate:
         self.resources = Resources(proposer, view, keyring, policies, confirm, check_holds)
         self.discussions = Discussions(self.resources, view, clock)
         self.exceptions = Exceptions(proposer, view)
-        self.moved_secrets = MovedSecrets(self.jobs, self.resources, view)
+        self.moved_secrets = SecretExtractor(self.jobs, self.resources, view)

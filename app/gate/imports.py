@@ -73,14 +73,14 @@ class Imports:
         jobs = tuple(ImportedJob("", namespace, "", {}) for namespace in namespaces)
         asked_for = ImportExecutions(label=label, known_upto=0, jobs=jobs, runs=())
         self._proposer.check(asked_for, actor)
-        names = [_names(label, run) for run in runs]
+        names = [_candidate_ids(label, run) for run in runs]
         candidates = list({run_id for known_as in names for run_id in known_as})
         text = "".join(run_id for known_as in names for run_id in known_as)
         batch = hashlib.blake2b(text.encode(), digest_size=8).hexdigest()
         for number in range(TRIES):
             latest = self._view.last_import(label)
             upto, existing = await asyncio.to_thread(self._find, label, candidates, latest, WAIT_S)
-            ids = _told_apart(runs, names, existing)
+            ids = _assign_ids(runs, names, existing)
             repeated = tuple(index for index, identity in enumerate(ids) if identity is None)
             fresh = len(runs) - len(repeated)
             if dry_run or not fresh:
@@ -145,7 +145,7 @@ def _check(label: str, runs: Sequence[FinishedRun]) -> None:
         raise InvalidDocument([Problem("executions", f"about {size} bytes", hint)])
 
 
-def _names(label: str, run: FinishedRun) -> tuple[str, ...]:
+def _candidate_ids(label: str, run: FinishedRun) -> tuple[str, ...]:
     """Return an imported run's possible IDs: by time, by end time, and by its source ID.
 
     A fire time has only one run, even if its end time has changed. A start time may have several.
@@ -160,7 +160,7 @@ def _names(label: str, run: FinishedRun) -> tuple[str, ...]:
     return by_time, by_end, imported_execution_id(*parts, f"run:{run.run_id}")
 
 
-def _told_apart(
+def _assign_ids(
     runs: Sequence[FinishedRun], names: Sequence[tuple[str, ...]], existing: Mapping[str, Instant]
 ) -> list[str | None]:
     """Return each run's new ID, or None if it is already imported or earlier in the batch.

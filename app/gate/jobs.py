@@ -24,7 +24,7 @@ from engine.model.job import Job, JobSpec
 from engine.model.request_checks import check_request
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.workflow import jobs_run_by
-from engine.model.written import noted, toggles_retry_policy
+from engine.model.written import explicit_field_markers, toggles_retry_policy
 from engine.state.messages.jobs import (
     CreateJobs,
     DeleteJob,
@@ -42,7 +42,7 @@ CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
 """Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
 
 
-class Shared(NamedTuple):
+class ReplicatedJobData(NamedTuple):
     """The data, other than its document, that a job shares with its copies in other regions."""
 
     id: JobId
@@ -92,7 +92,7 @@ class Jobs:
         actor: str,
         request_id: str,
         dry_run: bool = False,
-        shared: Sequence[Shared] = (),
+        shared: Sequence[ReplicatedJobData] = (),
     ) -> list[Job]:
         """Create jobs atomically (all or none). `shared` has their data from other regions.
 
@@ -106,9 +106,9 @@ class Jobs:
             raise InvalidDocument([Problem("jobs", f"{len(documents)} jobs", hint)])
 
         def create() -> CreateJobs:
-            command = self._checked(documents, request_id, shared)
+            command = self._create_command(documents, request_id, shared)
             self._proposer.check(command, actor)
-            if not self._is_done(request_id):
+            if not self._was_accepted(request_id):
                 written = [(new.spec, new.enabled) for new in command.jobs]
                 self._policies.check_jobs(written)
                 self._check(written)
@@ -135,7 +135,7 @@ class Jobs:
         said: Mapping[str, Any] | None = None,
         is_kept: bool = False,
         canary: CanaryRule | None = None,
-        shared: Shared | None = None,
+        shared: ReplicatedJobData | None = None,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
@@ -155,10 +155,10 @@ class Jobs:
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
-            spec = self._noted(spec, document, job, said)
+            spec = self._with_written_fields(spec, document, job, said)
         self._check_key(spec, job.id)
         self._fires.next(spec, job.id)  # raises if the calendar is invalid
-        if (spec, enabled) != (job.spec, job.enabled) and not self._is_done(request_id):
+        if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
             proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
             self._proposer.check(proposed, actor)
             # The node's own edits, such as rebalancing, also count only new violations.
@@ -173,7 +173,7 @@ class Jobs:
             present = known_job(self._view, job.id)
             if not dry_run:
                 self._warn_about_missing_jobs([spec])
-            keeps = spec.fires_like(present.spec) and enabled
+            keeps = spec.has_same_fire_times(present.spec) and enabled
             version = (if_version or present.version) + 1
             by_calendar = self._fires.by_calendar(spec)
             cause = f"version {version} by {actor}"
@@ -208,7 +208,7 @@ class Jobs:
             Refused: the job does not exist, or a policy forbids enabling it.
         """
         job = known_job(self._view, ref)
-        if enabled and not job.enabled and not self._is_done(request_id):
+        if enabled and not job.enabled and not self._was_accepted(request_id):
             self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
             self._policies.check_jobs([(job.spec, True)], job)
 
@@ -221,7 +221,7 @@ class Jobs:
                     next_us=self._fires.next(present.spec, job.id),
                     is_exact=self._level.is_exact,
                     by_calendar=by_calendar,
-                    generation=self._level.stated(present.generation),
+                    generation=self._level.generation_if_supported(present.generation),
                 )
             superseded = self._fires.due(present, f"the job was disabled by {actor}")
             return DisableJob(id=job.id, superseded=superseded, is_exact=self._level.is_exact)
@@ -265,11 +265,11 @@ class Jobs:
                     reason = f"a step runs {name}, which does not exist"
                     warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
 
-    def _is_done(self, request_id: str) -> bool:
+    def _was_accepted(self, request_id: str) -> bool:
         """Return whether a request was already accepted, in which case its result still stands."""
         return self._proposer.accepted(request_id) is not None
 
-    def _noted(
+    def _with_written_fields(
         self,
         spec: JobSpec,
         document: Mapping[str, Any],
@@ -277,9 +277,9 @@ class Jobs:
         user_fields: Mapping[str, Any] | None = None,
     ) -> JobSpec:
         """Return a job spec with a record of the explicitly written fields that look default."""
-        if not self._level.notes_writing:
+        if not self._level.has_written_fields:
             return spec
-        written = noted(document, spec, job.spec if job else None, user_fields)
+        written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
         if job is None or written == job.spec.written:
             return changed
@@ -287,13 +287,15 @@ class Jobs:
             return changed
         # Rewriting the same values counts as an edit only if a policy tells the two apart.
         same = structs.replace(spec, written=job.spec.written)
-        return same if same == job.spec and not self._policies.tell_apart(job, changed) else changed
+        return (
+            same if same == job.spec and not self._policies.distinguishes(job, changed) else changed
+        )
 
-    def _checked(
+    def _create_command(
         self,
         documents: Sequence[Mapping[str, Any]],
         request_id: str,
-        shared: Sequence[Shared] = (),
+        shared: Sequence[ReplicatedJobData] = (),
     ) -> CreateJobs:
         """Validate job documents, and return the command that creates the jobs as of now.
 
@@ -309,13 +311,13 @@ class Jobs:
                     spec = structs.replace(spec, written=identity.written)
                 else:
                     check_request(spec)
-                    identity = Shared(job_id(request_id, position), 1)
-                    spec = self._noted(spec, document)
+                    identity = ReplicatedJobData(job_id(request_id, position), 1)
+                    spec = self._with_written_fields(spec, document)
                 self._check_key(spec)
                 ping_key = self._ping_key(spec, None, identity if shared else None)
                 news.append(self._new(identity, spec, enabled, ping_key))
             except InvalidDocument as error:
-                problems += _placed(error.problems, position, len(documents))
+                problems += _with_batch_index(error.problems, position, len(documents))
         if problems:
             raise InvalidDocument(problems)
         return CreateJobs(jobs=tuple(news))
@@ -340,7 +342,9 @@ class Jobs:
                     ]
                 )
 
-    def _ping_key(self, spec: JobSpec, before: JobSpec | None, shared: Shared | None) -> str:
+    def _ping_key(
+        self, spec: JobSpec, before: JobSpec | None, shared: ReplicatedJobData | None
+    ) -> str:
         """Return the random ping key that a write gives a job, or "" if it gives none.
 
         A heartbeat job gets one when it is created and whenever its `key` option changes, so that
@@ -354,7 +358,9 @@ class Jobs:
         earlier = heartbeat_of(before) if before else None
         return "" if earlier and earlier.key == heartbeat.key else new_ping_key()
 
-    def _new(self, identity: Shared, spec: JobSpec, enabled: bool, ping_key: str) -> NewJob:
+    def _new(
+        self, identity: ReplicatedJobData, spec: JobSpec, enabled: bool, ping_key: str
+    ) -> NewJob:
         by_calendar = self._fires.by_calendar(spec)
         next_us = self._fires.next(spec, identity.id)
         return NewJob(
@@ -382,7 +388,7 @@ class Jobs:
         )
 
 
-def _placed(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:
+def _with_batch_index(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:
     """Prefix each problem's field with the document's index, if it is part of a batch."""
     if count == 1:
         return list(problems)

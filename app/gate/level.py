@@ -26,12 +26,12 @@ class ClusterLevel:
         """Whether all nodes support edits that decide a job's due fire times."""
         return self._level >= 1
 
-    def stated(self, generation: int) -> int:
+    def generation_if_supported(self, generation: int) -> int:
         """Return the schedule generation for a command, or 0 if not all nodes support it."""
         return generation if self._level >= 2 else 0
 
     @property
-    def notes_writing(self) -> bool:
+    def has_written_fields(self) -> bool:
         """Whether all nodes support recording which fields of a job were written explicitly."""
         return self._level >= 3
 

@@ -11,18 +11,18 @@ from msgspec import structs
 
 from app.gate.jobs import Jobs
 from app.gate.resources import Resources
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.model.document import job_document
 from engine.model.job import Job
 from engine.model.kinds import KINDS
-from engine.model.references import with_names_in
+from engine.model.references import replace_spec_secrets
 from engine.model.resource import SECRET, key_of
 from engine.state.view import View
 
-_OUTSIDE: Final = re.compile(r"[^A-Za-z0-9._-]+")
+_INVALID_NAME_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9._-]+")
 
 
-class Moved(NamedTuple):
+class MovedSecret(NamedTuple):
     """A secret that was moved out of a job: the job, the field, and the secret's new name."""
 
     job: str
@@ -30,7 +30,7 @@ class Moved(NamedTuple):
     secret: str
 
 
-class MovedSecrets:
+class SecretExtractor:
     """Write operation that replaces the inline secret values in jobs with references."""
 
     def __init__(self, jobs: Jobs, resources: Resources, view: View):
@@ -40,7 +40,7 @@ class MovedSecrets:
 
     async def move(
         self, jobs: Iterable[Job], *, actor: str, request_id: str, dry_run: bool = False
-    ) -> list[Moved]:
+    ) -> list[MovedSecret]:
         """Store each inline secret of the given jobs as a resource, and refer to it by name.
 
         Secrets that were already moved are skipped, so an interrupted call can be repeated.
@@ -49,9 +49,9 @@ class MovedSecrets:
             Refused: a job was edited in the meantime.
             NotReady: too few nodes have received the encryption key for secrets.
         """
-        names = _Names(self._view)
+        names = _SecretNamer(self._view)
         for job in jobs:
-            spec = with_names_in(job.spec, partial(names.name_of, job))
+            spec = replace_spec_secrets(job.spec, partial(names.name_of, job))
             if dry_run or spec is job.spec:
                 continue
             for name, value in names.take_new():
@@ -61,13 +61,13 @@ class MovedSecrets:
                     document,
                     if_version=0,
                     actor=actor,
-                    request_id=part_of(request_id, f"{job.id}:{name}"),
+                    request_id=sub_request_id(request_id, f"{job.id}:{name}"),
                 )
             await self._jobs.update(
                 job.id,
                 job_document(structs.replace(job, spec=spec)),
                 actor=actor,
-                request_id=part_of(request_id, job.id),
+                request_id=sub_request_id(request_id, job.id),
                 if_version=job.version,
                 comment="its secrets are kept apart",
                 is_kept=True,
@@ -75,22 +75,22 @@ class MovedSecrets:
         return names.moved
 
 
-class _Names:
+class _SecretNamer:
     """Assigns names to secret values. Equal values in a namespace share one name."""
 
     def __init__(self, view: View):
         self._view = view
         self._known: dict[tuple[str, str], str] = {}
         self._new: list[tuple[str, str]] = []
-        self.moved: list[Moved] = []
+        self.moved: list[MovedSecret] = []
 
     def name_of(self, job: Job, field: str, value: str) -> str:
         """Return the `${secret:NAME}` reference that replaces a secret value in a job."""
         name = self._known.get((job.namespace, value))
         if name is None:
-            name = self._known[job.namespace, value] = self._free(job, field)
+            name = self._known[job.namespace, value] = self._unused_name(job, field)
             self._new.append((name, value))
-        self.moved.append(Moved(f"{job.namespace}/{job.name}", field, name))
+        self.moved.append(MovedSecret(f"{job.namespace}/{job.name}", field, name))
         return f"${{secret:{name}}}"
 
     def take_new(self) -> list[tuple[str, str]]:
@@ -98,9 +98,9 @@ class _Names:
         new, self._new = self._new, []
         return new
 
-    def _free(self, job: Job, field: str) -> str:
+    def _unused_name(self, job: Job, field: str) -> str:
         """Return the secret name `job-field`, with a number appended if that is already in use."""
-        base = _OUTSIDE.sub("-", f"{job.name}-{field}".lower())[:100].strip("-")
+        base = _INVALID_NAME_CHARACTERS.sub("-", f"{job.name}-{field}".lower())[:100].strip("-")
         used, name, number = set(self._known.values()), base, 1
         while name in used or self._view.resource(key_of(SECRET, job.namespace, name)):
             number += 1

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from app.gate.gathering import Gathering
+from app.gate.gathering import RequestBatcher
 from app.gate.proposer import Proposer
 from engine.core.clock import Clock
-from engine.core.ids import JobId, new_request_id, pinged_job, requested_execution_id
+from engine.core.ids import JobId, job_id_from_ping_key, new_request_id, requested_execution_id
 from engine.model.job import Job
 from engine.model.targets.heartbeat import accepts_key, key_of
-from engine.scheduler.elsewhere import answering
+from engine.scheduler.elsewhere import assign_fire_time
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.view import View
 
@@ -23,7 +23,7 @@ class Pings:
         self._proposer = proposer
         self._view = view
         self._clock = clock
-        self._gathering = Gathering(self._propose)
+        self._gathering = RequestBatcher(self._propose)
         self._jobs: Sequence[Job] = ()
         self._by_key: dict[str, JobId] = {}
         """The heartbeat jobs in `_jobs`, by ping key. It is rebuilt only when a lookup fails."""
@@ -38,7 +38,7 @@ class Pings:
         return job
 
     def _lookup(self, key: str) -> Job | None:
-        job = self._view.job(self._by_key.get(key) or pinged_job(key))
+        job = self._view.job(self._by_key.get(key) or job_id_from_ping_key(key))
         return job if job and accepts_key(job, key) else None
 
     async def take(
@@ -70,16 +70,16 @@ class Pings:
         await self._gathering.take(ping)
 
     async def _propose(self, requests: list[Ping]) -> list[None]:
-        pings = await asyncio.to_thread(self._planned, requests)
+        pings = await asyncio.to_thread(self._with_fire_times, requests)
         await self._proposer.propose(RecordPings(pings=pings), "", new_request_id())
         return [None] * len(pings)
 
-    def _planned(self, pings: list[Ping]) -> tuple[Ping, ...]:
+    def _with_fire_times(self, pings: list[Ping]) -> tuple[Ping, ...]:
         """Return the pings, each with the fire time that it reports on."""
-        return tuple(map(self._answering, pings))
+        return tuple(map(self._with_fire_time, pings))
 
-    def _answering(self, ping: Ping) -> Ping:
+    def _with_fire_time(self, ping: Ping) -> Ping:
         job = self._view.job(ping.job_id)
         if job is None or ping.signal is Signal.LOG:
             return ping
-        return answering(self._view, job, ping)
+        return assign_fire_time(self._view, job, ping)

@@ -12,9 +12,9 @@ from typing import Any, Final
 from app.gate.destinations import check_destinations
 from app.gate.level import ClusterLevel
 from app.gate.refused import Refused, forbidden, refused, suspended
-from engine.core.ids import part_of, sent_under
-from engine.guard.caller import Caller, behind
-from engine.guard.giving import GIVING, lacking
+from engine.core.ids import sent_under, sub_request_id
+from engine.guard.caller import Caller, responsible_user
+from engine.guard.giving import GRANT_ANYTHING, first_missing_permission
 from engine.guard.need import Need
 from engine.raft.store import Store
 from engine.state.messages import Accepted, Command, Rejected, Result
@@ -25,12 +25,12 @@ from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.messages.redrives import StartRedrive
 
 DECIDE_TRIES: Final = 10
-AGAIN_S: Final = 0.02
+RETRY_DELAY_S: Final = 0.02
 """Delay before the first retry of a command. Each further retry waits this much longer."""
-_MOVED_ON: Final = ("superseded", "moved")
+_STALE_STATE_FIELDS: Final = ("superseded", "moved")
 """Fields of the rejections that mean the state has changed, so the command can be retried."""
 _CLOSED: Final = "closed"
-_HELD: Final = "this node is in standby and runs no jobs; release it first"
+_STANDBY_MESSAGE: Final = "this node is in standby and runs no jobs; release it first"
 OnForbidden = Callable[[Caller, Command, Need], None]
 """Callback that receives a denied command, with the caller and the missing permission."""
 
@@ -71,7 +71,7 @@ class Proposer:
         """
         self.check(command, actor)
         if isinstance(command, StartRedrive) and self._is_held():
-            raise Refused("CONFLICT", _HELD)
+            raise Refused("CONFLICT", _STANDBY_MESSAGE)
         if isinstance(command, TriggerJob | StartBackfill):
             self._check_runs(command)
         self._level.check(command)
@@ -97,7 +97,7 @@ class Proposer:
     def _check_caller(self, command: Command, caller: Caller) -> None:
         """Check that a caller may issue a command, and grants no permission that they lack."""
         view, access = self._store.view, caller.access
-        person = behind(view, caller)
+        person = responsible_user(view, caller)
         for need in command.needs(view):
             if need.is_new:
                 if access.requires_review(need, person):
@@ -105,15 +105,15 @@ class Proposer:
                     raise forbidden(caller, need, "enable their own changes")
                 continue
             # The owner of a deleted API key is unknown, so assume that it was the caller's.
-            author = need.author and (behind(view, need.author) or person)
+            author = need.author and (responsible_user(view, need.author) or person)
             if not access.permits(need._replace(author=author), person):
                 self._on_forbidden(caller, command, need)
                 raise forbidden(caller, need)
-        if access.permits(GIVING):
+        if access.permits(GRANT_ANYTHING):
             return
         for gift in command.gives(view):
             is_own = gift.to and gift.to == access.person
-            if not is_own and (missing := lacking(access, gift.access)):
+            if not is_own and (missing := first_missing_permission(access, gift.access)):
                 self._on_forbidden(caller, command, missing)
                 raise forbidden(
                     caller, missing, "grant permissions that they do not have themselves"
@@ -121,7 +121,7 @@ class Proposer:
 
     def _check_runs(self, command: TriggerJob | StartBackfill) -> None:
         if self._is_held():
-            raise Refused("CONFLICT", _HELD)
+            raise Refused("CONFLICT", _STANDBY_MESSAGE)
         request = command if isinstance(command, TriggerJob) else command.backfill
         job = self._store.view.job(request.job_id)
         if job is not None and job.spec.runs_elsewhere:
@@ -151,17 +151,17 @@ class Proposer:
         """
         await self._store.ready()
         for number in range(DECIDE_TRIES):
-            await asyncio.sleep(number * AGAIN_S)
+            await asyncio.sleep(number * RETRY_DELAY_S)
             # The first try uses the request's ID. Results are cached by ID, so each retry gets its
             # own, and a repeated request sees the same results in the same order.
-            name = part_of(request_id, number) if number else request_id
+            name = sub_request_id(request_id, number) if number else request_id
             # This computes schedules, for a calendar those of many jobs, so keep it off the event
             # loop.
             command = await asyncio.to_thread(make)
             result = await self.send(command, actor, name)
             if isinstance(result, Accepted):
                 return result.value
-            if result.field not in _MOVED_ON:
+            if result.field not in _STALE_STATE_FIELDS:
                 raise refused(result)
         raise Refused("CONFLICT", "the resource keeps being changed by other requests; try again")
 
@@ -179,17 +179,17 @@ class Proposer:
     async def close(self, actor: str, request_id: str) -> None:
         """Record that all writes of a claimed request are done, so that a repeat adds none."""
         if not self.is_closed(request_id):
-            await self.claim(actor, part_of(request_id, _CLOSED))
+            await self.claim(actor, sub_request_id(request_id, _CLOSED))
 
     def is_closed(self, request_id: str) -> bool:
         """Return whether a request was already completed, as far as this node knows."""
-        return self._store.view.answer_to(part_of(request_id, _CLOSED)) is not None
+        return self._store.view.result_of_request(sub_request_id(request_id, _CLOSED)) is not None
 
     def accepted(self, request_id: str) -> Accepted | None:
         """Return the result of an earlier accepted write with this ID, if this node knows one."""
         for number in range(DECIDE_TRIES):
-            name = part_of(request_id, number) if number else request_id
-            result = self._store.view.answer_to(name)
+            name = sub_request_id(request_id, number) if number else request_id
+            result = self._store.view.result_of_request(name)
             if not isinstance(result, Rejected):
                 return result
         return None

@@ -44,7 +44,7 @@ def forbidden(
     would suffice in any namespace, so none is named.
     """
     if need.found and need.namespace not in access_of(caller).where("job:read"):
-        return _for_want_of(need, Refused("NOT_FOUND", f"there is no {need.found}"))
+        return _with_missing_permission(need, Refused("NOT_FOUND", f"there is no {need.found}"))
     scope = " in any namespace" if anywhere else " in the whole cluster"
     scope = f" in the namespace {need.namespace}" if need.namespace else scope
     granters = ", ".join(caller.granters()) if isinstance(caller, Caller) else ""
@@ -52,7 +52,7 @@ def forbidden(
     hint = f"{granters} can grant it" if granters else "anyone with admin:users can grant it"
     message = f"{caller} may not {action}: it needs {need.permission}{scope}"
     problem = Problem("permission", reason, hint)
-    return _for_want_of(need, Refused("FORBIDDEN", message, (problem,)))
+    return _with_missing_permission(need, Refused("FORBIDDEN", message, (problem,)))
 
 
 def suspended(name: str, reason: str) -> Refused:
@@ -68,7 +68,7 @@ def values_not_stored(job: Job) -> Refused:
     return Refused("CONFLICT", reason, (Problem("change", reason, hint),))
 
 
-def _for_want_of(need: Need, refusal: Refused) -> Refused:
+def _with_missing_permission(need: Need, refusal: Refused) -> Refused:
     refusal.need = need
     return refusal
 

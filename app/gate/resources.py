@@ -18,9 +18,9 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.secrets import Secret
 from engine.guard.caller import access_of
 from engine.model.connection import Connection
-from engine.model.kinds import Kind, Written
+from engine.model.kinds import Kind, ValidatedResource
 from engine.model.kinds.bin import KEY
-from engine.model.kinds.exception import approved
+from engine.model.kinds.exception import with_existing_approval
 from engine.model.kinds.vault import vault_of
 from engine.model.redaction import HIDDEN
 from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
@@ -29,13 +29,13 @@ from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.rules.audit import HOLD
 from engine.state.view import View
 
-Confirm = Callable[[Sequence[Written]], Awaitable[None]]
+Confirm = Callable[[Sequence[ValidatedResource]], Awaitable[None]]
 """Function that checks what documents need outside the Raft log, such as a plugin module."""
-CheckHolds = Callable[[Sequence[Written], Collection[str]], Mapping[int, Problem]]
+CheckHolds = Callable[[Sequence[ValidatedResource], Collection[str]], Mapping[int, Problem]]
 """Function that finds the legal holds that match nothing; see `LegalHolds.problems`."""
 
 
-async def all_is_well(_: Sequence[Written]) -> None:
+async def confirm_nothing(_: Sequence[ValidatedResource]) -> None:
     """Accept all documents: the default check, for when none need anything outside the log."""
 
 
@@ -79,8 +79,8 @@ class Resources:
             NotReady: too few nodes have received the encryption key for secrets.
         """
         written = kind.read(document)
-        self._permit([written], actor)
-        self._judge([written], request_id, is_one=True)
+        self._check_permissions([written], actor)
+        self._check_policies([written], request_id, is_one=True)
         if unmatched := await self._unmatched_holds([written]):
             raise InvalidDocument(unmatched.values())
         await self._confirm([written])
@@ -90,7 +90,7 @@ class Resources:
         draft = self._draft(written, stored, if_version)
         if own is not None:
             draft = structs.replace(draft, own=dict(own))
-        return await self._saved(draft, actor, request_id, comment)
+        return await self._commit_draft(draft, actor, request_id, comment)
 
     async def keep(
         self,
@@ -116,9 +116,11 @@ class Resources:
             if_version=resource.version,
             own=dict(own),
         )
-        return await self._saved(draft, actor, request_id, comment)
+        return await self._commit_draft(draft, actor, request_id, comment)
 
-    async def _saved(self, draft: Draft, actor: str, request_id: str, comment: str) -> Resource:
+    async def _commit_draft(
+        self, draft: Draft, actor: str, request_id: str, comment: str
+    ) -> Resource:
         command = ApplyResources(save=(draft,), comment=comment)
         await self._proposer.propose(command, actor, request_id)
         saved = self._view.resource(draft.key)
@@ -158,7 +160,7 @@ class Resources:
         if problems:
             raise InvalidDocument(problems)
         # Check permissions before any lookup, because the response would reveal what exists.
-        self._permit(written, actor)
+        self._check_permissions(written, actor)
         keys = {key_of(item.kind, item.namespace, item.name) for item in written}
         for index, item in enumerate(written):
             for ref in item.refs:
@@ -171,7 +173,7 @@ class Resources:
             problems.append(replace(problem, field=f"[{index}].{problem.field}"))
         if problems:
             raise InvalidDocument(problems)
-        self._judge(written, request_id)
+        self._check_policies(written, request_id)
         await self._confirm(written)
         if any(item.secrets for item in written) and not dry_run:
             await self._keyring.ready()
@@ -179,7 +181,7 @@ class Resources:
             self._view.resource(key_of(item.kind, item.namespace, item.name)) for item in written
         ]
         results = [
-            "created" if existing is None else self._differs(item, existing)
+            "created" if existing is None else self._change_result(item, existing)
             for item, existing in zip(written, stored, strict=True)
         ]
         if not dry_run and {*results} - {"unchanged"}:
@@ -188,13 +190,13 @@ class Resources:
         return results
 
     async def _unmatched_holds(
-        self, written: Sequence[Written], jobs: Collection[str] = ()
+        self, written: Sequence[ValidatedResource], jobs: Collection[str] = ()
     ) -> Mapping[int, Problem]:
         if all(document.kind != HOLD for document in written):
             return {}
         return await asyncio.to_thread(self._check_holds, written, jobs)
 
-    def _permit(self, written: Sequence[Written], actor: str) -> None:
+    def _check_permissions(self, written: Sequence[ValidatedResource], actor: str) -> None:
         """Check that the caller has permission to write the given resources."""
         drafts = (
             Draft(
@@ -208,29 +210,31 @@ class Resources:
         )
         self._proposer.check(ApplyResources(save=tuple(drafts)), actor)
 
-    def _judge(self, written: Sequence[Written], request_id: str, *, is_one: bool = False) -> None:
+    def _check_policies(
+        self, written: Sequence[ValidatedResource], request_id: str, *, is_one: bool = False
+    ) -> None:
         """Check the given resources against the policies, unless the request is a repeat."""
         if self._proposer.accepted(request_id) is None:
             self._policies.check_documents(written, is_one=is_one)
 
-    def _differs(self, written: Written, stored: Resource) -> str:
+    def _change_result(self, written: ValidatedResource, stored: Resource) -> str:
         draft = self._draft(written, stored)
         is_equal = (draft.body, draft.sealed) == (stored.body, stored.sealed)
         return "unchanged" if is_equal else "updated"
 
     def _draft(
-        self, written: Written, stored: Resource | None, if_version: int | None = None
+        self, written: ValidatedResource, stored: Resource | None, if_version: int | None = None
     ) -> Draft:
         is_exception = written.kind == "exception"
         return Draft(
             kind=written.kind,
             namespace=written.namespace,
             name=written.name,
-            body=approved(written.body, stored) if is_exception else written.body,
+            body=with_existing_approval(written.body, stored) if is_exception else written.body,
             sealed=self._sealed(written, stored),
             refs=written.refs,
             if_version=if_version,
-            own={KEY: new_key()} if written.kind == BIN and stored is None else None,
+            own={KEY: new_bin_key()} if written.kind == BIN and stored is None else None,
         )
 
     async def roll_back(
@@ -305,7 +309,7 @@ class Resources:
             problem = Problem("name", reason, "used_by lists those that you have permission to see")
             raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
 
-    def _sealed(self, written: Written, stored: Resource | None) -> dict[str, str]:
+    def _sealed(self, written: ValidatedResource, stored: Resource | None) -> dict[str, str]:
         """Return a resource's encrypted secrets, reusing the stored value where it is unchanged.
 
         A redacted value also keeps the stored one.
@@ -329,7 +333,7 @@ class Resources:
         return sealed
 
 
-def new_key() -> str:
+def new_bin_key() -> str:
     """Generate the unguessable part of a request bin's URL."""
     return token_urlsafe(16)
 

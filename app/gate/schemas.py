@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from engine.model.event import Event, is_wanted
-from engine.model.event_schema import fault_of, validator_of
+from engine.model.event import Event, matches_event_type
+from engine.model.event_schema import schema_violation, validator_of
 from engine.state.view import View
 
-TYPES_KEPT: Final = 10_000
+CACHED_TYPES_MAX: Final = 10_000
 
 
 class Schemas:
@@ -20,20 +20,20 @@ class Schemas:
 
     def __init__(self, view: View):
         self._view = view
-        self._known = _Known(view, view.resource_changes)
+        self._known = _SchemaIndex(view, view.resource_changes)
 
     def fault(self, event: Event) -> str:
         """Return why an event violates a schema for its type, or "" if it satisfies them all."""
         index = self._known
         if (edition := self._view.resource_changes) != index.edition:
-            index = self._known = _Known(self._view, edition)
+            index = self._known = _SchemaIndex(self._view, edition)
         for name, validator in index.of(event["type"]):
-            if error := fault_of(validator, event.get("data")):
+            if error := schema_violation(validator, event.get("data")):
                 return f"{error} (schema {name})"
         return ""
 
 
-class _Known:
+class _SchemaIndex:
     """The event schemas at one revision of the resources."""
 
     def __init__(self, view: View, edition: int):
@@ -54,10 +54,12 @@ class _Known:
             return ()
         validators = self._by_type.get(type_)
         if validators is None:
-            if len(self._by_type) >= TYPES_KEPT:
+            if len(self._by_type) >= CACHED_TYPES_MAX:
                 self._by_type.clear()
             validators = tuple(
-                (name, validator) for name, types, validator in self._all if is_wanted(type_, types)
+                (name, validator)
+                for name, types, validator in self._all
+                if matches_event_type(type_, types)
             )
             self._by_type[type_] = validators
         return validators

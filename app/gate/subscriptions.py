@@ -8,17 +8,17 @@ from typing import Final
 
 import orjson
 
-from app.gate.gathering import ENTRY_BYTES, ENTRY_EVENTS, Gathering
+from app.gate.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.gate.proposer import Proposer
 from app.gate.refused import Refused
 from engine.core.ids import event_mark, new_request_id
 from engine.guard.caller import access_of
-from engine.guard.places import Places
-from engine.model.event import HOPS_MAX, Event, hops_of, is_wanted
+from engine.guard.places import NamespaceSet
+from engine.model.event import HOPS_MAX, Event, hops_of, matches_event_type
 from engine.state.messages.subscriptions import PublishedEvent, PublishEvents, ResendEvents
 from engine.state.view import View
 
-TYPES_KEPT: Final = 10_000
+CACHED_TYPES_MAX: Final = 10_000
 
 
 class Subscriptions:
@@ -32,7 +32,7 @@ class Subscriptions:
     def __init__(self, proposer: Proposer, view: View):
         self._proposer = proposer
         self._view = view
-        self._gathering = Gathering(self._propose)
+        self._gathering = RequestBatcher(self._propose)
         self._edition = -1
         self._by_namespace: dict[str, tuple[str, ...]] = {}
         self._wanted: dict[str, tuple[str, ...]] = {}
@@ -57,14 +57,16 @@ class Subscriptions:
             return
         allowed = access_of(actor).where("event:create")
         if namespace is not None:
-            allowed = allowed.within(Places(frozenset((namespace,))))
+            allowed = allowed.within(NamespaceSet(frozenset((namespace,))))
         published = []
         for event in events:
             if hops_of(event) >= HOPS_MAX:
                 message = f"event {event['id'][:80]!r} has already been forwarded {HOPS_MAX} times"
                 raise Refused("CONFLICT", f"{message}: it appears to be in a delivery loop")
             if subscribed := [
-                candidate for candidate in self._wanting(event["type"]) if candidate in allowed
+                candidate
+                for candidate in self._subscribed_namespaces(event["type"])
+                if candidate in allowed
             ]:
                 text = orjson.dumps(event).decode()
                 for destination in subscribed:
@@ -95,14 +97,16 @@ class Subscriptions:
         self._wanted.clear()
         self._edition = edition
 
-    def _wanting(self, type_: str) -> tuple[str, ...]:
+    def _subscribed_namespaces(self, type_: str) -> tuple[str, ...]:
         """Return the namespaces that have a subscription to an event type."""
         namespaces = self._wanted.get(type_)
         if namespaces is None:
-            if len(self._wanted) >= TYPES_KEPT:
+            if len(self._wanted) >= CACHED_TYPES_MAX:
                 self._wanted.clear()
             matching = (
-                name for name, types in self._by_namespace.items() if is_wanted(type_, types)
+                name
+                for name, types in self._by_namespace.items()
+                if matches_event_type(type_, types)
             )
             namespaces = self._wanted[type_] = tuple(matching)
         return namespaces

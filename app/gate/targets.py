@@ -8,14 +8,14 @@ from typing import Any, Final
 from app.gate.proposer import Proposer
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import InvalidDocument, Problem
-from engine.dispatch.reached import target_named
+from engine.dispatch.reached import normalize_target_name
 from engine.model.circuit import Circuit
 from engine.model.reader import Reader
 from engine.state.messages.targets import SwitchTarget
 from engine.state.view import View
 
 HOUR_US: Final = 3_600 * SECOND_US
-LONGEST_US: Final = 30 * 24 * HOUR_US
+DURATION_MAX_US: Final = 30 * 24 * HOUR_US
 REASON_BYTES_MAX: Final = 500
 
 
@@ -62,17 +62,17 @@ def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> S
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
-    target = target_named(reader.text("target"))
+    target = normalize_target_name(reader.text("target"))
     if not target:
         reader.fault("target", "is missing", "use a name from the Targets page")
     reason = reader.text("reason", most=REASON_BYTES_MAX)
     until = reader.moment("until")
-    length_us = reader.duration("for", 0, low=SECOND_US, high=LONGEST_US)
+    length_us = reader.duration("for", 0, low=SECOND_US, high=DURATION_MAX_US)
     if length_us and until is not None:
         reader.fault("for", "cannot be combined with until", "specify only one of them")
     if until is None:
         until = -(-(now_us + (length_us or HOUR_US)) // SECOND_US) * SECOND_US
-    elif not now_us < until <= now_us + LONGEST_US:
+    elif not now_us < until <= now_us + DURATION_MAX_US:
         reader.fault("until", "is not within the next 30 days", "specify a time in the future")
     reader.close()
     if problems:

@@ -15,7 +15,7 @@ from engine.model.checked import problem_of
 from engine.model.targets.command import Command
 from engine.state.messages.workers import RegisterWorker
 
-PLACES_MAX: Final = 10_000
+SLOTS_MAX: Final = 10_000
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
@@ -48,8 +48,8 @@ class Workers:
             problems.append(Problem("name", f"{name[:70]!r} is not a valid name", hint))
         if not session or len(session) > 64:
             problems.append(Problem("session", "is missing or too long", "random text"))
-        if not 1 <= places <= PLACES_MAX:
-            hint = f"use a number from 1 to {PLACES_MAX:,}"
+        if not 1 <= places <= SLOTS_MAX:
+            hint = f"use a number from 1 to {SLOTS_MAX:,}"
             problems.append(Problem("places", f"{places} is out of range", hint))
         if not labels:
             problems.append(Problem("labels", "are missing", "host=db1"))
@@ -59,7 +59,7 @@ class Workers:
             problems += [problem_of(detail, Command) for detail in error.errors()]
         if problems:
             raise InvalidDocument(problems)
-        scope = access_of(actor).freely("worker:run")
+        scope = access_of(actor).where_unconditional("worker:run")
         command = RegisterWorker(
             worker=name,
             session=session,

@@ -30,7 +30,7 @@ class Checkout(msgspec.Struct, frozen=True, kw_only=True):
     signers: str = ""
 
 
-class Found(msgspec.Struct, omit_defaults=True):
+class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     """One result of reading a branch: the commit, a document, or a known file's `digest`.
 
     The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in

@@ -18,10 +18,10 @@ IGNORED_SHOWN: Final = 20
 _TICKS: Final = re.compile("`+")
 
 
-def code(text: str) -> str:
+def code_span(text: str) -> str:
     """Wrap untrusted text in a code span, so it cannot add mentions, links or images.
 
-    >>> code("@ann ![x](http://a/b)"), code("a`b")
+    >>> code_span("@ann ![x](http://a/b)"), code_span("a`b")
     ('`@ann ![x](http://a/b)`', '`` a`b ``')
     """
     cleaned = "".join(
@@ -51,11 +51,11 @@ def summary(plan: Preview) -> str:
 
 def markdown(repository: str, plan: Preview, link: str = "") -> str:
     """Return the pull request comment for a sync plan, without its identifying marker."""
-    lines = _Lines()
+    lines = _CommentBuilder()
     lines.add(f"### Chronos: {'not taken' if plan.faults else summary(plan)}")
-    about = f"{code(plan.commit[:12])} in {code(repository)}"
+    about = f"{code_span(plan.commit[:12])} in {code_span(repository)}"
     lines.add(f"\n{about}{f' · [Console]({link})' if link else ''}")
-    lines.add_list("Why", [code(error) for error in plan.faults])
+    lines.add_list("Why", [code_span(error) for error in plan.faults])
     if plan.asks:
         lines.add(
             "\n**These removals need approval.** Nothing changes until a person approves them."
@@ -65,32 +65,32 @@ def markdown(repository: str, plan: Preview, link: str = "") -> str:
         lines.add(
             f"\nScheduled runs of these jobs in the next 24 h: {before:,} before, {after:,} after."
         )
-    lines.add_list("Policies warn", [code(warning) for warning in plan.warnings])
+    lines.add_list("Policies warn", [code_span(warning) for warning in plan.warnings])
     for title, result in (("Removed", REMOVED), ("Changed", UPDATED), ("Created", CREATED)):
         lines.add_list(title, [_line(change) for change in plan.changes if change.result == result])
-    lines.add_list("Ignored", [code(line) for line in plan.ignored[:IGNORED_SHOWN]])
+    lines.add_list("Ignored", [code_span(line) for line in plan.ignored[:IGNORED_SHOWN]])
     return "\n".join(lines.said)
 
 
 def _line(change: Change) -> str:
-    about = "; ".join(_about(change))
-    return f"{code(change.thing)}: {about}" if about else code(change.thing)
+    about = "; ".join(_change_details(change))
+    return f"{code_span(change.thing)}: {about}" if about else code_span(change.thing)
 
 
-def _about(change: Change) -> Iterator[str]:
+def _change_details(change: Change) -> Iterator[str]:
     if fields := change.fields:
         suffix = f" and {len(fields) - FIELDS_SHOWN} more" if len(fields) > FIELDS_SHOWN else ""
-        yield ", ".join(map(code, fields[:FIELDS_SHOWN])) + suffix
-    if runs := fires_words(change):
+        yield ", ".join(map(code_span, fields[:FIELDS_SHOWN])) + suffix
+    if runs := describe_run_count_change(change):
         yield runs
     if change.cost:
         yield change.cost[0].lower() + change.cost[1:]
 
 
-def fires_words(change: Change) -> str:
+def describe_run_count_change(change: Change) -> str:
     """Describe how a change affects a job's runs in the next day, or return "" if not at all.
 
-    >>> fires_words(Change("job/a", UPDATED, fires_before=24, fires_after=1, is_moved=True))
+    >>> describe_run_count_change(Change("job/a", UPDATED, fires_before=24, fires_after=1, is_moved=True))
     '1 fire a day instead of 24'
     """
     before, after = change.fires_before, change.fires_after
@@ -102,7 +102,7 @@ def fires_words(change: Change) -> str:
     return fires if before or after else ""
 
 
-class _Lines:
+class _CommentBuilder:
     """Collects the lines of a pull request comment, within its length limit."""
 
     def __init__(self) -> None:

@@ -9,20 +9,20 @@ from typing import Any, Final, NamedTuple
 
 from app.gitops.digests import enabled_in
 from app.gitops.plan import is_switched, live_resource
-from app.gitops.planning import differing
+from app.gitops.planning import differing_fields
 from engine.history.queries import Queries
 from engine.history.readable import Readable
-from engine.history.resource_versions import past_of
+from engine.history.resource_versions import resource_history
 from engine.history.sqlfiles import sql
 from engine.model.job import Document
-from engine.model.synced import Held
+from engine.model.synced import SyncedResource
 from engine.model.things import JOB
 from engine.state.view import View
 
-WAIT_S: Final = 5.0
+HISTORY_WAIT_S: Final = 5.0
 
 
-class Edit(NamedTuple):
+class DriftedField(NamedTuple):
     """A field whose value in the cluster differs from Git, and the user who changed it."""
 
     field: str
@@ -43,15 +43,15 @@ class Drift:
         self._view = view
         self._history = history
 
-    def edits(self, key: str, record: Held) -> list[Edit]:
+    def edits(self, key: str, record: SyncedResource) -> list[DriftedField]:
         """Return a resource's drifted fields; none if it was deleted or has no history here."""
         edits = self._versioned_edits(key, record)
         if is_switched(self._view, key, record) and all(edit.field != "enabled" for edit in edits):
             in_git = enabled_in(record.digest)
-            edits.append(Edit("enabled", in_git, not in_git, self._switched_by(key)))
+            edits.append(DriftedField("enabled", in_git, not in_git, self._switched_by(key)))
         return edits
 
-    def changed_by(self, key: str, record: Held) -> str:
+    def changed_by(self, key: str, record: SyncedResource) -> str:
         """Return the user who last changed a drifted resource, or "" if it was deleted."""
         live = live_resource(self._view, key)
         if live is None:
@@ -60,28 +60,28 @@ class Drift:
 
     def _switched_by(self, key: str) -> str:
         job = self._view.job(key.partition("/")[2])
-        self._history.wait_for(self._view.applied_index, WAIT_S)
+        self._history.wait_for(self._view.applied_index, HISTORY_WAIT_S)
         with self._history.cursor() as db:
             row = db.execute(sql("job_switched_by"), {"job_id": job.id if job else ""}).fetchone()
         return str(row[0]) if row else "unknown"
 
-    def _versioned_edits(self, key: str, record: Held) -> list[Edit]:
-        self._history.wait_for(self._view.applied_index, WAIT_S)
+    def _versioned_edits(self, key: str, record: SyncedResource) -> list[DriftedField]:
+        self._history.wait_for(self._view.applied_index, HISTORY_WAIT_S)
         versions = self._versions(key)
         past = [version for version in versions if version["version"] >= record.version]
         if not past or past[-1]["version"] != record.version:
             return []
         now, then = past[0]["config"], past[-1]["config"]
         return [
-            Edit(name, _at(then, name), _at(now, name), _set_by(past, name))
-            for name in differing(then, now)
+            DriftedField(name, _at(then, name), _at(now, name), _set_by(past, name))
+            for name in differing_fields(then, now)
         ]
 
     def _versions(self, key: str) -> list[Document]:
         """Return the recorded versions of a job or resource, newest first."""
         kind, _, name = key.partition("/")
         if kind != JOB:
-            return past_of(self._history, key).versions if self._view.resource(key) else []
+            return resource_history(self._history, key).versions if self._view.resource(key) else []
         job = self._view.job(name)
         return Queries(self._history).versions(job.id) if job else []
 

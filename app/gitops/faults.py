@@ -8,14 +8,14 @@ from dataclasses import replace
 from typing import Final
 
 from app.gitops.documents import KUBERNETES
-from app.gitops.plan import Thing
+from app.gitops.plan import CommitDocument
 from engine.core.errors import InvalidDocument, Problem
 
-SHOWN: Final = 5
+PROBLEMS_SHOWN: Final = 5
 _PLACE: Final = re.compile(r"(?:jobs)?\[(\d+)\]\.?")
 
 
-def placed(problem: Problem, documents: Sequence[Thing]) -> Problem:
+def with_source_file(problem: Problem, documents: Sequence[CommitDocument]) -> Problem:
     """Prefix a problem in a batch of documents with its document's file and name."""
     match = _PLACE.match(problem.field)
     source = documents[int(match[1])] if match else documents[0]
@@ -31,12 +31,12 @@ def describe_ignored(ignored: Mapping[str, str]) -> list[str]:
     return [f"{path}: {ignored[path]}" for path in paths]
 
 
-def words(error: BaseException) -> str:
+def describe_sync_error(error: BaseException) -> str:
     """Describe why a Git operation failed, listing only the first few problems."""
     if isinstance(error, ExceptionGroup):
-        return "; ".join(dict.fromkeys(map(words, error.exceptions[:SHOWN])))
+        return "; ".join(dict.fromkeys(map(describe_sync_error, error.exceptions[:PROBLEMS_SHOWN])))
     if isinstance(error, InvalidDocument):
-        omitted = len(error.problems) - SHOWN
-        listed = "; ".join(map(str, error.problems[:SHOWN]))
+        omitted = len(error.problems) - PROBLEMS_SHOWN
+        listed = "; ".join(map(str, error.problems[:PROBLEMS_SHOWN]))
         return f"{listed}; and {omitted} more" if omitted > 0 else listed
     return str(error) or type(error).__name__

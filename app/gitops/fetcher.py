@@ -7,12 +7,12 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Any, Final
 
-from app.gitops.asked import Checkout, Found
+from app.gitops.asked import Checkout, RepositoryEntry
 from app.gitops.reading import head_of
 from app.operate.worker_process import WorkerProcess
 from engine.dispatch.egress import Egress
 from engine.model.connection import Connection
-from engine.model.hosts import place_of
+from engine.model.hosts import host_port_of
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.targets.server import WEB
 
@@ -63,14 +63,14 @@ class Fetcher:
         """
         return await asyncio.to_thread(head_of, self.folder, checkout)
 
-    async def read(self, asked: Checkout) -> tuple[str, list[Found]]:
+    async def read(self, asked: Checkout) -> tuple[str, list[RepositoryEntry]]:
         """Return the latest commit of a branch, and its documents.
 
         Raises:
             ChronosError: the branch cannot be read, or contains an invalid document.
         """
-        entries: list[Found] = []
-        async with WorkerProcess(READ, Found, self.folder) as worker:
+        entries: list[RepositoryEntry] = []
+        async with WorkerProcess(READ, RepositoryEntry, self.folder) as worker:
             async for batch in worker.ask(asked):
                 entries += batch
         return entries[0].commit, entries[1:]
@@ -78,7 +78,7 @@ class Fetcher:
 
 def _host_of(url: str) -> str:
     """Return a URL's host, or "" for a malformed URL, which Git then reports."""
-    address = place_of(url)
+    address = host_port_of(url)
     return address.host if address else ""
 
 

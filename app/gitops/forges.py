@@ -21,9 +21,9 @@ from engine.model.connection import Connection
 
 T = TypeVar("T")
 
-PATIENCE_S: Final = 60.0
+TIMEOUT_S: Final = 60.0
 PAGES_MAX: Final = 20
-AT_ONCE: Final = 100
+PAGE_SIZE: Final = 100
 PENDING, SUCCESS, FAILURE = "pending", "success", "failure"
 _SCP: Final = re.compile(r"[\w.-]+@[\w.-]+:(?!//)")
 
@@ -150,7 +150,7 @@ class Forge:
                 "User-Agent": "chronos",
                 **self.HEADERS,
             },
-            timeout=PATIENCE_S,
+            timeout=TIMEOUT_S,
         )
 
     @classmethod
@@ -189,15 +189,15 @@ class Forge:
         path = f"{self._repository}/pulls"
         pulls = [
             item.read()
-            async for item in self._pages(path, _Pull, **self._against(branch, source))
+            async for item in self._pages(path, _Pull, **self._list_params(branch, source))
             if item.base.ref == branch
         ]
-        return _of(source, pulls)
+        return _from_source_branch(source, pulls)
 
-    def _against(self, branch: str, source: str) -> dict[str, Any]:
+    def _list_params(self, branch: str, source: str) -> dict[str, Any]:
         owner = self._project.partition("/")[0]
         filters = {"state": "all", "head": f"{owner}:{source}"} if source else {"state": "open"}
-        return {"base": branch, "per_page": AT_ONCE} | filters
+        return {"base": branch, "per_page": PAGE_SIZE} | filters
 
     async def propose(self, branch: str, onto: str, title: str, text: str) -> Pull:
         """Open a pull request from one branch into another.
@@ -208,7 +208,7 @@ class Forge:
         body = {"head": branch, "base": onto, "title": title, "body": text}
         return (await self._ask("POST", f"{self._repository}/pulls", _Pull, body)).read()
 
-    async def revise(self, pull: Pull, text: str) -> None:
+    async def update_description(self, pull: Pull, text: str) -> None:
         """Replace the description of a pull request.
 
         Raises:
@@ -263,7 +263,7 @@ class Forge:
         return f"{self._repository}/issues/{pull.number}/comments"
 
     def _oldest_first(self) -> dict[str, Any]:
-        return {"per_page": AT_ONCE}
+        return {"per_page": PAGE_SIZE}
 
     async def _rewrite(self, pull: Pull, comment: int, text: str) -> None:
         path = f"{self._repository}/issues/comments/{comment}"
@@ -308,8 +308,8 @@ class Gitea(Forge):
     ROOT = "/api/v1"
     HEADERS: Mapping[str, str] = {}
 
-    def _against(self, branch: str, source: str) -> dict[str, Any]:
-        return {"base_branch": branch, "limit": AT_ONCE, "state": "all" if source else "open"}
+    def _list_params(self, branch: str, source: str) -> dict[str, Any]:
+        return {"base_branch": branch, "limit": PAGE_SIZE, "state": "all" if source else "open"}
 
     def _oldest_first(self) -> dict[str, Any]:
         return {}
@@ -330,9 +330,9 @@ class GitLab(Forge):
         """List the open merge requests into a branch or, with `source`, all from that branch."""
         path = f"{self._repository}/merge_requests"
         state = {"state": "all", "source_branch": source} if source else {"state": "opened"}
-        params = {"target_branch": branch, "per_page": AT_ONCE} | state
+        params = {"target_branch": branch, "per_page": PAGE_SIZE} | state
         pulls = [item.read() async for item in self._pages(path, _MergeRequest, **params)]
-        return _of(source, pulls)
+        return _from_source_branch(source, pulls)
 
     async def propose(self, branch: str, onto: str, title: str, text: str) -> Pull:
         """Open a merge request from one branch into another."""
@@ -364,13 +364,13 @@ class GitLab(Forge):
         return f"{self._repository}/merge_requests/{pull.number}/notes"
 
     def _oldest_first(self) -> dict[str, Any]:
-        return {"sort": "asc", "per_page": AT_ONCE}
+        return {"sort": "asc", "per_page": PAGE_SIZE}
 
     async def _rewrite(self, pull: Pull, comment: int, text: str) -> None:
         await self._ask("PUT", f"{self._thread(pull)}/{comment}", _Comment, {"body": text})
 
 
-def _of(source: str, pulls: list[Pull]) -> list[Pull]:
+def _from_source_branch(source: str, pulls: list[Pull]) -> list[Pull]:
     """Filter pull requests by source branch, if given, excluding forks' branches of that name."""
     return [pull for pull in pulls if not source or (pull.branch == source and not pull.is_fork)]
 

@@ -21,9 +21,9 @@ from engine.core.errors import InvalidDocument, Problem
 
 FILES_MAX: Final = 20_000
 BYTES_MAX: Final = 64 << 20
-PATIENCE_S: Final = 120
-ENDINGS: Final = (".yaml", ".yml", ".json")
-DEPTHS: Final = (50, 2_000)
+TIMEOUT_S: Final = 120
+DOCUMENT_SUFFIXES: Final = (".yaml", ".yml", ".json")
+MERGE_BASE_DEPTHS: Final = (50, 2_000)
 """The fetch depths to try, in order, when looking for the common ancestor of two branches."""
 _AUTHOR: Final = {
     f"GIT_{role}_{name}": text
@@ -50,7 +50,7 @@ class Listing(NamedTuple):
 
 
 @contextmanager
-def opened(folder: Path, checkout: Checkout) -> Iterator[Git]:
+def open_repository(folder: Path, checkout: Checkout) -> Iterator[Git]:
     """Lock a repository's local cache in a folder, and yield a `Git` object for it."""
     cache_dir = folder / sha256(checkout.url.encode()).hexdigest()[:16]
     cache_dir.mkdir(parents=True, exist_ok=True)
@@ -146,15 +146,15 @@ class Git:
                 input=given,
                 capture_output=True,
                 env=self._env | dict(more or {}),
-                timeout=PATIENCE_S,
+                timeout=TIMEOUT_S,
                 check=False,
             )
         except FileNotFoundError:
-            raise _fault("git is not installed on this node", "install git") from None
+            raise _repository_error("git is not installed on this node", "install git") from None
         except subprocess.TimeoutExpired:
-            raise _fault(f"did not respond within {PATIENCE_S} s") from None
+            raise _repository_error(f"did not respond within {TIMEOUT_S} s") from None
         if ended.returncode not in fine:
-            raise _fault(_reason(ended.stderr))
+            raise _repository_error(_failure_reason(ended.stderr))
         return ended.stdout
 
     def head(self) -> str:
@@ -163,7 +163,7 @@ class Git:
         # Avoid --exit-code, which prints no message for a missing branch.
         fields = self._run("ls-remote", "--", checkout.url, checkout.ref).split(maxsplit=1)
         if not fields:
-            raise _fault(
+            raise _repository_error(
                 f"has no branch {checkout.ref.removeprefix('refs/heads/')}",
                 "specify another branch",
             )
@@ -172,7 +172,7 @@ class Git:
     def fetch(self, *refs: str, depth: int = 1) -> list[str]:
         """Fetch the given refs, or by default the branch, and return their local names."""
         flags = ("--quiet", f"--depth={depth}", "--no-tags", "--no-write-fetch-head", "--force")
-        names = {ref: _own(ref) for ref in refs or (self._asked.ref,)}
+        names = {ref: _local_ref(ref) for ref in refs or (self._asked.ref,)}
         pairs = (f"{ref}:{name}" for ref, name in names.items())
         self._run("fetch", *flags, "--", self._asked.url, *pairs)
         return list(names.values())
@@ -184,18 +184,18 @@ class Git:
             InvalidDocument: the branches conflict, or have no common commit within the fetch depth.
         """
         onto = self._asked.onto.removeprefix("refs/heads/")
-        for depth in DEPTHS:
+        for depth in MERGE_BASE_DEPTHS:
             theirs, ours = self.fetch(self._asked.onto, self._asked.ref, depth=depth)
             if self._run("merge-base", theirs, ours, fine=(0, 1)):
                 break
         else:
-            raise _fault(f"has no commit in common with {onto}", f"merge {onto} into it")
+            raise _repository_error(f"has no commit in common with {onto}", f"merge {onto} into it")
         flags = ("--write-tree", "--name-only", "--no-messages", "-z")
         tree, *files = self._run("merge-tree", *flags, theirs, ours, fine=(0, 1)).split(b"\0")
         if conflicts := [os.fsdecode(file) for file in files if file]:
             suffix = f" and {len(conflicts) - 1} more" if len(conflicts) > 1 else ""
             reason = f"conflicts with {onto} in {conflicts[0]}{suffix}"
-            raise _fault(reason, f"merge {onto} into it")
+            raise _repository_error(reason, f"merge {onto} into it")
         return tree.decode()
 
     def merge(self, message: str) -> str:
@@ -206,7 +206,7 @@ class Git:
         """
         tree, checkout = self.merged(), self._asked
         theirs, ours = (
-            self._run("rev-parse", _own(ref)).decode().strip()
+            self._run("rev-parse", _local_ref(ref)).decode().strip()
             for ref in (checkout.onto, checkout.ref)
         )
         if self._run("merge-base", theirs, ours).decode().strip() == ours:
@@ -254,7 +254,9 @@ class Git:
         try:
             self._run("verify-commit", commit)
         except InvalidDocument:  # Git prints no message for an unsigned commit
-            raise _fault(f"commit {commit[:12]} is signed by none of the allowed signers") from None
+            raise _repository_error(
+                f"commit {commit[:12]} is signed by none of the allowed signers"
+            ) from None
 
     def files(self, tree: str, path: str) -> Listing:
         """List the entries below a path that may contain documents.
@@ -274,21 +276,21 @@ class Git:
             printable = parts[5].decode(errors="backslashreplace")
             if mode == _SUBMODULE:
                 ignored[printable] = "submodules are not read"
-            elif mode == _SYMLINK and name.endswith(ENDINGS):
+            elif mode == _SYMLINK and name.endswith(DOCUMENT_SUFFIXES):
                 links.append(printable)
             elif mode == _SYMLINK:
                 ignored[printable] = "symbolic links are not followed"
-            elif name.endswith(ENDINGS):
+            elif name.endswith(DOCUMENT_SUFFIXES):
                 hashes[name] = parts[3].decode()
                 size += int(parts[4])
-            elif name.lower().endswith(ENDINGS):
+            elif name.lower().endswith(DOCUMENT_SUFFIXES):
                 ignored[printable] = "its extension is not in lower case"
         if path and not (hashes or links):
-            raise _fault(f"has no documents below {path}", "specify another path")
+            raise _repository_error(f"has no documents below {path}", "specify another path")
         if len(hashes) > FILES_MAX or size > BYTES_MAX:
             actual = f"{len(hashes):,} files with {size >> 20} MiB"
             most = f"{FILES_MAX:,} files with {BYTES_MAX >> 20} MiB"
-            raise _fault(
+            raise _repository_error(
                 f"has {actual}, but the limit is {most}",
                 "set path to a subdirectory of the repository",
             )
@@ -306,16 +308,16 @@ class Git:
             offset = end + size + 2
 
 
-def _own(ref: str) -> str:
+def _local_ref(ref: str) -> str:
     """Return the local name under which a ref from the server is stored."""
     return f"refs/chronos/{sha256(ref.encode()).hexdigest()[:16]}"
 
 
-def _fault(reason: str, hint: str = "") -> InvalidDocument:
+def _repository_error(reason: str, hint: str = "") -> InvalidDocument:
     return InvalidDocument([Problem("repository", reason, hint)])
 
 
-def _reason(stderr: bytes) -> str:
+def _failure_reason(stderr: bytes) -> str:
     """Extract the reason for a failure from Git's error output, or from SSH's before it."""
     lines = [line.strip() for line in stderr.decode(errors="replace").splitlines() if line.strip()]
     error_lines = [

@@ -11,25 +11,25 @@ from typing import Any, Final
 from app.files.document import parse
 from app.files.text import decode
 from app.gitops.asked import Checkout
-from app.gitops.comment import code
+from app.gitops.comment import code_span
 from app.gitops.digests import location_of
 from app.gitops.documents import flatten
 from app.gitops.drift import Drift
 from app.gitops.fetcher import Fetcher, ref_of
 from app.gitops.forges import Forge
-from app.gitops.git import opened
+from app.gitops.git import open_repository
 from app.gitops.plan import drifted, is_switched, live_resource, version_of
-from app.gitops.rewriting import rewritten
+from app.gitops.rewriting import rewrite_document
 from engine.core.errors import InvalidDocument
 from engine.model.document import Defaults
 from engine.model.job import Job
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import Resource
-from engine.model.synced import Held
+from engine.model.synced import SyncedResource
 from engine.state.view import View
 
 TITLE: Final = "Update Git with changes made in the cluster"
-ABOUT: Final = (
+PULL_REQUEST_INTRO: Final = (
     "Merge this to make Git match the cluster. Close it to leave both as they are.\nAll "
     "fields that are not listed already match Git."
 )
@@ -38,7 +38,7 @@ VALUE_MAX: Final = 200
 Live = Job | Resource | None
 
 
-class Offers:
+class DriftProposer:
     """Opens and updates the pull request that writes a repository's drift back to Git.
 
     Args:
@@ -66,7 +66,7 @@ class Offers:
         """Return whether a repository's drift has changed since a pull request was last tried."""
         if repository.body.get("drift") != "offer" or not self._is_synced(repository):
             return False
-        return (await asyncio.to_thread(self._mark, repository))[0] != self._tried.get(
+        return (await asyncio.to_thread(self._drift_marker, repository))[0] != self._tried.get(
             repository.name
         )
 
@@ -76,7 +76,7 @@ class Offers:
         is_on = self._view.is_active(repository)
         return bool(is_on and synced.commit == synced.tried and not synced.fault)
 
-    def _mark(self, repository: Resource) -> tuple[str, dict[str, Held]]:
+    def _drift_marker(self, repository: Resource) -> tuple[str, dict[str, SyncedResource]]:
         """Return a marker for the current drift, equal on all nodes, and the drifted resources."""
         records = self._view.synced(repository.name).things
         lost = {key: records[key] for key in sorted(drifted(self._view, records))}
@@ -94,7 +94,7 @@ class Offers:
         """
         if spec.drift != "offer" or not self._is_synced(repository):
             return
-        mark, lost = await asyncio.to_thread(self._mark, repository)
+        mark, lost = await asyncio.to_thread(self._drift_marker, repository)
         self._tried[repository.name] = mark
         if self._done.get(repository.name) == mark:
             return
@@ -105,17 +105,19 @@ class Offers:
             checkout = await self._fetcher.checkout(spec)
             if await self._fetcher.head(checkout) != self._view.synced(repository.name).commit:
                 return  # there is a newer commit, which may have changed the files
-            lines = await self._written(checkout, lost, ref_of(branch)) if lost else []
+            lines = await self._push_drift_branch(checkout, lost, ref_of(branch)) if lost else []
             text = "\n".join([mark, *lines])
             if lines and open_pull:
-                await forge.revise(open_pull, text)
+                await forge.update_description(open_pull, text)
             elif lines:
                 await forge.propose(branch, spec.branch, TITLE, text)
             elif open_pull:
                 await forge.close(open_pull)
         self._done[repository.name] = mark
 
-    async def _written(self, checkout: Checkout, lost: Mapping[str, Held], ref: str) -> list[str]:
+    async def _push_drift_branch(
+        self, checkout: Checkout, lost: Mapping[str, SyncedResource], ref: str
+    ) -> list[str]:
         """Push the cluster's values to a branch, and return the pull request's description lines.
 
         The result is empty if none of the values can be written.
@@ -123,34 +125,37 @@ class Offers:
         live = {key: live_resource(self._view, key) for key in lost}
         by_location = {location_of(record.digest): live[key] for key, record in lost.items()}
         refused = await asyncio.to_thread(
-            write, self._fetcher.folder, checkout, by_location, self._defaults, ref
+            push_cluster_changes, self._fetcher.folder, checkout, by_location, self._defaults, ref
         )
         if refused is None:
             return []
         return await asyncio.to_thread(lambda: [*self._lines(lost, live, refused)])
 
     def _lines(
-        self, lost: Mapping[str, Held], live: Mapping[str, Live], refused: Mapping[str, str]
+        self,
+        lost: Mapping[str, SyncedResource],
+        live: Mapping[str, Live],
+        refused: Mapping[str, str],
     ) -> Iterator[str]:
-        yield f"{ABOUT}\n"
+        yield f"{PULL_REQUEST_INTRO}\n"
         for key, record in [*lost.items()][:SHOWN_MAX]:
             about = "" if live[key] else ": deleted here"
-            yield f"- {code(key)}{about}"
+            yield f"- {code_span(key)}{about}"
             if reason := refused.get(location_of(record.digest)):
-                yield f"  - **Not in this change**: {code(reason)}"
+                yield f"  - **Not in this change**: {code_span(reason)}"
             for edit in self._drift.edits(key, record):
-                in_cluster = f"{_value(edit.here)} here, set by {code(edit.by)}"
-                yield f"  - {code(edit.field)}: {in_cluster}; {_value(edit.git)} in Git"
+                in_cluster = f"{_value(edit.here)} here, set by {code_span(edit.by)}"
+                yield f"  - {code_span(edit.field)}: {in_cluster}; {_value(edit.git)} in Git"
         if len(lost) > SHOWN_MAX:
             yield f"- … and {len(lost) - SHOWN_MAX:,} more"
 
 
 def _value(value: Any) -> str:
     text = "nothing" if value in (None, "", [], {}) else str(value)
-    return code(text if len(text) <= VALUE_MAX else f"{text[:VALUE_MAX]}…")
+    return code_span(text if len(text) <= VALUE_MAX else f"{text[:VALUE_MAX]}…")
 
 
-def write(
+def push_cluster_changes(
     folder: Path, asked: Checkout, wanted: Mapping[str, Live], defaults: Defaults, ref: str
 ) -> dict[str, str] | None:
     """Push a branch, based on the synced one, whose documents match the cluster.
@@ -170,7 +175,7 @@ def write(
     """
     refused, edited = dict[str, str](), dict[str, str | None]()
     blobs = {digest.partition(".")[0] for digest in wanted}
-    with opened(folder, asked) as git:
+    with open_repository(folder, asked) as git:
         head = git.head()
         git.fetch()
         files = git.files(head, asked.path).files
@@ -182,7 +187,7 @@ def write(
                 digest = f"{affected[path]}.{number}"
                 if digest in wanted:
                     try:
-                        text = rewritten(text, document, wanted[digest], defaults)
+                        text = rewrite_document(text, document, wanted[digest], defaults)
                     except InvalidDocument as error:
                         refused[digest] = str(error)
             if text != before:

@@ -6,22 +6,22 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
-from app.gitops.asked import Found
+from app.gitops.asked import RepositoryEntry
 from app.gitops.digests import enabled_in, file_of, full_digest, is_same_document, is_short
 from app.gitops.documents import KUBERNETES
 from engine.core.errors import InvalidDocument, Problem
 from engine.model import workflow_document
 from engine.model.job import Document, Job
 from engine.model.resource import REPOSITORY, Resource
-from engine.model.synced import Held, Synced
-from engine.model.things import JOB, key_in
+from engine.model.synced import RepositorySyncState, SyncedResource
+from engine.model.things import JOB, document_key
 from engine.state.view import View
 
-SHARE: Final = 20
+APPROVAL_RATIO: Final = 20
 """A commit needs approval if it removes more than one in this many synced resources."""
 
 
-class Thing(NamedTuple):
+class CommitDocument(NamedTuple):
     """A document in a commit. `key` is the key of its job or resource in the cluster."""
 
     key: str
@@ -62,19 +62,21 @@ class Plan:
 
     commit: str
     paths: dict[str, str] = field(default_factory=dict)
-    wanted: dict[str, Thing] = field(default_factory=dict)
-    moved: dict[str, Held] = field(default_factory=dict)
+    wanted: dict[str, CommitDocument] = field(default_factory=dict)
+    moved: dict[str, SyncedResource] = field(default_factory=dict)
     gone: tuple[str, ...] = ()
     deleted: tuple[str, ...] = ()
     ignored: dict[str, str] = field(default_factory=dict)
     hides_removal: bool = False
 
-    def needs_approval(self, synced: Synced, removals_max: int) -> bool:
+    def needs_approval(self, synced: RepositorySyncState, removals_max: int) -> bool:
         """Return whether a person has to approve the plan's removals."""
-        return self.hides_removal or is_much(self.gone, synced, removals_max)
+        return self.hides_removal or removes_too_much(self.gone, synced, removals_max)
 
 
-def known_files(view: View, synced: Synced, reverted: Collection[str] = ()) -> list[str]:
+def known_files(
+    view: View, synced: RepositorySyncState, reverted: Collection[str] = ()
+) -> list[str]:
     """Return the Git hashes of the files that are already synced and need not be read again."""
     if synced.fault or synced.removing:  # a file may have been only partly applied
         return []
@@ -87,12 +89,12 @@ def known_files(view: View, synced: Synced, reverted: Collection[str] = ()) -> l
     return sorted({file_of(record.digest) for record in synced.things.values()} - stale)
 
 
-def plan_of(
+def plan_sync(
     view: View,
     repository: str,
-    synced: Synced,
+    synced: RepositorySyncState,
     commit: str,
-    entries: Iterable[Found],
+    entries: Iterable[RepositoryEntry],
     reverted: Collection[str] = (),
 ) -> Plan:
     """Plan the sync of a commit. The resources in `reverted` are written even if unchanged in Git.
@@ -125,13 +127,13 @@ def plan_of(
                 plan.ignored[entry.path] = reason
         else:
             try:
-                key = key_in(entry.document)
+                key = document_key(entry.document)
             except InvalidDocument as error:
                 problems += [replace(item, field=f"{entry.path}: kind") for item in error.problems]
                 continue
             define(key, entry.path)
             digest = full_digest(entry.digest, entry.document) if is_upgraded else entry.digest
-            source = Thing(key, digest, entry.path, entry.document)
+            source = CommitDocument(key, digest, entry.path, entry.document)
             _compare(view, plan, source, None if key in reverted else synced.things.get(key))
     if problems:
         raise InvalidDocument(problems)
@@ -142,12 +144,12 @@ def plan_of(
     return plan
 
 
-def _compare(view: View, plan: Plan, source: Thing, record: Held | None) -> None:
+def _compare(view: View, plan: Plan, source: CommitDocument, record: SyncedResource | None) -> None:
     """Add a document to the sync plan, unless it is already recorded with the same content."""
     if record is None or not is_same_document(record.digest, source.digest):
         plan.wanted[source.key] = source
         return
-    moved = Held(record.version, source.digest)
+    moved = SyncedResource(record.version, source.digest)
     # An upgrade alone must not enable a job that was disabled under an earlier release.
     if moved != record and not (is_short(record.digest) and is_switched(view, source.key, moved)):
         plan.moved[source.key] = moved
@@ -175,7 +177,7 @@ def version_of(view: View, key: str) -> int:
     return live.version if live else 0
 
 
-def is_switched(view: View, key: str, record: Held) -> bool:
+def is_switched(view: View, key: str, record: SyncedResource) -> bool:
     """Return whether a job's enabled state differs from its Git document.
 
     Enabling or disabling a job creates no new version, so it is checked separately.
@@ -183,11 +185,11 @@ def is_switched(view: View, key: str, record: Held) -> bool:
     return _is_switched(live_resource(view, key), record)
 
 
-def _is_switched(live: Job | Resource | None, record: Held) -> bool:
+def _is_switched(live: Job | Resource | None, record: SyncedResource) -> bool:
     return isinstance(live, Job) and enabled_in(record.digest) not in (None, live.enabled)
 
 
-def drifted(view: View, records: Mapping[str, Held]) -> list[str]:
+def drifted(view: View, records: Mapping[str, SyncedResource]) -> list[str]:
     """Return the keys of resources changed or deleted in the cluster since their last sync."""
     return [
         key
@@ -198,7 +200,7 @@ def drifted(view: View, records: Mapping[str, Held]) -> list[str]:
     ]
 
 
-def is_much(removed: Sequence[str], synced: Synced, most: int) -> bool:
+def removes_too_much(removed: Sequence[str], synced: RepositorySyncState, most: int) -> bool:
     """Return whether a commit removes so many resources that a person must approve it.
 
     A commit that removes everything may only have moved the folder.
@@ -206,6 +208,6 @@ def is_much(removed: Sequence[str], synced: Synced, most: int) -> bool:
     all_of_them = len(synced.things)
     return bool(removed) and (
         len(removed) > most
-        or len(removed) > max(1, all_of_them // SHARE)
+        or len(removed) > max(1, all_of_them // APPROVAL_RATIO)
         or (len(removed) == all_of_them and all_of_them > 1)
     )

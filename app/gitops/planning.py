@@ -11,21 +11,21 @@ from typing import Any, Final, NamedTuple
 from msgspec import structs
 
 from app.gate.gate import Gate
-from app.gate.policies import WARNED
+from app.gate.policies import REQUEST_WARNINGS
 from app.gate.refused import Refused
-from app.gitops.faults import describe_ignored, placed
+from app.gitops.faults import describe_ignored, with_source_file
 from app.gitops.fetcher import Fetcher, ref_of
-from app.gitops.plan import Plan, Thing, known_files, plan_of, version_of
-from app.workbench.costs import seen_by_node
-from app.workbench.planned_costs import Planned, planned_costs
+from app.gitops.plan import CommitDocument, Plan, known_files, plan_sync, version_of
+from app.workbench.costs import node_cost_source
+from app.workbench.planned_costs import PlannedJobChange, planned_costs
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, new_request_id
 from engine.guard.caller import Caller
 from engine.guard.policy.rules import Violation
-from engine.guard.repository import caller_of
+from engine.guard.repository import repository_caller
 from engine.history.readable import Readable
-from engine.model.dependencies import circle_through, circle_words
+from engine.model.dependencies import cycle_message, find_dependency_cycle
 from engine.model.document import job_document
 from engine.model.job import Job
 from engine.model.kinds import KINDS
@@ -36,7 +36,7 @@ from engine.state.view import View
 from engine.timing.effect import SPAN_US
 
 CREATED, UPDATED, REMOVED = "created", "updated", "removed"
-_NOT_WRITTEN: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
+_SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
 
 
 class Change(NamedTuple):
@@ -123,18 +123,20 @@ class Planner:
         digests = await asyncio.to_thread(known_files, self._view, synced)
         try:
             commit, entries = await self._fetcher.read(structs.replace(checkout, digests=digests))
-            plan = await asyncio.to_thread(plan_of, self._view, one.name, synced, commit, entries)
+            plan = await asyncio.to_thread(plan_sync, self._view, one.name, synced, commit, entries)
         except InvalidDocument as error:
             return Preview(commit, faults=[str(problem) for problem in error.problems])
-        check = _Check(self._view, self._gate, caller_of(one.name, spec), self._clock.now_us())
+        check = _PreviewBuilder(
+            self._view, self._gate, repository_caller(one.name, spec), self._clock.now_us()
+        )
         gathered: dict[object, Violation] = {}
-        token = WARNED.set(gathered)
+        token = REQUEST_WARNINGS.set(gathered)
         try:
-            await check.all_of(plan)
+            await check.check_plan(plan)
         finally:
-            WARNED.reset(token)
+            REQUEST_WARNINGS.reset(token)
         now = self._clock.now_us()
-        usage = seen_by_node(self._view, self._history)
+        usage = node_cost_source(self._view, self._history)
         costs = await asyncio.to_thread(planned_costs, usage, [*check.jobs.values()], now)
         cost_texts = {
             key: cost["words"] for key, cost in zip(check.jobs, costs, strict=True) if cost
@@ -153,7 +155,7 @@ class Planner:
         )
 
 
-class _Check:
+class _PreviewBuilder:
     """Builds one sync preview by dry-running a commit's documents."""
 
     def __init__(self, view: View, gate: Gate, actor: Caller, now: Instant):
@@ -166,34 +168,36 @@ class _Check:
         }
         self._now = now
         self.changes: list[Change] = []
-        self.jobs: dict[str, Planned] = {}
+        self.jobs: dict[str, PlannedJobChange] = {}
         self.faults: list[str] = []
 
-    async def all_of(self, plan: Plan) -> None:
+    async def check_plan(self, plan: Plan) -> None:
         """Dry-run all documents in a sync plan, and record what would change."""
         jobs = [source for source in plan.wanted.values() if source.is_job]
         resources = [source for source in plan.wanted.values() if not source.is_job]
         if resources:
-            await self._others(resources, [job.name for job in jobs])
+            await self._check_resources(resources, [job.name for job in jobs])
         waits = {}
         for source in jobs:
             before = self._view.job(source.name)
-            after = await self._job(source, before)
+            after = await self._preview_job(source, before)
             if after is None:
                 continue
             waits[source.name] = after.spec.depends_on
             if before is None or before.version != after.version:
                 change = await asyncio.to_thread(self._job_change, source, before, after)
                 self.changes.append(change)
-                self.jobs[source.key] = Planned(before, after)
-        if circle := circle_through(waits, self._waits_of):
-            self.faults.append(circle_words(circle))
+                self.jobs[source.key] = PlannedJobChange(before, after)
+        if circle := find_dependency_cycle(waits, self._waits_of):
+            self.faults.append(cycle_message(circle))
 
     def _waits_of(self, name: str) -> Sequence[str]:
         job = self._view.job(name)
         return job.spec.depends_on if job else ()
 
-    async def _others(self, sources: Sequence[Thing], jobs: Sequence[str]) -> None:
+    async def _check_resources(
+        self, sources: Sequence[CommitDocument], jobs: Sequence[str]
+    ) -> None:
         documents = [(KINDS[source.document["kind"]], source.document) for source in sources]
         try:
             results = await self._gate.resources.apply(documents, jobs=jobs, **self._how)
@@ -206,7 +210,7 @@ class _Check:
                 fields = _fields(stored.body, kind.read(document).body) if stored else ()
                 self.changes.append(Change(source.key, result, source.path, fields))
 
-    async def _job(self, thing: Thing, before: Job | None) -> Job | None:
+    async def _preview_job(self, thing: CommitDocument, before: Job | None) -> Job | None:
         """Return a job as it would be after the sync, or None if it would be rejected."""
         jobs, document = self._gate.jobs, thing.as_job()
         try:
@@ -217,11 +221,11 @@ class _Check:
             self._note(error, [thing])
             return None
 
-    def _note(self, error: InvalidDocument | Refused, sources: Sequence[Thing]) -> None:
-        problems = [str(placed(problem, sources)) for problem in error.problems]
+    def _note(self, error: InvalidDocument | Refused, sources: Sequence[CommitDocument]) -> None:
+        problems = [str(with_source_file(problem, sources)) for problem in error.problems]
         self.faults += problems or [f"{sources[0].path}: {error}"]
 
-    def _job_change(self, source: Thing, before: Job | None, after: Job) -> Change:
+    def _job_change(self, source: CommitDocument, before: Job | None, after: Job) -> Change:
         if before is None:
             return Change(source.key, CREATED, source.path, fires_after=self._fires(after))
         return Change(
@@ -231,7 +235,7 @@ class _Check:
             _fields(job_document(before), job_document(after)),
             self._fires(before),
             self._fires(after),
-            not after.spec.fires_like(before.spec),
+            not after.spec.has_same_fire_times(before.spec),
         )
 
     def removals(self, keys: Iterable[str]) -> list[Change]:
@@ -253,21 +257,21 @@ class _Check:
 
 def _fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the fields that differ between two versions. If none is visible, it is a secret."""
-    return tuple(differing(before, after)) or ("a secret",)
+    return tuple(differing_fields(before, after)) or ("a secret",)
 
 
-def differing(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
     """Yield the dotted names of the fields in which two documents differ.
 
-    >>> list(differing({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
+    >>> list(differing_fields({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
     ['b.c', 'e']
     """
     names: Iterable[str] = dict.fromkeys((*before, *after))
     for name in names:
         old, new = before.get(name), after.get(name)
-        if old == new or name in _NOT_WRITTEN:
+        if old == new or name in _SERVER_SET_FIELDS:
             continue
         if isinstance(old, Mapping) and isinstance(new, Mapping):
-            yield from (f"{name}.{nested}" for nested in differing(old, new))
+            yield from (f"{name}.{nested}" for nested in differing_fields(old, new))
         else:
             yield name

@@ -10,9 +10,9 @@ from msgspec import structs
 
 from app.gate.refused import Refused
 from app.gitops.asked import Checkout
-from app.gitops.comment import code
+from app.gitops.comment import code_span
 from app.gitops.fetcher import Fetcher, ref_of
-from app.gitops.git import opened
+from app.gitops.git import open_repository
 from app.gitops.planning import Planner, Preview
 from app.gitops.pulls import Forges
 from engine.core.errors import Problem
@@ -52,7 +52,7 @@ class Promoter:
             ChronosError: the repository or its hosting server rejects the request.
         """
         spec = RepositorySpec.model_construct(None, **repository.body)
-        if reason := _hindrance(spec, branch, merge=merge):
+        if reason := _promotion_problem(spec, branch, merge=merge):
             raise Refused("CONFLICT", reason.reason, (reason,))
         plan = await self._planner.plan(repository, branch)
         if plan.faults:
@@ -71,12 +71,12 @@ class Promoter:
             pull = next((candidate for candidate in pulls if candidate.is_open), None)
             if pull is None:
                 title = f"Promote {branch} to {spec.branch}"
-                text = f"Requested by {code(actor)}."
+                text = f"Requested by {code_span(actor)}."
                 pull = await forge.propose(branch, spec.branch, title, text)
         return Promotion(plan, url=pull.url)
 
 
-def _hindrance(spec: RepositorySpec, branch: str, *, merge: bool) -> Problem | None:
+def _promotion_problem(spec: RepositorySpec, branch: str, *, merge: bool) -> Problem | None:
     if ref_of(branch) == ref_of(spec.branch):
         return Problem(
             "branch",
@@ -95,7 +95,7 @@ def _hindrance(spec: RepositorySpec, branch: str, *, merge: bool) -> Problem | N
 
 
 def _merge(folder: Path, checkout: Checkout, planned: str, message: str) -> str:
-    with opened(folder, checkout) as git:
+    with open_repository(folder, checkout) as git:
         if git.head() != planned:
             reason = "the branch has new commits since the promotion was planned"
             raise Refused(

@@ -9,12 +9,12 @@ from typing import Final
 import structlog
 
 from app.gitops.comment import markdown, summary
-from app.gitops.faults import words
+from app.gitops.faults import describe_sync_error
 from app.gitops.fetcher import Fetcher
 from app.gitops.forges import FAILURE, FORGES, PENDING, SUCCESS, Forge, Pull, project_of
-from app.gitops.offers import Offers
+from app.gitops.offers import DriftProposer
 from app.gitops.planning import Planner
-from app.notify.sending import page_at
+from app.notify.sending import console_page_url
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
@@ -27,7 +27,7 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 LINK_MAX: Final = 255
 """Maximum length of the URL in a commit status, which is GitLab's limit."""
 State = tuple[int, str]
@@ -52,7 +52,7 @@ class PullPlans:
         clock: Clock,
         planner: Planner,
         forges: Forges,
-        offers: Offers,
+        offers: DriftProposer,
         console: str,
     ):
         self._view = view
@@ -61,8 +61,8 @@ class PullPlans:
         self._forges = forges
         self._offers = offers
         self._console = console
-        self._looked: dict[str, tuple[Instant, State]] = {}
-        self._told: dict[tuple[str, int], tuple[str, State]] = {}
+        self._last_checked: dict[str, tuple[Instant, State]] = {}
+        self._posted: dict[tuple[str, int], tuple[str, State]] = {}
         """The commit and state of the last posted plan, by repository and pull request number."""
         self._faults: dict[str, str] = {}
 
@@ -76,10 +76,10 @@ class PullPlans:
                             await self.look(repository)
                     except Exception as error:
                         report_item_failure("repository", repository.name, error)
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
-            self._looked.clear()
-            self._told.clear()
+            self._last_checked.clear()
+            self._posted.clear()
             self._faults.clear()
             self._offers.forget()
 
@@ -93,7 +93,7 @@ class PullPlans:
         if not (self._view.is_active(repository) and repository.body.get("forge")):
             self._faults.pop(repository.name, None)
             return False
-        looked_us, state = self._looked.get(repository.name, (0, None))
+        looked_us, state = self._last_checked.get(repository.name, (0, None))
         return (
             state != self._state(repository)
             or self._view.synced(repository.name).asked_us > looked_us
@@ -107,7 +107,7 @@ class PullPlans:
     async def look(self, repository: Resource) -> None:
         """Post a plan on each open pull request that is new or whose plan may have changed."""
         state = self._state(repository)
-        self._looked[repository.name] = self._clock.now_us(), state
+        self._last_checked[repository.name] = self._clock.now_us(), state
         spec = RepositorySpec.model_construct(None, **repository.body)
         errors = []
         try:
@@ -115,25 +115,25 @@ class PullPlans:
                 await self._offers.look(repository, spec, forge)
                 pulls = await forge.pulls(spec.branch)
                 are_open = {pull.number for pull in pulls}
-                for key in [*self._told]:
+                for key in [*self._posted]:
                     if key[0] == repository.name and key[1] not in are_open:
-                        del self._told[key]
+                        del self._posted[key]
                 for pull in pulls:
-                    posted = self._told.get((repository.name, pull.number))
+                    posted = self._posted.get((repository.name, pull.number))
                     if posted == (pull.head, state) or not pull.head:
                         continue
                     try:
-                        await self._tell(repository, forge, pull)
+                        await self._post_plan(repository, forge, pull)
                     except Exception as error:  # the other pull requests still get their plans
                         if not isinstance(error, ChronosError | OSError):
                             report_item_failure(
                                 "pull request", f"{repository.name}#{pull.number}", error
                             )
-                        errors.append(f"{pull.number}: {words(error)}")
+                        errors.append(f"{pull.number}: {describe_sync_error(error)}")
                     else:
-                        self._told[repository.name, pull.number] = pull.head, state
+                        self._posted[repository.name, pull.number] = pull.head, state
         except (ChronosError, OSError) as error:
-            errors.append(words(error))
+            errors.append(describe_sync_error(error))
         if errors:
             log.warning(
                 "posting plans on pull requests failed", repository=repository.name, errors=errors
@@ -142,9 +142,9 @@ class PullPlans:
         else:
             self._faults.pop(repository.name, None)
 
-    async def _tell(self, repository: Resource, forge: Forge, pull: Pull) -> None:
+    async def _post_plan(self, repository: Resource, forge: Forge, pull: Pull) -> None:
         context = f"chronos/{repository.name}"
-        link = page_at(self._console, "repositories", repository=repository.name)
+        link = console_page_url(self._console, "repositories", repository=repository.name)
         link = link if len(link) <= LINK_MAX else ""
         own_user = await forge.say(pull, PENDING, context, "Computing the plan", link)
         plan = await self._planner.plan(repository, pull.ref)

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from app.files.document import parse
 from app.files.text import decode
-from app.gitops.asked import Checkout, Found
+from app.gitops.asked import Checkout, RepositoryEntry
 from app.gitops.documents import flatten, reason_to_ignore
-from app.gitops.git import Git, opened
+from app.gitops.git import Git, open_repository
 from engine.core.errors import InvalidDocument, Problem
 
 
@@ -20,19 +20,19 @@ def head_of(folder: Path, checkout: Checkout) -> str:
     Raises:
         InvalidDocument: the branch cannot be read.
     """
-    with opened(folder, checkout) as git:
+    with open_repository(folder, checkout) as git:
         return git.head()
 
 
-def read(folder: Path, asked: Checkout) -> Iterator[Found]:
+def read(folder: Path, asked: Checkout) -> Iterator[RepositoryEntry]:
     """Yield a branch's latest commit, followed by its documents.
 
     Raises:
         InvalidDocument: the branch cannot be read, or contains an invalid document.
     """
-    with opened(folder, asked) as git:
+    with open_repository(folder, asked) as git:
         commit = git.head()
-        yield Found(commit=commit)
+        yield RepositoryEntry(commit=commit)
         if asked.onto:
             yield from _documents(git, git.merged(), asked)
             return
@@ -42,15 +42,15 @@ def read(folder: Path, asked: Checkout) -> Iterator[Found]:
         yield from _documents(git, commit, asked)
 
 
-def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[Found]:
+def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
     files, links, ignored = git.files(tree, checkout.path)
     known_digests = {*checkout.digests}
     problems = [Problem(path, "is a symbolic link", "commit the file itself") for path in links]
     fresh = {path: digest for path, digest in files.items() if digest not in known_digests}
-    yield from (Found(path=path, ignored=reason) for path, reason in ignored.items())
+    yield from (RepositoryEntry(path=path, ignored=reason) for path, reason in ignored.items())
     for path, digest in files.items():
         if digest in known_digests:
-            yield Found(path=_printable(path), digest=digest)
+            yield RepositoryEntry(path=_printable(path), digest=digest)
     for path, data in git.contents(fresh):
         try:
             yield from _documents_of(_printable(path), fresh[path], data)
@@ -60,12 +60,12 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[Found]:
         raise InvalidDocument(problems)
 
 
-def _documents_of(path: str, digest: str, data: bytes) -> Iterator[Found]:
+def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
     for index, document in enumerate(flatten(parse(decode(data, path), path))):
         if reason := reason_to_ignore(document, path):
-            yield Found(path=path, ignored=reason)
+            yield RepositoryEntry(path=path, ignored=reason)
         else:
-            yield Found(path=path, digest=f"{digest}.{index}", document=document)
+            yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
 
 
 def _printable(path: str) -> str:

@@ -10,7 +10,7 @@ from app.gate.refused import Refused
 from app.gitops.plan import live_resource
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, new_request_id
-from engine.model.dependencies import in_order
+from engine.model.dependencies import sort_by_dependencies
 from engine.model.job import Job
 from engine.model.job_references import job_started_by, jobs_used_by
 from engine.model.resource import Resource
@@ -51,16 +51,18 @@ def _in_deletion_order(live: dict[str, Job | Resource]) -> Iterator[tuple[str, t
     yield from ((key, ()) for key in triggers)
     yield from _jobs_in_deletion_order(jobs)
     refs = {key: resource.refs for key, resource in resources.items() if key not in triggers}
-    yield from ((key, ()) for key in reversed(in_order(refs)[0]))
+    yield from ((key, ()) for key in reversed(sort_by_dependencies(refs)[0]))
 
 
 def _jobs_in_deletion_order(jobs: dict[str, Job]) -> Iterator[tuple[str, tuple[JobId, ...]]]:
     keys = {f"{job.namespace}/{job.name}": key for key, job in jobs.items()}
     specs = {name: jobs[key].spec for name, key in keys.items()}
-    order, cycle = in_order({name: jobs_used_by(spec) - {name} for name, spec in specs.items()})
+    order, cycle = sort_by_dependencies(
+        {name: jobs_used_by(spec) - {name} for name, spec in specs.items()}
+    )
     run_by: defaultdict[str, list[JobId]] = defaultdict(list)
     if cycle:  # only steps can close a cycle, so these references are waived
-        order, _ = in_order({name: spec.depends_on for name, spec in specs.items()})
+        order, _ = sort_by_dependencies({name: spec.depends_on for name, spec in specs.items()})
         for job in jobs.values():
             for name in jobs_run_by(job.spec):
                 run_by[name].append(job.id)

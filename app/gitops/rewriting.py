@@ -8,8 +8,8 @@ from typing import Final
 from msgspec import structs
 
 from app.files.edited import read_object
-from app.files.spliced import brought
-from app.files.workflow_text import SOURCE, text_of
+from app.files.spliced import with_changes
+from app.files.workflow_text import SOURCE, workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
 from engine.model import workflow_document
 from engine.model.document import Defaults, parse_job
@@ -18,13 +18,13 @@ from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 from engine.model.written import as_written
 
-_BETWEEN: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
-_BY_HAND: Final = Problem(
+_DOCUMENT_SEPARATOR: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
+_CANNOT_REWRITE: Final = Problem(
     "", "cannot be written back to its file automatically", "edit the file by hand"
 )
 
 
-def rewritten(
+def rewrite_document(
     text: str, document: Document, live: Job | Resource | None, defaults: Defaults
 ) -> str:
     """Update one document in a file's text to match the cluster, or remove it if deleted.
@@ -32,18 +32,18 @@ def rewritten(
     Raises:
         InvalidDocument: the text cannot be edited to match.
     """
-    parts = _BETWEEN.split(text)  # the odd indexes hold the separators
+    parts = _DOCUMENT_SEPARATOR.split(text)  # the odd indexes hold the separators
     for index in range(0, len(parts), 2):
         if _read(parts[index]) == document:
             break
     else:
-        raise InvalidDocument([_BY_HAND])
+        raise InvalidDocument([_CANNOT_REWRITE])
     if live is None:
         del parts[max(index - 1, 0) : index + 1 if index else 2]
     elif isinstance(live, Job):
-        parts[index] = _of_job(parts[index], document, live, defaults)
+        parts[index] = _rewrite_job(parts[index], document, live, defaults)
     else:
-        parts[index] = _of_resource(parts[index], document, live)
+        parts[index] = _rewrite_resource(parts[index], document, live)
     return "".join(parts)
 
 
@@ -54,13 +54,13 @@ def _read(part: str) -> Document | None:
         return None
 
 
-def _of_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
     if is_workflow := original["kind"] == workflow_document.KIND:
         now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
-        part = text_of({**now, SOURCE: part})
+        part = workflow_source_text({**now, SOURCE: part})
     else:
         then = as_written(*_parsed(original, defaults))
-        part = brought(part, then, as_written(job.spec, job.enabled))
+        part = with_changes(part, then, as_written(job.spec, job.enabled))
     document = read_object(part)
     if is_workflow:
         document = workflow_document.as_job(document)
@@ -69,7 +69,7 @@ def _of_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
         structs.replace(job.spec, written=()),
         job.enabled,
     ):
-        raise InvalidDocument([_BY_HAND])
+        raise InvalidDocument([_CANNOT_REWRITE])
     return part
 
 
@@ -78,9 +78,9 @@ def _parsed(document: Document, defaults: Defaults) -> tuple[JobSpec, bool]:
     return parse_job(without_kind, defaults=defaults)
 
 
-def _of_resource(part: str, original: Document, resource: Resource) -> str:
+def _rewrite_resource(part: str, original: Document, resource: Resource) -> str:
     kind = KINDS[resource.kind]
-    part = brought(part, kind.read(original).body, resource.body)
+    part = with_changes(part, kind.read(original).body, resource.body)
     if kind.read(read_object(part)).body != resource.body:
-        raise InvalidDocument([_BY_HAND])
+        raise InvalidDocument([_CANNOT_REWRITE])
     return part

@@ -10,11 +10,11 @@ from app.config import Config
 from app.gate.gate import Gate
 from app.gitops.drift import Drift
 from app.gitops.fetcher import Fetcher
-from app.gitops.offers import Offers
+from app.gitops.offers import DriftProposer
 from app.gitops.planning import Planner
 from app.gitops.promoting import Promoter
 from app.gitops.pulls import Forges, PullPlans
-from app.gitops.syncing import Repositories
+from app.gitops.syncing import GitOpsController
 from app.room_settings import job_defaults
 from engine.core.clock import Clock
 from engine.dispatch.egress import Egress
@@ -54,7 +54,7 @@ class GitOps:
         folder: Path,
     ):
         view = store.view
-        repositories = Repositories(
+        repositories = GitOpsController(
             config.cluster.node_id,
             store,
             gate,
@@ -66,7 +66,7 @@ class GitOps:
         # Use a separate cache, so that syncs never have to wait for previews.
         plans = Fetcher(egress, folder / "plans")
         forges = Forges(egress, plans)
-        offers = Offers(view, Drift(view, history), job_defaults(config), plans)
+        offers = DriftProposer(view, Drift(view, history), job_defaults(config), plans)
         self.planner = Planner(view, gate, clock, plans, history)
         self.promoter = Promoter(self.planner, forges, plans)
         self.pull_plans = PullPlans(

@@ -12,9 +12,9 @@ from msgspec import structs
 
 from app.gate.gate import Gate
 from app.gate.refused import Refused
-from app.gitops.faults import placed, words
+from app.gitops.faults import describe_sync_error, with_source_file
 from app.gitops.fetcher import Fetcher
-from app.gitops.plan import Plan, Thing, drifted, known_files, plan_of, version_of
+from app.gitops.plan import CommitDocument, Plan, drifted, known_files, plan_sync, version_of
 from app.gitops.removal import remove
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
@@ -22,25 +22,25 @@ from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
 from engine.core.ids import Instant, new_request_id
 from engine.dispatch.egress import Egress
-from engine.guard.repository import caller_of
+from engine.guard.repository import repository_caller
 from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.kinds.repository import RepositorySpec
 from engine.model.resource import REPOSITORY, Resource
-from engine.model.synced import Held, Synced
+from engine.model.synced import RepositorySyncState, SyncedResource
 from engine.raft.store import Store
 from engine.state.messages.repositories import NoteSync
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
-AT_ONCE: Final = 50
+POLL_INTERVAL_S: Final = 1.0
+MAX_CONCURRENT_UPDATES: Final = 50
 """Maximum number of job updates that wait for the Raft log at the same time."""
-CREATED_AT_ONCE: Final = 5_000
+CREATE_BATCH_SIZE: Final = 5_000
 FROM_GIT: Final = "from Git"
 
 
-class Repositories:
+class GitOpsController:
     """Polls Git repositories and applies the jobs and resources that they define.
 
     Args:
@@ -69,12 +69,12 @@ class Repositories:
         self._epoch = epoch
         self._clock = clock
         self._fetcher = Fetcher(egress, folder)
-        self._looked: dict[str, tuple[Instant, int]] = {}
+        self._last_checked: dict[str, tuple[Instant, int]] = {}
         """Time of the last check and the resource version checked, by repository name."""
 
     async def run(self) -> None:
         """Sync every active repository whenever it is due, until cancelled."""
-        self._looked.clear()
+        self._last_checked.clear()
         while True:
             for repository in self._store.view.resources(REPOSITORY):
                 try:
@@ -86,7 +86,7 @@ class Repositories:
                     )
                 except Exception as error:
                     report_item_failure("repository", repository.name, error)
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _sync_if_due(self, repository: Resource) -> None:
         try:
@@ -101,7 +101,7 @@ class Repositories:
         """Return the reason to sync a repository now, or "" if no sync is due."""
         view, now = self._store.view, self._clock.now_us()
         synced = view.synced(repository.name)
-        looked_us, edition = self._looked.get(repository.name, (0, 0))
+        looked_us, edition = self._last_checked.get(repository.name, (0, 0))
         if edition != repository.version:
             return "edited"
         if synced.asked_us > looked_us:
@@ -119,21 +119,25 @@ class Repositories:
     async def look(self, repository: Resource, *, is_forced: bool) -> None:
         """Sync a repository, and record any error in its sync status."""
         now, synced = self._clock.now_us(), self._store.view.synced(repository.name)
-        self._looked[repository.name] = now, repository.version
+        self._last_checked[repository.name] = now, repository.version
         try:
             await self.sync(repository, synced, is_forced=is_forced)
         except Exception as error:
             await self._record_failure(repository, synced, error)
 
-    async def _record_failure(self, repository: Resource, synced: Synced, error: Exception) -> None:
+    async def _record_failure(
+        self, repository: Resource, synced: RepositorySyncState, error: Exception
+    ) -> None:
         if not isinstance(error, ChronosError | OSError):
             report_item_failure("repository", repository.name, error)
-        message = words(error)
+        message = describe_sync_error(error)
         log.warning("repository not synced", repository=repository.name, error=message)
         if message != synced.fault:
             await self._note(repository, synced.tried, fault=message)
 
-    async def sync(self, repository: Resource, synced: Synced, *, is_forced: bool) -> None:
+    async def sync(
+        self, repository: Resource, synced: RepositorySyncState, *, is_forced: bool
+    ) -> None:
         """Apply the latest commit of a repository to the cluster.
 
         Raises:
@@ -150,7 +154,7 @@ class Repositories:
         digests = await asyncio.to_thread(known_files, view, synced, reverted)
         commit, contents = await self._fetcher.read(structs.replace(fetch_request, digests=digests))
         plan = await asyncio.to_thread(
-            plan_of, view, repository.name, synced, commit, contents, reverted
+            plan_sync, view, repository.name, synced, commit, contents, reverted
         )
         if plan.needs_approval(synced, spec.removals) and synced.agreed != commit:
             if synced.removing != plan.gone or synced.tried != commit:
@@ -159,9 +163,11 @@ class Repositories:
         kept_now = dict(plan.moved)
         try:
             await self._apply(repository, spec, plan, kept_now)
-            await remove(view, self._gate, plan.deleted, caller_of(repository.name, spec), FROM_GIT)
+            await remove(
+                view, self._gate, plan.deleted, repository_caller(repository.name, spec), FROM_GIT
+            )
         except (ChronosError, ExceptionGroup) as error:
-            message = words(error)
+            message = describe_sync_error(error)
             if (message, commit) != (synced.fault, synced.tried) or any(
                 synced.things.get(key) != entry for key, entry in kept_now.items()
             ):
@@ -177,22 +183,29 @@ class Repositories:
     # ---- writing ----------------------------------------------------------------------------
 
     async def _apply(
-        self, repository: Resource, spec: RepositorySpec, plan: Plan, applied: dict[str, Held]
+        self,
+        repository: Resource,
+        spec: RepositorySpec,
+        plan: Plan,
+        applied: dict[str, SyncedResource],
     ) -> None:
         """Write the changed jobs and resources, and record their new versions in `applied`."""
-        actor, view = caller_of(repository.name, spec), self._store.view
+        actor, view = repository_caller(repository.name, spec), self._store.view
         jobs = [definition for definition in plan.wanted.values() if definition.is_job]
         resources = [definition for definition in plan.wanted.values() if not definition.is_job]
 
-        async def do(definitions: Sequence[Thing], work: Coroutine[Any, Any, Any]) -> None:
+        async def do(definitions: Sequence[CommitDocument], work: Coroutine[Any, Any, Any]) -> None:
             try:
                 await work
             except InvalidDocument as error:
                 raise InvalidDocument(
-                    [placed(problem, definitions) for problem in error.problems]
+                    [with_source_file(problem, definitions) for problem in error.problems]
                 ) from None
             applied.update(
-                (definition.key, Held(version_of(view, definition.key), definition.digest))
+                (
+                    definition.key,
+                    SyncedResource(version_of(view, definition.key), definition.digest),
+                )
                 for definition in definitions
             )
 
@@ -211,18 +224,18 @@ class Repositories:
                 ),
             )
         new = [definition for definition in jobs if view.job(definition.name) is None]
-        if len(new) > CREATED_AT_ONCE:
+        if len(new) > CREATE_BATCH_SIZE:
             new = await asyncio.to_thread(_referenced_first, new)
-        for first in range(0, len(new), CREATED_AT_ONCE):
-            part = new[first : first + CREATED_AT_ONCE]
+        for first in range(0, len(new), CREATE_BATCH_SIZE):
+            part = new[first : first + CREATE_BATCH_SIZE]
             documents = [definition.as_job() for definition in part]
             await do(
                 part,
                 self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
             )
-        at_once, conflicting = asyncio.Semaphore(AT_ONCE), list[Thing]()
+        at_once, conflicting = asyncio.Semaphore(MAX_CONCURRENT_UPDATES), list[CommitDocument]()
 
-        async def update(thing: Thing) -> None:
+        async def update(thing: CommitDocument) -> None:
             edit = self._gate.jobs.update(
                 thing.name,
                 thing.as_job(),
@@ -232,7 +245,7 @@ class Repositories:
             )
             await do([thing], edit)
 
-        async def try_update(definition: Thing) -> None:
+        async def try_update(definition: CommitDocument) -> None:
             async with at_once:
                 try:
                     await update(definition)
@@ -254,5 +267,5 @@ class Repositories:
         await self._store.propose(command, actor=self._node)
 
 
-def _referenced_first(jobs: Sequence[Thing]) -> list[Thing]:
+def _referenced_first(jobs: Sequence[CommitDocument]) -> list[CommitDocument]:
     return [jobs[index] for index in creation_order([job.document for job in jobs])]

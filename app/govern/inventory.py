@@ -7,8 +7,8 @@ from typing import Literal, NamedTuple
 
 from app.auth.keys import is_past
 from app.services import Services
-from engine.guard.access import FULL, Access
-from engine.guard.caller import OF_KEYS
+from engine.guard.access import FULL_ACCESS, Access
+from engine.guard.caller import KEY_NAME_PREFIX
 from engine.model.job import Job
 from engine.model.kinds.key import KeySpec
 from engine.model.workflow import step_job
@@ -30,7 +30,7 @@ def principals(services: Services) -> Iterator[Principal]:
     """Yield all users, API keys, keys in the settings file, and SSO users and groups."""
     auth, directory = services.config.auth, services.callers.directory
     for key in auth.keys:
-        yield Principal("key", f"{key.name} (settings file)", FULL)
+        yield Principal("key", f"{key.name} (settings file)", FULL_ACCESS)
     members = (member for team in directory.teams.values() for member in team.members)
     for name in {*directory.users, *members, *services.view.identities()}:
         yield Principal("user", name, directory.current_access(name))
@@ -39,7 +39,7 @@ def principals(services: Services) -> Iterator[Principal]:
         if spec.owner and not spec.roles:
             yield Principal("user", spec.owner, access)
         else:
-            yield Principal("key", OF_KEYS + name, access)
+            yield Principal("key", KEY_NAME_PREFIX + name, access)
     if auth.oidc.issuer or auth.oidc.issuers:
         for group in directory.groups:
             yield Principal("group", group, directory.access("", (group,), is_local=False))

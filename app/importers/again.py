@@ -7,17 +7,24 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, Final, TypeAlias
 
-from app.importers.merging import Change, at, changes_of, merged, with_changes, with_target_of
-from app.importers.secrets import named_otherwise, names_in
+from app.importers.merging import (
+    FieldChange,
+    changes_of,
+    field_value,
+    three_way_merge,
+    with_changes,
+    with_target_of,
+)
+from app.importers.secrets import rename_secrets, secret_names_in
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant, JobId
 from engine.model.document import job_document
 from engine.model.job import Document, Job, JobSpec
 from engine.model.redaction import HIDDEN
 
-AGAIN: Final = "imported again"
+REIMPORT_COMMENT: Final = "imported again"
 """Comment on job versions written by a re-import, so the next import can recognize them."""
-_HIDDEN: Final = ("url", "headers", "auth")
+_REDACTED_FIELDS: Final = ("url", "headers", "auth")
 """Webhook fields that can contain secrets, which are redacted in job documents."""
 _ANOTHER: Final = "another value"
 
@@ -27,7 +34,7 @@ Version: TypeAlias = tuple[Document, bool]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Again:
+class ReimportPlan:
     """The effect of importing a job again.
 
     Attributes:
@@ -40,12 +47,12 @@ class Again:
 
     document: Document | None = None
     said: Document | None = None
-    changes: tuple[Change, ...] = ()
-    conflicts: tuple[Change, ...] = ()
+    changes: tuple[FieldChange, ...] = ()
+    conflicts: tuple[FieldChange, ...] = ()
     kept: tuple[str, ...] = ()
 
 
-def imported_as(
+def imported_baselines(
     jobs: Iterable[Job], versions: Mapping[JobId, Sequence[Version]]
 ) -> dict[JobId, Document]:
     """Reconstruct each job's definition as last imported, from its recorded versions.
@@ -57,11 +64,11 @@ def imported_as(
         if job.version == 1:
             baselines[job.id] = job_document(job)
         elif job_versions := versions.get(job.id):
-            baselines[job.id] = _imported(job_versions)
+            baselines[job.id] = _baseline(job_versions)
     return baselines
 
 
-def _imported(versions: Sequence[Version]) -> Document:
+def _baseline(versions: Sequence[Version]) -> Document:
     """Return a job's first version with later imports applied, ignoring edits by users."""
     base = versions[0][0]
     for (before, _), (after, is_import) in pairwise(versions):
@@ -70,7 +77,7 @@ def _imported(versions: Sequence[Version]) -> Document:
     return base
 
 
-def compared_again(
+def plan_reimport(
     job: Job,
     base: Document | None,
     document: Document,
@@ -79,7 +86,7 @@ def compared_again(
     now: Instant,
     overwrite: bool,
     has_place: bool = True,
-) -> Again:
+) -> ReimportPlan:
     """Compare a job with its last imported definition and with its current source.
 
     Args:
@@ -92,15 +99,17 @@ def compared_again(
         has_place: whether it is known where the job should run. If not, its target is not compared.
     """
     local = job_document(job)
-    incoming = job_document(_of(job, spec))
+    incoming = job_document(_with_spec(job, spec))
     if not has_place:
         incoming, spec = with_target_of(incoming, local), job.spec
-    secrets: tuple[Change, ...] = ()
+    secrets: tuple[FieldChange, ...] = ()
     if not overwrite:
-        document, incoming, secrets = _as_named_here(document, incoming, local)
-    local_now, incoming_now = _begun(local, now), _begun(incoming, now)
-    accepted, conflicts = merged(_begun(base, now) if base else None, incoming_now, local_now)
-    hidden = _hidden(job.spec, spec, local, incoming)
+        document, incoming, secrets = _keep_local_secrets(document, incoming, local)
+    local_now, incoming_now = _without_past_start(local, now), _without_past_start(incoming, now)
+    accepted, conflicts = three_way_merge(
+        _without_past_start(base, now) if base else None, incoming_now, local_now
+    )
+    hidden = _redacted_changes(job.spec, spec, local, incoming)
     if job.version == 1:
         accepted += hidden
     else:  # there is no way to know which side changed them
@@ -113,9 +122,9 @@ def compared_again(
         edit.field for edit in changes_of(incoming_now, local_now) if edit.path not in decided
     )
     if not accepted:
-        return Again(conflicts=conflicts, kept=local_edits)
-    written = tuple(_revealed(change, document) for change in accepted)
-    return Again(
+        return ReimportPlan(conflicts=conflicts, kept=local_edits)
+    written = tuple(_unredacted(change, document) for change in accepted)
+    return ReimportPlan(
         document=with_changes(local, written),
         said=with_changes({}, written),
         changes=accepted,
@@ -124,7 +133,7 @@ def compared_again(
     )
 
 
-def _of(job: Job, spec: JobSpec) -> Job:
+def _with_spec(job: Job, spec: JobSpec) -> Job:
     return Job(
         id=job.id,
         spec=spec,
@@ -137,62 +146,64 @@ def _of(job: Job, spec: JobSpec) -> Job:
     )
 
 
-def _begun(document: Document, now: Instant) -> Document:
+def _without_past_start(document: Document, now: Instant) -> Document:
     """Clear a job document's `starts_at` if it has passed and so has no effect any more."""
     begins = document.get("starts_at")
     return document | {"starts_at": None} if begins and begins <= str(rfc3339(now)) else document
 
 
-def _as_named_here(
+def _keep_local_secrets(
     document: Document, incoming: Document, local: Document
-) -> tuple[Document, Document, tuple[Change, ...]]:
+) -> tuple[Document, Document, tuple[FieldChange, ...]]:
     """Make an imported definition use the job's own secrets where their values differ.
 
     Otherwise, importing an old file would undo a change that a user made to a secret's value.
     """
-    local_names, names = {*names_in(local)}, {}
-    for name in {*names_in(incoming)} - local_names:
-        plain = _plain(name)
-        same = [candidate for candidate in local_names if _plain(candidate) == plain]
+    local_names, names = {*secret_names_in(local)}, {}
+    for name in {*secret_names_in(incoming)} - local_names:
+        plain = _without_number_suffix(name)
+        same = [
+            candidate for candidate in local_names if _without_number_suffix(candidate) == plain
+        ]
         if len(same) == 1:
             names[name] = same[0]
     changes = tuple(
-        Change(("secret", secret), HIDDEN, _ANOTHER) for secret in sorted(names.values())
+        FieldChange(("secret", secret), HIDDEN, _ANOTHER) for secret in sorted(names.values())
     )
-    return named_otherwise(document, names), named_otherwise(incoming, names), changes
+    return rename_secrets(document, names), rename_secrets(incoming, names), changes
 
 
-def _plain(name: str) -> str:
+def _without_number_suffix(name: str) -> str:
     """Return a secret's name without its numeric suffix.
 
-    >>> _plain("pg-password-2"), _plain("pg-password")
+    >>> _without_number_suffix("pg-password-2"), _without_number_suffix("pg-password")
     ('pg-password', 'pg-password')
     """
     first, _, number = name.rpartition("-")
     return first if first and number.isdecimal() else name
 
 
-def _hidden(
+def _redacted_changes(
     local_spec: JobSpec, incoming_spec: JobSpec, local: Document, incoming: Document
-) -> tuple[Change, ...]:
+) -> tuple[FieldChange, ...]:
     """Return the webhook fields that differ between two specs only in redacted secrets."""
     if not (local_spec.calls_a_url and incoming_spec.calls_a_url):
         return ()
     return tuple(
-        Change(("target", "webhook", name), local["webhook"][name], incoming["webhook"][name])
-        for name in _HIDDEN
+        FieldChange(("target", "webhook", name), local["webhook"][name], incoming["webhook"][name])
+        for name in _REDACTED_FIELDS
         if getattr(local_spec.webhook, name) != getattr(incoming_spec.webhook, name)
         and local["webhook"][name] == incoming["webhook"][name]
     )
 
 
-def _revealed(change: Change, document: Document) -> Change:
+def _unredacted(change: FieldChange, document: Document) -> FieldChange:
     """Return a change with its redacted value replaced by the source's original value."""
     if HIDDEN not in str(change.there):
         return change
-    return change._replace(there=at(document, change.path))
+    return change._replace(there=field_value(document, change.path))
 
 
-def shown(change: Change) -> dict[str, Any]:
+def change_document(change: FieldChange) -> dict[str, Any]:
     """Return a change in the form that is shown to users."""
     return {"field": change.field, "here": change.here, "there": change.there}

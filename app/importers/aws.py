@@ -13,11 +13,11 @@ from engine.model.job import Document
 _PLACEHOLDER: Final = "<aws.scheduler."
 
 
-class Unsupported(ValueError):
+class UnsupportedTarget(ValueError):
     """An EventBridge target that cannot be converted into a job."""
 
 
-class Call(NamedTuple):
+class AwsCall(NamedTuple):
     """The job fields that call an AWS target, and the connection that they require."""
 
     does: Document
@@ -36,15 +36,15 @@ class Arn(NamedTuple):
     name: str
 
 
-def call_of(target: Document) -> Call:
+def convert_aws_target(target: Document) -> AwsCall:
     """Convert the target of an EventBridge schedule into an AWS API call.
 
     Raises:
-        Unsupported: the importer does not support the target's service or action.
+        UnsupportedTarget: the importer does not support the target's service or action.
     """
     parts = str(target.get("Arn", "")).split(":", 5)
     if len(parts) != 6:
-        raise Unsupported(f"its target {target.get('Arn')!r} is not a valid ARN")
+        raise UnsupportedTarget(f"its target {target.get('Arn')!r} is not a valid ARN")
     arn = Arn(":".join(parts), parts[2], parts[3], parts[4], parts[5])
     sent = str(target.get("Input") or "")
     differs = []
@@ -71,9 +71,11 @@ def call_of(target: Document) -> Call:
         }
         does = {"webhook": webhook}
     else:
-        raise Unsupported(f"its target is {arn.service}:{arn.name[:60]}, which no job can call")
+        raise UnsupportedTarget(
+            f"its target is {arn.service}:{arn.name[:60]}, which no job can call"
+        )
     connect = f"--url {_url(arn)} --auth aws --username KEY_ID --password"
-    return Call(does, _connection(arn), connect, tuple(differs))
+    return AwsCall(does, _connection(arn), connect, tuple(differs))
 
 
 def _connection(arn: Arn) -> str:
@@ -93,41 +95,41 @@ class _Action(NamedTuple):
     body: Callable[[Arn, Document, str], str]
 
 
-def _message(arn: Arn, target: Document, sent: str) -> str:
+def _sqs_body(arn: Arn, target: Document, sent: str) -> str:
     group = (target.get("SqsParameters") or {}).get("MessageGroupId")
     queue = f"{_url(arn)}/{arn.account}/{arn.name}"
     body = {"QueueUrl": queue, "MessageBody": sent or "{}"}
     return json.dumps(body | ({"MessageGroupId": group} if group else {}))
 
 
-def _execution(arn: Arn, _target: Document, sent: str) -> str:
+def _step_functions_body(arn: Arn, _target: Document, sent: str) -> str:
     return json.dumps({"stateMachineArn": arn.text, "input": sent or "{}"})
 
 
-def _build(arn: Arn, _target: Document, sent: str) -> str:
+def _codebuild_body(arn: Arn, _target: Document, sent: str) -> str:
     overrides = json.loads(sent) if sent else {}
     return json.dumps({"projectName": arn.name.removeprefix("project/"), **overrides})
 
 
-def _event(arn: Arn, target: Document, sent: str) -> str:
+def _eventbridge_body(arn: Arn, target: Document, sent: str) -> str:
     about = target.get("EventBridgeParameters") or {}
     entry = {"EventBusName": arn.name.removeprefix("event-bus/"), **about, "Detail": sent or "{}"}
     return json.dumps({"Entries": [entry]})
 
 
-def _record(arn: Arn, target: Document, sent: str) -> str:
+def _kinesis_body(arn: Arn, target: Document, sent: str) -> str:
     key = (target.get("KinesisParameters") or {}).get("PartitionKey") or arn.name
     data = b64encode((sent or "{}").encode()).decode()
     stream = arn.name.removeprefix("stream/")
     return json.dumps({"StreamName": stream, "PartitionKey": key, "Data": data})
 
 
-def _task(arn: Arn, target: Document, sent: str) -> str:
+def _ecs_body(arn: Arn, target: Document, sent: str) -> str:
     """Build the body of an ECS RunTask request.
 
     Schedules capitalize the field names, whereas the ECS API does not.
     """
-    about = _small(target.get("EcsParameters") or {})
+    about = _lower_camel_keys(target.get("EcsParameters") or {})
     body = {
         "cluster": arn.text,
         "taskDefinition": about.pop("taskDefinitionArn", ""),
@@ -137,25 +139,27 @@ def _task(arn: Arn, target: Document, sent: str) -> str:
     return json.dumps(body | ({"overrides": json.loads(sent)} if sent else {}))
 
 
-def _small(value: Any) -> Any:
+def _lower_camel_keys(value: Any) -> Any:
     if isinstance(value, dict):
-        return {name[:1].lower() + name[1:]: _small(item) for name, item in value.items()}
-    return [*map(_small, value)] if isinstance(value, list) else value
+        return {
+            name[:1].lower() + name[1:]: _lower_camel_keys(item) for name, item in value.items()
+        }
+    return [*map(_lower_camel_keys, value)] if isinstance(value, list) else value
 
 
-def _notice(arn: Arn, _target: Document, sent: str) -> str:
+def _sns_body(arn: Arn, _target: Document, sent: str) -> str:
     params = {"Action": "Publish", "Version": "2010-03-31", "TopicArn": arn.text}
     return urlencode(params | {"Message": sent or "{}"})
 
 
-_FIRST: Final = "application/x-amz-json-1.0"
-_SECOND: Final = "application/x-amz-json-1.1"
+_AMZ_JSON_1_0: Final = "application/x-amz-json-1.0"
+_AMZ_JSON_1_1: Final = "application/x-amz-json-1.1"
 _ACTIONS: Final = {
-    "sqs": _Action("AmazonSQS.SendMessage", _FIRST, _message),
-    "states": _Action("AWSStepFunctions.StartExecution", _FIRST, _execution),
-    "ecs": _Action("AmazonEC2ContainerServiceV20141113.RunTask", _SECOND, _task),
-    "events": _Action("AWSEvents.PutEvents", _SECOND, _event),
-    "codebuild": _Action("CodeBuild_20161006.StartBuild", _SECOND, _build),
-    "kinesis": _Action("Kinesis_20131202.PutRecord", _SECOND, _record),
-    "sns": _Action("", "application/x-www-form-urlencoded", _notice),
+    "sqs": _Action("AmazonSQS.SendMessage", _AMZ_JSON_1_0, _sqs_body),
+    "states": _Action("AWSStepFunctions.StartExecution", _AMZ_JSON_1_0, _step_functions_body),
+    "ecs": _Action("AmazonEC2ContainerServiceV20141113.RunTask", _AMZ_JSON_1_1, _ecs_body),
+    "events": _Action("AWSEvents.PutEvents", _AMZ_JSON_1_1, _eventbridge_body),
+    "codebuild": _Action("CodeBuild_20161006.StartBuild", _AMZ_JSON_1_1, _codebuild_body),
+    "kinesis": _Action("Kinesis_20131202.PutRecord", _AMZ_JSON_1_1, _kinesis_body),
+    "sns": _Action("", "application/x-www-form-urlencoded", _sns_body),
 }

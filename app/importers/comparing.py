@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from app.importers.importer import Fires
+from app.importers.importer import FireTimeSource
 from engine.core.clock import SECOND_US, to_datetime
 from engine.core.ids import Instant
 from engine.timing.clock_changes import next_change
 from engine.timing.schedule import Schedule
 from engine.timing.zones import find_zone
 
-COUNT: Final = 5
-_CHANGES: Final = 2
+COMPARED_FIRE_TIMES: Final = 5
+_CLOCK_CHANGES: Final = 2
 """Number of upcoming daylight saving changes to test, where schedulers tend to disagree."""
 _DAY_US: Final = 86_400 * SECOND_US
-_FAR_US: Final = 30 * 366 * 86_400 * SECOND_US
+_HORIZON_US: Final = 30 * 366 * 86_400 * SECOND_US
 
 
-class Compared(NamedTuple):
+class ScheduleComparison(NamedTuple):
     """The next fire times in Chronos (`here`) and in the source system (`there`).
 
     `how` describes the difference, and is "" if there is none.
@@ -29,41 +29,47 @@ class Compared(NamedTuple):
     how: str = ""
 
 
-NEVER: Final = Compared([], [])
+NO_FIRE_TIMES: Final = ScheduleComparison([], [])
 
 
-def compared(schedule: Schedule, fires: Fires | None, timezone: str, now: Instant) -> Compared:
+def compare_fire_times(
+    schedule: Schedule, fires: FireTimeSource | None, timezone: str, now: Instant
+) -> ScheduleComparison:
     """Compare a schedule's fire times with the source's, now and around clock changes."""
     chronos_fires = fires_of(schedule)
     if fires is None:
-        coming = chronos_fires(now, COUNT)
-        return Compared(coming, coming)
-    result = Compared(chronos_fires(now, COUNT), fires(now, COUNT))
+        coming = chronos_fires(now, COMPARED_FIRE_TIMES)
+        return ScheduleComparison(coming, coming)
+    result = ScheduleComparison(
+        chronos_fires(now, COMPARED_FIRE_TIMES), fires(now, COMPARED_FIRE_TIMES)
+    )
     pairs = [(now, result.here, result.there)]
     instant = now
-    for _ in range(_CHANGES):
+    for _ in range(_CLOCK_CHANGES):
         if (change := next_change(schedule, instant)) is None:
             break
         instant = change.at_us
         pairs += [
-            (before, chronos_fires(before, COUNT), fires(before, COUNT))
+            (before, chronos_fires(before, COMPARED_FIRE_TIMES), fires(before, COMPARED_FIRE_TIMES))
             for before in (instant - _DAY_US, instant - SECOND_US)
         ]
     for _, chronos_times, source_times in pairs:
         if chronos_times != source_times:
-            return result._replace(how=_words(chronos_times, source_times, timezone))
+            return result._replace(how=_describe_difference(chronos_times, source_times, timezone))
     return result
 
 
-def fires_of(schedule: Schedule) -> Fires:
+def fires_of(schedule: Schedule) -> FireTimeSource:
     """Wrap a Chronos schedule in the interface used for other systems' fire times."""
-    return lambda at, count: schedule.between(at, at + _FAR_US, count)
+    return lambda at, count: schedule.between(at, at + _HORIZON_US, count)
 
 
-def _words(chronos_times: list[Instant], source_times: list[Instant], timezone: str) -> str:
+def _describe_difference(
+    chronos_times: list[Instant], source_times: list[Instant], timezone: str
+) -> str:
     """Describe the earliest fire time that only one of two schedules has."""
     instant = min(set(chronos_times) ^ set(source_times))
-    local_time = _shown(instant, timezone)
+    local_time = _format_local_time(instant, timezone)
     return (
         f"starts at {local_time}, but the original does not"
         if instant in chronos_times
@@ -71,10 +77,10 @@ def _words(chronos_times: list[Instant], source_times: list[Instant], timezone: 
     )
 
 
-def _shown(instant: Instant, timezone: str) -> str:
+def _format_local_time(instant: Instant, timezone: str) -> str:
     """Format an instant as local time in a time zone.
 
-    >>> _shown(1_767_571_200_000_000, "Europe/Berlin")
+    >>> _format_local_time(1_767_571_200_000_000, "Europe/Berlin")
     '2026-01-05 01:00 Europe/Berlin'
     """
     offset = find_zone(timezone).offset_at(instant // SECOND_US)

@@ -12,23 +12,23 @@ from engine.timing.interval import shortest_interval
 from engine.timing.parse import Timing, schedule_of
 
 
-class Window(NamedTuple):
+class StartWindow(NamedTuple):
     """A job's `window` value, and how it differs from the source system's start delay."""
 
     window: str
     differs: tuple[str, ...] = ()
 
 
-def window_of(timing: Timing, delay_us: Instant) -> Window:
+def window_of(timing: Timing, delay_us: Instant) -> StartWindow:
     """Return the `window` for a start delay, shortened to end before the next fire time."""
     delay = format_duration(delay_us)
     try:
         shortest = shortest_interval(schedule_of(timing))
     except InvalidDocument:  # reported later, when the job is parsed
-        return Window(delay)
+        return StartWindow(delay)
     if shortest is None or delay_us < shortest:
-        return Window(delay)
+        return StartWindow(delay)
     window = format_duration(shortest - SECOND_US)
-    return Window(
+    return StartWindow(
         window, (f"starts up to {window} late, whereas the original starts up to {delay} late",)
     )

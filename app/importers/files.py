@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from app.files.document import parse
-from app.files.text import decode, size
+from app.files.text import decode, format_size_limit
 from engine.core.errors import InvalidDocument, Problem
 
 BYTES_MAX: Final = 8 << 20
@@ -21,7 +21,7 @@ _GZIP: Final = b"\x1f\x8b"
 _ZIP: Final = b"PK\x03\x04"
 
 
-class File(NamedTuple):
+class ImportFile(NamedTuple):
     """The name and raw content of one uploaded file."""
 
     name: str
@@ -36,27 +36,27 @@ class File(NamedTuple):
         return decode(self.data, self.name, encoding)
 
 
-def files_of(data: bytes, name: str) -> list[File]:
+def unpack_files(data: bytes, name: str) -> list[ImportFile]:
     """Return the files in an uploaded archive, or the upload itself if it is not one.
 
     Raises:
         InvalidDocument: there are too many files, or they are too large.
     """
-    _check(len(data), name)
+    _check_size(len(data), name)
     if data.startswith(_GZIP):
-        data = _unzipped(data, name)
+        data = _gunzip(data, name)
     if data.startswith(_ZIP) or _is_tar(data):
-        members = _zipped(data, name) if data.startswith(_ZIP) else _tarred(data, name)
-        return [File(path, inner) for path, inner in sorted(members)]
-    return [File(name, data)]
+        members = _zip_members(data, name) if data.startswith(_ZIP) else _tar_members(data, name)
+        return [ImportFile(path, inner) for path, inner in sorted(members)]
+    return [ImportFile(name, data)]
 
 
-def named(files: Sequence[File], *endings: str) -> list[File]:
+def files_with_suffix(files: Sequence[ImportFile], *endings: str) -> list[ImportFile]:
     """Return the files with one of these suffixes. A lone file is accepted with any name."""
     return [file for file in files if len(files) == 1 or file.name.endswith(endings)]
 
 
-def documents_of(files: Sequence[File], encoding: str) -> Iterator[Any]:
+def documents_of(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
     """Yield the YAML or JSON documents in the files, in order, flattening top-level lists.
 
     In an archive, files with other extensions are skipped.
@@ -64,32 +64,34 @@ def documents_of(files: Sequence[File], encoding: str) -> Iterator[Any]:
     Raises:
         InvalidDocument: a file is neither valid YAML nor valid JSON.
     """
-    for file in named(files, ".yaml", ".yml", ".json"):
+    for file in files_with_suffix(files, ".yaml", ".yml", ".json"):
         for document in parse(file.text(encoding), file.name):
             yield from document if isinstance(document, list) else [document]
 
 
-def _check(length: int, name: str) -> None:
+def _check_size(length: int, name: str) -> None:
     if length > BYTES_MAX:
         hint = "import it in parts; jobs that were already imported are recognized"
-        raise InvalidDocument([Problem(name, f"is longer than {size(BYTES_MAX)}", hint)])
+        raise InvalidDocument(
+            [Problem(name, f"is longer than {format_size_limit(BYTES_MAX)}", hint)]
+        )
 
 
 def _is_tar(data: bytes) -> bool:
     return data[257:262] == b"ustar"
 
 
-def _unzipped(data: bytes, name: str) -> bytes:
+def _gunzip(data: bytes, name: str) -> bytes:
     try:
         with gzip.open(io.BytesIO(data)) as file:
             content = file.read(BYTES_MAX + 1)
     except (OSError, EOFError, zlib.error) as error:
-        raise _broken(name, error) from None
-    _check(len(content), name)
+        raise _corrupt_archive_error(name, error) from None
+    _check_size(len(content), name)
     return content
 
 
-def _zipped(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
+def _zip_members(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             members = [member for member in archive.infolist() if not member.is_dir()]
@@ -98,10 +100,10 @@ def _zipped(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
                 with archive.open(member) as file:
                     yield member.filename, file.read(member.file_size)
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError) as error:
-        raise _broken(name, error) from None
+        raise _corrupt_archive_error(name, error) from None
 
 
-def _tarred(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
+def _tar_members(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
     try:
         with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
             members = [member for member in archive.getmembers() if member.isfile()]
@@ -111,17 +113,17 @@ def _tarred(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
                 assert file is not None  # only regular files were selected
                 yield member.name.removeprefix("./"), file.read()
     except tarfile.TarError as error:
-        raise _broken(name, error) from None
+        raise _corrupt_archive_error(name, error) from None
 
 
 def _check_members(name: str, sizes: list[int]) -> None:
     if len(sizes) > FILES_MAX:
         reason = f"has {len(sizes)} files, but at most {FILES_MAX} are allowed"
         raise InvalidDocument([Problem(name, reason, "divide it")])
-    _check(sum(sizes), name)
+    _check_size(sum(sizes), name)
 
 
-def _broken(name: str, error: Exception) -> InvalidDocument:
+def _corrupt_archive_error(name: str, error: Exception) -> InvalidDocument:
     return InvalidDocument(
         [Problem(name, f"is a corrupt archive: {error}", "create the archive again")]
     )

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, TypeAlias
 
-from app.importers.files import File
-from app.importers.places import Place
-from app.importers.secrets import Secrets
+from app.importers.files import ImportFile
+from app.importers.places import JobPlacement
+from app.importers.secrets import ExtractedSecrets
 from engine.core.ids import Instant
 from engine.core.registry import Registry
 from engine.model.job import Document
@@ -21,7 +21,7 @@ SOURCE: Final = "source"
 """Tag that names the system from which a job was imported."""
 ORIGIN: Final = "origin"
 """Tag with a job's name in its source system, by which a later import recognizes it."""
-Fires: TypeAlias = Callable[[Instant, int], list[Instant]]
+FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
 """A function that returns a given number of fire times after an instant."""
 
 
@@ -37,9 +37,9 @@ class Options:
     """
 
     timezone: str = "UTC"
-    place: Place = field(default_factory=Place)
+    place: JobPlacement = field(default_factory=JobPlacement)
     encoding: str = ""
-    secrets: Secrets = field(default_factory=Secrets)
+    secrets: ExtractedSecrets = field(default_factory=ExtractedSecrets)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +67,7 @@ class Found:
     hint: str = ""
     differs: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
-    fires: Fires | None = None
+    fires: FireTimeSource | None = None
     needs: tuple[str, ...] = ()
     is_off: bool = False
     connection: str = ""
@@ -95,7 +95,7 @@ class Importer:
     title: str
     things: str
     export: tuple[str, ...]
-    read: Callable[[Sequence[File], Options], Iterator[Found]]
+    read: Callable[[Sequence[ImportFile], Options], Iterator[Found]]
     runs_by: Literal["connection", "command", ""] = ""
     remarks: tuple[str, ...] = ()
     origin: Callable[[Document], str] = lambda job: job["tags"].get(ORIGIN, "")
@@ -111,7 +111,7 @@ importers: Final = Registry[Importer](
 """Registry of all importers, by the name that users type."""
 
 
-def each(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
+def convert_or_refuse(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
     """Convert one item of an export, marking it as refused if it is malformed.
 
     This prevents one malformed item from blocking the others.
@@ -123,9 +123,9 @@ def each(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
         reason = (
             f"is not in the expected export format ({type(error).__name__}: {str(error)[:100]})"
         )
-        return [refused(name, reason, "export it again")]
+        return [refused_job(name, reason, "export it again")]
 
 
-def refused(name: str, reason: str, hint: str, schedule: str = "") -> Found:
+def refused_job(name: str, reason: str, hint: str, schedule: str = "") -> Found:
     """Return the result for an item that cannot be imported."""
     return Found(name=name, schedule=schedule, reason=reason, hint=hint)

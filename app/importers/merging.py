@@ -20,11 +20,11 @@ _TARGETS: Final = ("webhook", "dispatch")
 _FIELDS: Final = frozenset(
     {"schedule", *(job_field.parts[0] for job_field in FIELDS)}.difference(_TARGETS)
 )
-_NOTHING: Final[Any] = None
+_ABSENT: Final[Any] = None
 """Stands for both a missing field and a field that is set to null."""
 
 
-class Change(NamedTuple):
+class FieldChange(NamedTuple):
     """A field that differs between two job documents, with its values `here` and `there`."""
 
     path: Path
@@ -35,67 +35,70 @@ class Change(NamedTuple):
     def field(self) -> str:
         """The dotted name of the changed field, as users write it.
 
-        >>> Change(("target", "webhook", "url"), "a", "b").field
+        >>> FieldChange(("target", "webhook", "url"), "a", "b").field
         'webhook.url'
         """
         return ".".join(self.path[1:] if self.path[0] == _TARGET else self.path) or _TARGET
 
 
-class Merged(NamedTuple):
+class MergeResult(NamedTuple):
     """The changes made only in the source, and those that conflict with edits by users."""
 
-    taken: tuple[Change, ...]
-    conflicts: tuple[Change, ...]
+    taken: tuple[FieldChange, ...]
+    conflicts: tuple[FieldChange, ...]
 
 
-def merged(base: Document | None, incoming: Document, local: Document) -> Merged:
+def three_way_merge(base: Document | None, incoming: Document, local: Document) -> MergeResult:
     """Merge three job documents: the last import, the source and the current definition.
 
     If the last import (`base`) is unknown, every difference is a conflict.
     """
     if base is None:
-        return Merged((), changes_of(local, incoming))
-    incoming, local = _parts(incoming), _parts(local)
-    base = {**incoming, **_parts(base)}  # documents from earlier releases lack some fields
+        return MergeResult((), changes_of(local, incoming))
+    incoming, local = _importable_fields(incoming), _importable_fields(local)
+    base = {
+        **incoming,
+        **_importable_fields(base),
+    }  # documents from earlier releases lack some fields
     accepted, conflicts = [], []
     for change in _changes((), local, incoming):
-        imported = _at(base, change.path)
+        imported = _get_path(base, change.path)
         if imported == change.here:
             accepted.append(change)
         elif imported != change.there:
             conflicts.append(change)
-    return Merged(tuple(accepted), tuple(conflicts))
+    return MergeResult(tuple(accepted), tuple(conflicts))
 
 
-def changes_of(before: Document, after: Document) -> tuple[Change, ...]:
+def changes_of(before: Document, after: Document) -> tuple[FieldChange, ...]:
     """Return the fields that differ between an earlier and a later job document."""
-    return tuple(_changes((), _parts(before), _parts(after)))
+    return tuple(_changes((), _importable_fields(before), _importable_fields(after)))
 
 
-def with_changes(document: Document, changes: tuple[Change, ...]) -> Document:
+def with_changes(document: Document, changes: tuple[FieldChange, ...]) -> Document:
     """Return a job document with the source's value applied for each change."""
-    parts = _parts(document)
+    parts = _importable_fields(document)
     for change in changes:
-        parts = _with(parts, change.path, change.there)
+        parts = _set_path(parts, change.path, change.there)
     untouched = {
         name: value for name, value in document.items() if name not in (*_FIELDS, *_TARGETS)
     }
     return {**untouched, **parts.pop(_TARGET), **parts}
 
 
-def at(document: Document, path: Path) -> Any:
+def field_value(document: Document, path: Path) -> Any:
     """Return the value at a field path in a job document, or None if there is none."""
-    return _at(_parts(document), path)
+    return _get_path(_importable_fields(document), path)
 
 
-def _parts(document: Mapping[str, Any]) -> Document:
+def _importable_fields(document: Mapping[str, Any]) -> Document:
     """Return the job fields that an import controls, which exclude the name and `enabled`."""
     return {name: document[name] for name in document if name in _FIELDS} | {
         _TARGET: {name: document[name] for name in _TARGETS if document.get(name)}
     }
 
 
-def _changes(path: Path, local: Document, incoming: Document) -> Iterator[Change]:
+def _changes(path: Path, local: Document, incoming: Document) -> Iterator[FieldChange]:
     for name in dict.fromkeys((*local, *incoming)):
         field_path, local_value, incoming_value = (*path, name), local.get(name), incoming.get(name)
         if local_value == incoming_value:
@@ -107,7 +110,7 @@ def _changes(path: Path, local: Document, incoming: Document) -> Iterator[Change
         ):
             yield from _changes(field_path, local_value, incoming_value)
         else:
-            yield Change(field_path, local_value, incoming_value)
+            yield FieldChange(field_path, local_value, incoming_value)
 
 
 def _kind(value: Document) -> Any:
@@ -121,23 +124,23 @@ def _kind(value: Document) -> Any:
 def with_target_of(document: Document, target_source: Document) -> Document:
     """Return a job document with its target replaced by the target of another document."""
     untouched = {name: value for name, value in document.items() if name not in _TARGETS}
-    return {**untouched, **_parts(target_source)[_TARGET]}
+    return {**untouched, **_importable_fields(target_source)[_TARGET]}
 
 
-def _at(document: Any, path: Path) -> Any:
+def _get_path(document: Any, path: Path) -> Any:
     for name in path:
         if not isinstance(document, dict):
-            return _NOTHING
+            return _ABSENT
         document = document.get(name)
     return document
 
 
-def _with(document: Any, path: Path, value: Any) -> Any:
+def _set_path(document: Any, path: Path, value: Any) -> Any:
     if not path:
         return value
     first, *rest = path
     mapping = document if isinstance(document, dict) else {}
-    inner = _with(mapping.get(first), tuple(rest), value)
-    if inner is _NOTHING:
+    inner = _set_path(mapping.get(first), tuple(rest), value)
+    if inner is _ABSENT:
         return {name: item for name, item in mapping.items() if name != first}
     return {**mapping, first: inner}

@@ -23,8 +23,16 @@ from engine.timing.zones import find_zone
 Values = frozenset[int]
 
 _DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
-_LONG: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
-_WORDS: Final = {
+_FULL_DAY_NAMES: Final = (
+    "monday",
+    "tuesday",
+    "wednesday",
+    "thursday",
+    "friday",
+    "saturday",
+    "sunday",
+)
+_SHORTHANDS: Final = {
     "minutely": "*-*-* *:*:00",
     "hourly": "*-*-* *:00:00",
     "daily": "*-*-* 00:00:00",
@@ -38,12 +46,12 @@ _WORDS: Final = {
 _TERM: Final = re.compile(r"(\d+)(?:\.\.(\d+))?(?:/(\d+))?")
 _FRACTION: Final = re.compile(r"(?<=\d)\.\d+")
 YEARS: Final = (1970, 2199)
-_LOOKED_AT: Final = 30 * 366
+_SEARCH_DAYS: Final = 30 * 366
 """Days to search ahead. February 29 falls on a given weekday only every 28 years."""
 _WEEKS: Final = 4
 
 
-class NoEvent(ValueError):
+class CalendarEventError(ValueError):
     """A systemd calendar event is invalid, or cannot be expressed as a job schedule."""
 
 
@@ -81,11 +89,11 @@ class CalendarEvent:
             for minute in self.minutes
             for second in self.seconds
         )
-        for _ in range(_LOOKED_AT):
-            if self._has(day):
+        for _ in range(_SEARCH_DAYS):
+            if self._matches_day(day):
                 start = datetime(day.year, day.month, day.day)  # noqa: DTZ001 - a wall clock's
                 for time in times:
-                    candidate = _moment(start + timedelta(seconds=time), zone)
+                    candidate = _first_instant(start + timedelta(seconds=time), zone)
                     if candidate is not None and candidate > instant:
                         instants.append(candidate)
                         if len(instants) == count:
@@ -93,7 +101,7 @@ class CalendarEvent:
             day += timedelta(days=1)
         return instants
 
-    def _has(self, day: date) -> bool:
+    def _matches_day(self, day: date) -> bool:
         if day.year not in self.years or day.month not in self.months:
             return False
         number = monthrange(day.year, day.month)[1] - day.day + 1 if self.from_end else day.day
@@ -102,24 +110,24 @@ class CalendarEvent:
     def cron(self) -> str:
         """Convert the calendar event to a cron expression, ignoring its years.
 
-        >>> read_event("Mon..Fri *-*-* 9..17:0/20").cron(), read_event("Mon *-*-1..7").cron()
+        >>> parse_calendar_event("Mon..Fri *-*-* 9..17:0/20").cron(), parse_calendar_event("Mon *-*-1..7").cron()
         ('0-59/20 9-17 * * 1-5', '0 0 * * 1#1')
-        >>> read_event("Sat *-*~7/1 6:00").cron(), read_event("*-*~1").cron()
+        >>> parse_calendar_event("Sat *-*~7/1 6:00").cron(), parse_calendar_event("*-*~1").cron()
         ('0 6 * * 6L', '0 0 L * *')
 
         Raises:
-            NoEvent: cron cannot express the event.
+            CalendarEventError: cron cannot express the event.
         """
         day, weekday = self._day_fields()
         fields = [
-            _field(self.minutes, 0, 59),
-            _field(self.hours, 0, 23),
+            _cron_field(self.minutes, 0, 59),
+            _cron_field(self.hours, 0, 23),
             day,
-            _field(self.months, 1, 12),
+            _cron_field(self.months, 1, 12),
             weekday,
         ]
         if self.seconds != {0}:
-            fields.insert(0, _field(self.seconds, 0, 59))
+            fields.insert(0, _cron_field(self.seconds, 0, 59))
         return " ".join(fields)
 
     def _day_fields(self) -> tuple[str, str]:
@@ -128,7 +136,7 @@ class CalendarEvent:
         If both are restricted, cron fires when either matches, whereas systemd requires both.
         """
         numbers = sorted((day + 1) % 7 for day in self.weekdays)
-        weekday = _field(frozenset(numbers), 0, 6)
+        weekday = _cron_field(frozenset(numbers), 0, 6)
         is_any_day = self.days >= frozenset(range(1, 32))
         if self.from_end and not is_any_day:
             if weekday == "*":
@@ -137,31 +145,31 @@ class CalendarEvent:
                 ), "*"
             if self.days == frozenset(range(1, 8)):
                 return "*", ",".join(f"{number}L" for number in numbers)
-            raise NoEvent(
+            raise CalendarEventError(
                 "combines weekdays with days counted from the end of the month, which cron "
                 "cannot express"
             )
         if is_any_day or weekday == "*":
-            return _field(self.days, 1, 31), weekday
+            return _cron_field(self.days, 1, 31), weekday
         weeks = [number for number in range(_WEEKS) if self.days >= _week(number)]
         if weeks and self.days == frozenset().union(*map(_week, weeks)):
             return "*", ",".join(f"{number}#{week + 1}" for number in numbers for week in weeks)
-        raise NoEvent(
+        raise CalendarEventError(
             "requires both a weekday and a day of the month to match, but cron fires when "
             "either matches"
         )
 
 
-def read_event(text: str) -> CalendarEvent:
+def parse_calendar_event(text: str) -> CalendarEvent:
     """Parse a systemd calendar event.
 
     Raises:
-        NoEvent: the text is not a valid calendar event.
+        CalendarEventError: the text is not a valid calendar event.
     """
     parts = text.split()
     timezone = parts.pop() if parts and _is_zone(parts[-1]) else ""
-    if len(parts) == 1 and parts[0].lower() in _WORDS:
-        parts = _WORDS[parts[0].lower()].split()
+    if len(parts) == 1 and parts[0].lower() in _SHORTHANDS:
+        parts = _SHORTHANDS[parts[0].lower()].split()
     weekdays = frozenset(range(7))
     if parts and parts[0][0].isalpha():
         weekdays = _weekdays(parts.pop(0).lower())
@@ -171,12 +179,12 @@ def read_event(text: str) -> CalendarEvent:
     if parts:
         time = parts.pop(0)
     if parts or (not text.split()):
-        raise NoEvent(f"{text!r} is not a valid calendar event")
+        raise CalendarEventError(f"{text!r} is not a valid calendar event")
     from_end = "~" in day
     dates = day.replace("~", "-").split("-")
     clock = time.split(":")
     if len(dates) not in (2, 3) or len(clock) not in (2, 3):
-        raise NoEvent(f"{text!r} is not a valid calendar event")
+        raise CalendarEventError(f"{text!r} is not a valid calendar event")
     year, month, number = dates if len(dates) == 3 else ("*", *dates)
     hour, minute, second = clock if len(clock) == 3 else (*clock, "0")
     whole_second = _FRACTION.sub("", second)
@@ -198,11 +206,11 @@ def timing_of(event: CalendarEvent, timezone: str) -> Document:
     """Convert a calendar event to the schedule fields of a job document.
 
     Raises:
-        NoEvent: no job schedule can express the event.
+        CalendarEventError: no job schedule can express the event.
     """
     cron, first, last = event.cron(), min(event.years), max(event.years)
     if len(event.years) != last - first + 1:
-        raise NoEvent("specifies years that are not consecutive")
+        raise CalendarEventError("specifies years that are not consecutive")
     timing: Document = {"schedule": cron, "timezone": timezone}
     if first > YEARS[0]:
         timing["starts_at"] = _new_year(first, timezone)
@@ -219,7 +227,7 @@ def _new_year(year: int, timezone: str) -> str | None:
 
 def _is_zone(token: str) -> bool:
     """Return whether a word of a calendar event is a time zone rather than a day or date."""
-    if not token[0].isalpha() or token.lower() in _WORDS:
+    if not token[0].isalpha() or token.lower() in _SHORTHANDS:
         return False
     try:
         find_zone(token)
@@ -236,16 +244,16 @@ def _weekdays(text: str) -> Values:
         low = _weekday(first)
         high = _weekday(last) if last else low
         if low > high:
-            raise NoEvent(f"the range {term!r} ends before it starts")
+            raise CalendarEventError(f"the range {term!r} ends before it starts")
         weekdays |= set(range(low, high + 1))
     return frozenset(weekdays)
 
 
 def _weekday(token: str) -> int:
-    for names in (_DAYS, _LONG):
+    for names in (_DAYS, _FULL_DAY_NAMES):
         if token in names:
             return names.index(token)
-    raise NoEvent(f"{token!r} is not a day of the week")
+    raise CalendarEventError(f"{token!r} is not a day of the week")
 
 
 def _terms(text: str, low: int, high: int) -> Iterator[tuple[int, int | None, int]]:
@@ -253,11 +261,11 @@ def _terms(text: str, low: int, high: int) -> Iterator[tuple[int, int | None, in
     for term in text.split(","):
         match = _TERM.fullmatch(term)
         if match is None or not low <= int(match[1]) <= high or match[3] == "0":
-            raise NoEvent(f"{term!r} is not valid in this field")
+            raise CalendarEventError(f"{term!r} is not valid in this field")
         first, step = int(match[1]), int(match[3] or 0)
         last = int(match[2]) if match[2] else None
         if (first + step if last is None else last) > high or (last or high) < first:
-            raise NoEvent(f"{term!r} is out of range for this field")
+            raise CalendarEventError(f"{term!r} is out of range for this field")
         yield first, last, step
 
 
@@ -276,12 +284,14 @@ def _from_end(text: str) -> Values:
     days: set[int] = set()
     for first, last, step in _terms(text, 1, 31):
         if last is not None or step >= first:
-            raise NoEvent(f"{text!r} is not a valid day counted from the end of the month")
+            raise CalendarEventError(
+                f"{text!r} is not a valid day counted from the end of the month"
+            )
         days |= set(range(first, 0, -step)) if step else {first}
     return frozenset(days)
 
 
-def _moment(wall: datetime, zone: ZoneInfo) -> Instant | None:
+def _first_instant(wall: datetime, zone: ZoneInfo) -> Instant | None:
     """Return the first instant with this local time, or None if a clock change skips it."""
     moment = wall.replace(tzinfo=zone).astimezone(UTC)
     local_time = moment.astimezone(zone).replace(tzinfo=None)
@@ -292,10 +302,10 @@ def _week(number: int) -> Values:
     return frozenset(range(7 * number + 1, 7 * number + 8))
 
 
-def _field(values: Values, low: int, high: int) -> str:
+def _cron_field(values: Values, low: int, high: int) -> str:
     """Format a set of values as a cron field.
 
-    >>> _field(frozenset(range(0, 60, 20)), 0, 59), _field(frozenset({1, 2, 3, 9}), 1, 31)
+    >>> _cron_field(frozenset(range(0, 60, 20)), 0, 59), _cron_field(frozenset({1, 2, 3, 9}), 1, 31)
     ('0-59/20', '1-3,9')
     """
     numbers = sorted(values)

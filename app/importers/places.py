@@ -11,7 +11,7 @@ from engine.model.job import COMMAND, Document
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Place:
+class JobPlacement:
     """Where imported jobs run, and as which user.
 
     Attributes:
@@ -27,7 +27,7 @@ class Place:
     is_here: bool = False
 
     @property
-    def is_said(self) -> bool:
+    def is_specified(self) -> bool:
         """Whether the user chose where the imported jobs run."""
         return bool(self.connection or self.labels or self.is_here)
 
@@ -36,7 +36,7 @@ class Place:
         dispatch = job.get("dispatch") or {}
         options = dispatch.get(dispatch.get("type")) or {}
         if connection := options.get("connection"):
-            return bool(_within(connection, job) == _within(self.connection, job))
+            return bool(_relative_name(connection, job) == _relative_name(self.connection, job))
         if dispatch.get("type") == COMMAND:
             return not self.connection and (options.get("labels") or {}) == self.labels
         return None
@@ -59,6 +59,6 @@ class Place:
         return "command", config | ({"labels": self.labels} if self.labels else {})
 
 
-def _within(connection: str, job: Document) -> str:
+def _relative_name(connection: str, job: Document) -> str:
     """Return a connection's name without the job's own namespace as a prefix."""
     return connection.removeprefix(f"{job['namespace']}/")

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from itertools import count, islice
 from typing import Final, Literal, TypeAlias
 
-from app.importers.again import Again, compared_again
-from app.importers.comparing import NEVER, Compared, compared
-from app.importers.files import File
+from app.importers.again import ReimportPlan, plan_reimport
+from app.importers.comparing import NO_FIRE_TIMES, ScheduleComparison, compare_fire_times
+from app.importers.files import ImportFile
 from app.importers.importer import ORIGIN, SOURCE, Found, Importer, Options, importers
-from app.importers.places import Place
+from app.importers.places import JobPlacement
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
@@ -37,7 +37,7 @@ GONE: Final = "gone"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Item:
+class ImportItem:
     """One item of an export, and the outcome of importing it.
 
     Attributes:
@@ -56,19 +56,21 @@ class Item:
     outcome: Outcome
     job: str = ""
     document: Document | None = None
-    times: Compared = NEVER
+    times: ScheduleComparison = NO_FIRE_TIMES
     differs: tuple[str, ...] = ()
     same: Job | None = None
-    again: Again = field(default_factory=Again)
+    again: ReimportPlan = field(default_factory=ReimportPlan)
 
-    def refused(self, problem: Problem) -> Item:
+    def refused(self, problem: Problem) -> ImportItem:
         """Return a copy of this import item marked as refused because of `problem`."""
         reason = f"{problem.field}: {problem.reason}" if problem.field else problem.reason
         source_job = replace(self.found, reason=reason, hint=problem.hint)
-        return Item(found=source_job, outcome=REFUSED)
+        return ImportItem(found=source_job, outcome=REFUSED)
 
 
-def things_of(importer: Importer, files: Sequence[File], options: Options) -> list[Found]:
+def read_source_jobs(
+    importer: Importer, files: Sequence[ImportFile], options: Options
+) -> list[Found]:
     """Read all scheduled items from the files of an export.
 
     Raises:
@@ -86,12 +88,13 @@ def things_of(importer: Importer, files: Sequence[File], options: Options) -> li
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Present:
+class ExistingJobs:
     """The contents of the target namespace before an import, and the import's settings.
 
     Attributes:
         jobs: all jobs in the namespace.
-        imported: the last imported definition of each imported job, by ID; see `imported_as`.
+        imported: the last imported definition of each imported job, by ID; see
+            `imported_baselines`.
         place: where the imported jobs run, if the user specified it.
         has_place: whether the location is settled, so that the user need not specify it.
         overwrite: whether the source wins when users changed the same field.
@@ -100,7 +103,7 @@ class Present:
 
     jobs: Sequence[Job] = ()
     imported: Mapping[JobId, Document] = field(default_factory=dict)
-    place: Place | None = None
+    place: JobPlacement | None = None
     has_place: bool = True
     overwrite: bool = False
     defaults: Defaults = field(default_factory=Defaults)
@@ -109,20 +112,20 @@ class Present:
         """Return a job's last imported definition, or its current one if that is unknown."""
         return self.imported.get(job.id) or job_document(job)
 
-    def runs_there(self, job: Job) -> bool | None:
+    def has_same_placement(self, job: Job) -> bool | None:
         """Return whether a job was imported for this import's location, or None if unknown."""
         return True if self.place is None else self.place.runs(self.before(job))
 
 
-def report_of(
+def plan_import(
     system: str,
     source_jobs: Sequence[Found],
     *,
     namespace: str,
     enabled: bool,
-    present: Present,
+    present: ExistingJobs,
     now: Instant,
-) -> list[Item]:
+) -> list[ImportItem]:
     """Return the outcome of each exported item, followed by jobs no longer in the export.
 
     Args:
@@ -136,31 +139,33 @@ def report_of(
     importer, jobs_by_origin = importers.get(system), defaultdict[str, list[Job]](list)
     for job in present.jobs:
         # An identical line from another machine is a different job.
-        if job.spec.tags.get(SOURCE) == system and present.runs_there(job) is not False:
+        if job.spec.tags.get(SOURCE) == system and present.has_same_placement(job) is not False:
             jobs_by_origin[importer.origin(present.before(job))].append(job)
     names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
     used_names, chosen = {job.name for job in present.jobs}, list[tuple[Found, Job | None]]()
     for original, same in zip(
-        source_jobs, _matched(source_jobs, jobs_by_origin, importer, present), strict=True
+        source_jobs,
+        _match_existing_jobs(source_jobs, jobs_by_origin, importer, present),
+        strict=True,
     ):
         if original.document is None:
             chosen.append((original, same))
             continue
-        name = same.name if same else _free(str(original.document["name"]), used_names)
+        name = same.name if same else _allocate_name(str(original.document["name"]), used_names)
         names[original.name] = name
         needs = tuple(
             dependency for dependency in original.needs if dependency not in jobs_by_origin
         )
         source_job = replace(original, document=original.document | {"name": name}, needs=needs)
         chosen.append((source_job, same))
-    items: list[Item] = []
+    items: list[ImportItem] = []
     for source_job, same in chosen:
         if source_job.document is None:
-            items.append(Item(found=source_job, outcome=REFUSED))
+            items.append(ImportItem(found=source_job, outcome=REFUSED))
             continue
         document = {
             "tags": {SOURCE: system, ORIGIN: source_job.name},
-            **_renamed(source_job.document, names),
+            **_with_job_names(source_job.document, names),
             "namespace": namespace,
             "enabled": enabled and not source_job.is_off,
         }
@@ -169,15 +174,17 @@ def report_of(
         if same and importer.stays and source_job.name == importer.origin(present.before(same)):
             # only its position in the file has changed
             document["description"] = same.spec.description
-        items.append(_judged(source_job, document, same, present, now))
-    return items + [_gone(name, job) for name, jobs in jobs_by_origin.items() for job in jobs]
+        items.append(_classify(source_job, document, same, present, now))
+    return items + [
+        _removed_item(name, job) for name, jobs in jobs_by_origin.items() for job in jobs
+    ]
 
 
-def _matched(
+def _match_existing_jobs(
     source_jobs: Sequence[Found],
     jobs_by_origin: dict[str, list[Job]],
     importer: Importer,
-    present: Present,
+    present: ExistingJobs,
 ) -> list[Job | None]:
     """Return the existing job for each exported item, and remove it from `jobs_by_origin`.
 
@@ -191,7 +198,7 @@ def _matched(
     for stays in importer.stays:
         alike = defaultdict[str, list[tuple[str, Job]]](list)
         for name, jobs in jobs_by_origin.items():
-            alike[stays(name)] += [(name, job) for job in jobs if present.runs_there(job)]
+            alike[stays(name)] += [(name, job) for job in jobs if present.has_same_placement(job)]
         for index, source_job in enumerate(source_jobs):
             if (
                 matches[index] is None
@@ -204,17 +211,17 @@ def _matched(
     return matches
 
 
-def _gone(name: str, job: Job) -> Item:
+def _removed_item(name: str, job: Job) -> ImportItem:
     source_job = Found(
         name=name,
         schedule=job.spec.schedule,
         reason="was imported earlier, but is no longer in the export",
         hint=f"if it is no longer needed: chronosctl job delete {job.namespace}/{job.name}",
     )
-    return Item(found=source_job, outcome=GONE, job=job.name)
+    return ImportItem(found=source_job, outcome=GONE, job=job.name)
 
 
-def settled(items: Sequence[Item]) -> list[Item]:
+def refuse_unmet_dependencies(items: Sequence[ImportItem]) -> list[ImportItem]:
     """Return the items, also refusing those that depend on an item that is not imported."""
     result = list(items)
     while True:
@@ -231,7 +238,7 @@ def settled(items: Sequence[Item]) -> list[Item]:
             result[index] = result[index].refused(Problem("", reason, "fix that item first"))
 
 
-def _renamed(document: Document, names: Mapping[str, str]) -> Document:
+def _with_job_names(document: Document, names: Mapping[str, str]) -> Document:
     """Replace the source names in a document's dependencies and steps with job names."""
     updated = dict(document)
     if waits := updated.get("dependencies"):
@@ -243,7 +250,7 @@ def _renamed(document: Document, names: Mapping[str, str]) -> Document:
     return updated
 
 
-def _free(preferred: str, used_names: set[str]) -> str:
+def _allocate_name(preferred: str, used_names: set[str]) -> str:
     """Reserve and return a valid job name, adding a numeric suffix if the name is taken."""
     name = _NOT_IN_NAMES.sub("-", preferred).strip("-._")[:_NAME_MAX] or "job"
     names = (name if number == 1 else f"{name}-{number}" for number in count(1))
@@ -252,21 +259,21 @@ def _free(preferred: str, used_names: set[str]) -> str:
     return chosen
 
 
-def _judged(
-    source_job: Found, document: Document, job: Job | None, present: Present, now: Instant
-) -> Item:
+def _classify(
+    source_job: Found, document: Document, job: Job | None, present: ExistingJobs, now: Instant
+) -> ImportItem:
     """Decide an item's outcome by comparing its original behaviour with the new job's."""
     try:
         spec, _ = parse_job(document, defaults=present.defaults)
         schedule = spec.fires("", None)
     except InvalidDocument as error:
-        return Item(found=source_job, outcome=REFUSED).refused(error.problems[0])
-    times = compared(schedule, source_job.fires, spec.timezone, now)
+        return ImportItem(found=source_job, outcome=REFUSED).refused(error.problems[0])
+    times = compare_fire_times(schedule, source_job.fires, spec.timezone, now)
     if not times.here and spec.schedule != MANUALLY and not is_reboot(spec.schedule):
         over = Problem("", "has no future fire times", "no action is needed")
-        return Item(found=source_job, outcome=REFUSED).refused(over)
+        return ImportItem(found=source_job, outcome=REFUSED).refused(over)
     if job is not None:
-        reimport = compared_again(
+        reimport = plan_reimport(
             job,
             present.imported.get(job.id),
             document,
@@ -283,7 +290,7 @@ def _judged(
             if reimport.kept
             else ""
         )
-        return Item(
+        return ImportItem(
             found=source_job,
             outcome=outcome,
             job=job.name,
@@ -293,7 +300,7 @@ def _judged(
             again=reimport,
         )
     differs = (times.how, *source_job.differs) if times.how else source_job.differs
-    return Item(
+    return ImportItem(
         found=source_job,
         outcome=DIFFERS if differs else EQUAL,
         job=document["name"],

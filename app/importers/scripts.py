@@ -6,7 +6,7 @@ from typing import Final
 
 from engine.model.job import Document
 
-_TAKE_C: Final = ("sh", "bash", "dash", "zsh", "ksh", "python", "python3")
+_DASH_C_INTERPRETERS: Final = ("sh", "bash", "dash", "zsh", "ksh", "python", "python3")
 """Interpreters that accept a script as the argument of `-c`."""
 
 
@@ -22,7 +22,7 @@ def script_of(text: str) -> Document | None:
     shebang = first[2:].split()
     if len(shebang) == 2 and shebang[0].endswith("/env"):
         shebang = [f"/usr/bin/{shebang[1]}"]
-    if not shebang or shebang[0].rpartition("/")[2] not in _TAKE_C:
+    if not shebang or shebang[0].rpartition("/")[2] not in _DASH_C_INTERPRETERS:
         return None
     flags = "".join(f"set {flag}\n" for flag in shebang[1:] if "python" not in shebang[0])
     return {"run": flags + body.lstrip("\n"), "shell": shebang[0]}

@@ -11,12 +11,12 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 from zoneinfo import ZoneInfo
 
-from app.importers.importer import Fires, Options
+from app.importers.importer import FireTimeSource, Options
 from engine.core.clock import SECOND_US, from_datetime, to_datetime
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
 from engine.model.job import Document
-from engine.timing.dialects import Dialect, takers
+from engine.timing.dialects import Dialect, accepting_dialects
 from engine.timing.fields import DESCRIPTORS
 from engine.timing.parse import MANUALLY
 
@@ -25,9 +25,9 @@ try:  # the cron library that Airflow uses, needed to compute its fire times
 except ImportError:
     croniter = None
 
-IS_COMPARED: Final = croniter is not None
+HAS_CRONITER: Final = croniter is not None
 """Whether croniter is installed, so that fire times can be compared with Airflow's."""
-_NODE_SIGNS: Final = re.compile(r"[^A-Za-z0-9_-]+")
+_INVALID_NODE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9_-]+")
 _RULES: Final = {
     "all_success": "all_success",
     "none_failed": "all_success",
@@ -65,13 +65,13 @@ class Timetable:
     timezone: str = "UTC"
     dialect: str = "debian"
     dst: str = "debian"
-    fires: Fires | None = None
+    fires: FireTimeSource | None = None
     differs: tuple[str, ...] = ()
     logical: str = "$CHRONOS_SCHEDULED_TIME"
     shift: str = ""
 
 
-class Steps(NamedTuple):
+class TaskGraph(NamedTuple):
     """The nodes and edges of a workflow, and how it behaves differently from the DAG."""
 
     nodes: dict[str, Document]
@@ -84,13 +84,15 @@ def timetables_of(dag: Document) -> list[Timetable]:
     zone = str(dag.get("timezone") or "UTC")
     if isinstance(timetable := dag.get("timetable"), dict):
         kind = str(timetable.get("__type", "")).rpartition(".")[2]
-        return _by_kind(kind, timetable.get("__var") or {}, zone)
+        return _from_timetable(kind, timetable.get("__var") or {}, zone)
     if "timetable_summary" in dag:  # the format of Airflow's CLI and REST API
-        return [_by_text(dag["timetable_summary"], zone)]
-    return [_by_text(dag["schedule_interval"], zone)] if "schedule_interval" in dag else []
+        return [_from_schedule_text(dag["timetable_summary"], zone)]
+    return (
+        [_from_schedule_text(dag["schedule_interval"], zone)] if "schedule_interval" in dag else []
+    )
 
 
-def _by_kind(kind: str, params: Document, zone: str) -> list[Timetable]:
+def _from_timetable(kind: str, params: Document, zone: str) -> list[Timetable]:
     if kind == "MultipleCronTriggerTimetable":
         return [
             _cron(str(entry["__var"]["expression"]), str(entry["__var"].get("timezone", zone)))
@@ -118,7 +120,7 @@ def _by_kind(kind: str, params: Document, zone: str) -> list[Timetable]:
     return [Timetable(shown=kind, differs=(note,))]
 
 
-def _by_text(written: Any, zone: str) -> Timetable:
+def _from_schedule_text(written: Any, zone: str) -> Timetable:
     """Convert a schedule as Airflow displays it, or as releases before 2.2 stored it."""
     if written in (None, "", "None", "Never, external triggers only"):
         return Timetable()
@@ -127,7 +129,7 @@ def _by_text(written: Any, zone: str) -> Timetable:
     text = DESCRIPTORS.get(str(written).lower(), str(written))
     if text.lower() == "@once":
         return Timetable(shown=text)
-    if not takers(text):
+    if not accepting_dialects(text):
         note = f"runs only on request: {text!r} is not a valid schedule, so give the job one"
         return Timetable(shown=text, differs=(note,))
     return _cron(text, zone, is_interval=True)
@@ -148,7 +150,7 @@ def _cron(expression: str, zone: str, *, is_interval: bool = False) -> Timetable
     That dialect treats the two day fields and open-ended steps as croniter does.
     """
     is_hourly = expression.split()[1:2] == ["*"]
-    dialect = Dialect.ROBFIG if Dialect.ROBFIG in takers(expression) else Dialect.DEBIAN
+    dialect = Dialect.ROBFIG if Dialect.ROBFIG in accepting_dialects(expression) else Dialect.DEBIAN
     logical, shift = "$CHRONOS_SCHEDULED_TIME", ""
     if is_interval:
         before = next((ago for form, ago in _INTERVALS if form.fullmatch(expression)), "")
@@ -186,12 +188,12 @@ def _fires(
         if is_hourly:
             instant += int((following - wall).total_seconds()) * SECOND_US
         else:
-            instant = _moment(following, zone)
+            instant = _airflow_instant(following, zone)
         instants.append(instant)
     return instants
 
 
-def _moment(wall: datetime, zone: ZoneInfo) -> Instant:
+def _airflow_instant(wall: datetime, zone: ZoneInfo) -> Instant:
     """Convert a local time to an instant the way that Airflow does.
 
     A repeated time resolves to its second occurrence, and a skipped time to a later one.
@@ -205,7 +207,7 @@ def _moment(wall: datetime, zone: ZoneInfo) -> Instant:
 
 
 @dataclass(slots=True)
-class _Graph:
+class _GraphBuilder:
     """Collects the workflow nodes of a DAG, and maps task IDs to node IDs."""
 
     nodes: dict[str, Document] = field(default_factory=dict)
@@ -214,7 +216,7 @@ class _Graph:
 
     def add(self, task: str, node: Document) -> None:
         """Add a task's node under a valid, unique workflow node ID."""
-        name = _NODE_SIGNS.sub("-", task).lstrip("-")[:60] or "task"
+        name = _INVALID_NODE_CHARACTERS.sub("-", task).lstrip("-")[:60] or "task"
         while name in self.nodes:
             name += "_"
         self.names[task] = name
@@ -223,14 +225,14 @@ class _Graph:
 
 def steps_of(
     dag_id: str, dag: Document, defaults: Document, timetable: Timetable, options: Options
-) -> Steps:
+) -> TaskGraph:
     """Convert a DAG's tasks to workflow steps.
 
     If the tasks cannot run separately, return a single step that runs the whole DAG.
     """
     usual = defaults.get("tasks") or {}
     tasks = [{**usual, **(entry.get("__var") or entry)} for entry in dag.get("tasks") or ()]
-    reason = next((obstacle for task in tasks if (obstacle := _only_there(task))), "")
+    reason = next((obstacle for task in tasks if (obstacle := _whole_dag_reason(task))), "")
     if reason or not tasks:
         run = f'airflow dags test {shlex.quote(dag_id)} "{timetable.logical}"'
         kind, config = options.place.step(run)
@@ -244,8 +246,8 @@ def steps_of(
             "runs as a single step, `airflow dags test`, because "
             f"{reason or 'the file does not list its tasks'}"
         )
-        return Steps({"dag": node}, [], (note, *filter(None, [timetable.shift])))
-    graph = _Graph()
+        return TaskGraph({"dag": node}, [], (note, *filter(None, [timetable.shift])))
+    graph = _GraphBuilder()
     for task in tasks:
         graph.add(str(task["task_id"]), _node(dag_id, task, timetable, options, graph))
     edges = []
@@ -269,14 +271,14 @@ def steps_of(
         differs.append(
             "fails if any task fails, whereas in Airflow it fails only if a leaf task does"
         )
-    return Steps(graph.nodes, edges, tuple(differs))
+    return TaskGraph(graph.nodes, edges, tuple(differs))
 
 
 def _rule(task: Document) -> str:
     return _RULES.get(str(task.get("trigger_rule") or "all_success"), "")
 
 
-def _only_there(task: Document) -> str:
+def _whole_dag_reason(task: Document) -> str:
     """Return why an Airflow task cannot run separately from its DAG, or "" if it can."""
     name = task.get("task_id")
     if task.get("_is_mapped") or task.get("is_mapped"):
@@ -293,7 +295,7 @@ def _type(task: Document) -> str:
 
 
 def _node(
-    dag_id: str, task: Document, timetable: Timetable, options: Options, graph: _Graph
+    dag_id: str, task: Document, timetable: Timetable, options: Options, graph: _GraphBuilder
 ) -> Document:
     """Convert a task to a workflow step: a plain command, or else `airflow tasks test`."""
     node: Document = {}
@@ -309,7 +311,7 @@ def _node(
         and not has_template
         and not command.endswith((".sh", ".bash"))
     ):
-        env = options.secrets.kept_apart(env)
+        env = options.secrets.extract_from_env(env)
         command_options = {"shell": "/bin/bash", "directory": task.get("cwd"), "env": env}
         kind, config = options.place.step(command, command_options)
     else:

@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePosixPath
 from typing import Final
 
-from app.importers.files import File, named
+from app.importers.files import ImportFile, files_with_suffix
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 
-_SHOWN_PATH: Final = re.compile(r"# (/\S+\.(?:timer|service|conf))\s*")
+_PATH_COMMENT: Final = re.compile(r"# (/\S+\.(?:timer|service|conf))\s*")
 _SECTION: Final = re.compile(r"\[([^\]]+)\]")
 _SPAN: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([A-Za-zµ]*)\s*")
 _UNITS_US: Final = {
@@ -61,10 +61,10 @@ class Unit:
         return self.last(section, name).lower() in ("1", "yes", "y", "true", "t", "on")
 
 
-def units_of(files: Sequence[File], encoding: str) -> dict[str, Unit]:
+def units_of(files: Sequence[ImportFile], encoding: str) -> dict[str, Unit]:
     """Parse the units in the files, by name. Drop-ins apply after the unit's own file."""
-    chosen = named(files, ".timer", ".service", ".conf")
-    texts = [part for file in chosen for part in _parts(file, encoding)]
+    chosen = files_with_suffix(files, ".timer", ".service", ".conf")
+    texts = [part for file in chosen for part in _split_unit_files(file, encoding)]
     units: defaultdict[str, Unit] = defaultdict(Unit)
     for path, text in sorted(texts, key=lambda part: part[0].endswith(".conf")):
         file_path = PurePosixPath(path)
@@ -77,11 +77,11 @@ def units_of(files: Sequence[File], encoding: str) -> dict[str, Unit]:
     return dict(units)
 
 
-def _parts(file: File, encoding: str) -> Iterator[tuple[str, str]]:
+def _split_unit_files(file: ImportFile, encoding: str) -> Iterator[tuple[str, str]]:
     """Yield the path and text of each unit in a file; `systemctl cat` prints several."""
     path, lines = file.name, list[str]()
     for line in file.text(encoding).splitlines():
-        if match := _SHOWN_PATH.fullmatch(line):
+        if match := _PATH_COMMENT.fullmatch(line):
             yield path, "\n".join(lines)
             path, lines = match[1], []
         else:
@@ -103,10 +103,10 @@ def _read(text: str, unit: Unit) -> None:
             unit.add(section, name.strip(), value.strip())
 
 
-def span(text: str) -> str:
+def span_to_duration(text: str) -> str:
     """Convert a systemd time span to a Chronos duration string.
 
-    >>> span("1h 30min"), span("90"), span("2w")
+    >>> span_to_duration("1h 30min"), span_to_duration("90"), span_to_duration("2w")
     ('1h30m', '1m30s', '14d')
 
     Raises:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.core.ids import ExecutionId
 from engine.dispatch.later import Callback
 
@@ -15,7 +15,7 @@ _TOKEN: Final = "attempt"  # noqa: S105  # the encryption label, not a password
 _STATUS: Final = "status"
 
 
-class Attempt(NamedTuple):
+class AttemptRef(NamedTuple):
     """The run and attempt number that a callback token identifies."""
 
     execution_id: ExecutionId
@@ -48,10 +48,10 @@ class SealedCallbacks:
         return self._keyring.open(sealed, _STATUS)
 
 
-def attempt_of(token: str, keyring: Keyring) -> Attempt | None:
+def attempt_of(token: str, keyring: Keyring) -> AttemptRef | None:
     """Return the attempt that a callback token identifies, or None if it is invalid."""
     try:
         execution_id, _, number = keyring.open(token, _TOKEN).partition(" ")
-        return Attempt(execution_id, int(number))
-    except (Locked, ValueError):
+        return AttemptRef(execution_id, int(number))
+    except (KeyringError, ValueError):
         return None

@@ -12,21 +12,21 @@ from typing import Final
 
 import structlog
 
-from app.gate.gathering import Gathering
+from app.gate.gathering import RequestBatcher
 from app.gate.proposer import Proposer
-from app.leases.exchange import Claim, Ended, Handed, Held, Report
+from app.leases.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
 from app.live import Follower
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Request, Unsendable
-from engine.dispatch.outbox import Batches, bytes_max
+from engine.dispatch.outbox import Batches, encoded_size_max
 from engine.dispatch.protocols.command import OnLive, result_of_run
-from engine.dispatch.secrets import OpenSecret, no_connections, settled, with_server
+from engine.dispatch.secrets import OpenSecret, await_secrets, no_connections, with_server
 from engine.guard.caller import access_of
-from engine.guard.need import of_target
-from engine.model.change import changed
+from engine.guard.need import target_needs
+from engine.model.change import job_with_change
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.job import Guarantee
 from engine.model.references import uses_level_4_syntax
@@ -46,15 +46,15 @@ from engine.state.workers import SILENCE_US, Worker
 
 log = structlog.get_logger(__name__)
 
-HEARD_S: Final = 5.0
+LIVENESS_INTERVAL_S: Final = 5.0
 """Seconds between Raft log entries that record which workers are alive."""
-RUN: Final = "worker:run"
-USE: Final = "secret:use"
+RUN_PERMISSION: Final = "worker:run"
+USE_SECRET_PERMISSION: Final = "secret:use"
 OUTDATED_VERSIONS: Final = ("", "0.1.0")
 """Worker versions that do not support the full syntax of references in job fields."""
 
 
-class WorkerDesk:
+class WorkerService:
     """Serves the claims and reports of workers.
 
     `take` is called in the Raft tick thread. Everything else runs on the API's event loop.
@@ -82,8 +82,8 @@ class WorkerDesk:
         self._on_live = on_live
         self._followers: set[Follower] = set()
         self._heard: set[str] = set()
-        self._noting: asyncio.Task[None] | None = None
-        self._confirmations = Gathering(self._confirm)
+        self._liveness_task: asyncio.Task[None] | None = None
+        self._confirmations = RequestBatcher(self._confirm)
         self._is_over = False
 
     def stop(self) -> None:
@@ -109,7 +109,7 @@ class WorkerDesk:
         asked: Claim,
         actor: str,
         is_disconnected: Callable[[], Awaitable[bool]] | None = None,
-    ) -> Handed:
+    ) -> ClaimResponse:
         """Wait until a worker has runs to start or attempts to stop, and return them.
 
         A long poll outlives a worker that is killed, so it takes no runs once `is_disconnected`.
@@ -126,31 +126,35 @@ class WorkerDesk:
         with self._following() as follower:
             while True:
                 if stop := self._to_stop(name, asked):
-                    return Handed(self._view.applied_index, turn, stop=stop)
+                    return ClaimResponse(self._view.applied_index, turn, stop=stop)
                 worker = self._view.worker(name)
                 is_it = worker is not None and worker.session == asked.session
                 if worker is not None and is_it:
                     # another node claimed further, and its response was lost
                     turn = max(turn, worker.turn)
-                if worker is None or not is_it or self._is_due(worker, turn, asked.most, actor):
+                if (
+                    worker is None
+                    or not is_it
+                    or self._should_claim(worker, turn, asked.most, actor)
+                ):
                     if is_disconnected is not None and await is_disconnected():
-                        return Handed(self._view.applied_index, turn)
+                        return ClaimResponse(self._view.applied_index, turn)
                     lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
                     claimed, orders = await self._claim(name, asked, turn, actor)
                     turn += bool(claimed)
                     if orders:
                         fenced = await self._fence_orders(name, orders)
                         index = self._view.applied_index
-                        return Handed(index, turn, orders, fenced=fenced, lease_s=lease_s)
+                        return ClaimResponse(index, turn, orders, fenced=fenced, lease_s=lease_s)
                     if claimed:  # every claimed run had ended or could not be sent
                         continue
                 left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
                 if left_us <= 0 or not await follower.wait(left_us / 1e6):
-                    return Handed(self._view.applied_index, turn)
+                    return ClaimResponse(self._view.applied_index, turn)
 
-    def _is_due(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
+    def _should_claim(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
         """Return whether a claim would get runs, repeat a lost response or update namespaces."""
-        namespaces = access_of(actor).freely(RUN)
+        namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
         is_repeated = worker.turn == turn and bool(worker.given)
         is_outdated = namespaces != worker.scope and self._view.level() >= 4
         return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
@@ -159,7 +163,7 @@ class WorkerDesk:
         self, name: str, claim: Claim, turn: int, actor: str
     ) -> tuple[list[ExecutionId], tuple[Order, ...]]:
         """Claim runs for a worker, and return their IDs and the orders that can be sent."""
-        namespaces = access_of(actor).freely(RUN)
+        namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
         command = ClaimAttempts(
             worker=name,
             session=claim.session,
@@ -172,7 +176,7 @@ class WorkerDesk:
         executions = [self._view.execution(execution_id) for execution_id in claimed]
         orders, refused = [], []
         for execution in executions:
-            if execution is None or not _is_with(execution, name):
+            if execution is None or not _is_leased_to(execution, name):
                 continue  # cancelled since it was claimed
             try:
                 orders.append(await self._order(execution, name, actor))
@@ -192,20 +196,20 @@ class WorkerDesk:
         if execution.stop_reason:
             raise ChronosError("its run was cancelled")
         access = access_of(actor)
-        for need in of_target(job.spec):
-            if need.permission == USE and not access.permits(need):
+        for need in target_needs(job.spec):
+            if need.permission == USE_SECRET_PERMISSION and not access.permits(need):
                 scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
                 reason = (
-                    f"its worker is not allowed to use secrets: the worker's key needs {USE} "
+                    f"its worker is not allowed to use secrets: the worker's key needs {USE_SECRET_PERMISSION} "
                     f"{scope}"
                 )
                 raise Unsendable(reason, is_final=True)
-        request = Request(execution=execution, job=changed(job, execution.change))
+        request = Request(execution=execution, job=job_with_change(job, execution.change))
         worker = self._view.worker(name)
         if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
             reason = "it uses syntax that an outdated worker would pass on incorrectly"
             raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
-        return await settled(
+        return await await_secrets(
             lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
         )
 
@@ -222,7 +226,7 @@ class WorkerDesk:
             retry_after_us=None if is_final else 0,
         )
 
-    def _to_stop(self, name: str, claim: Claim) -> tuple[Held, ...]:
+    def _to_stop(self, name: str, claim: Claim) -> tuple[HeldAttempt, ...]:
         """Return the attempts that a worker should stop because they are no longer wanted.
 
         Return none if this node's state is older than what the worker has seen.
@@ -232,10 +236,10 @@ class WorkerDesk:
         runs = ((attempt, self._held(name, attempt)) for attempt in claim.holds)
         return tuple(attempt for attempt, run in runs if run is None or run.stop_reason)
 
-    def _held(self, name: str, attempt: Held) -> Execution | None:
+    def _held(self, name: str, attempt: HeldAttempt) -> Execution | None:
         execution = self._view.execution(attempt.execution_id)
         is_it = execution is not None and execution.attempt == attempt.attempt
-        return execution if execution and is_it and _is_with(execution, name) else None
+        return execution if execution and is_it and _is_leased_to(execution, name) else None
 
     async def report(self, name: str, report: Report, actor: str) -> int:
         """Write a worker's report to the Raft log, and return how many items arrived too late.
@@ -254,7 +258,7 @@ class WorkerDesk:
         )
         batches = Batches()
         for result in results:
-            batches.add([result], bytes_max(result))
+            batches.add([result], encoded_size_max(result))
         while batch := batches.pop():
             late += await self._propose(ReportAttempts(worker=name, results=tuple(batch)), actor)
         if outputs:
@@ -269,12 +273,12 @@ class WorkerDesk:
         results = (self._result(name, ended) for ended in report.ended)
         return [result for result in results if result is not None]
 
-    def _result(self, name: str, ended: Ended) -> AttemptResult | None:
-        execution = self._held(name, Held(ended.execution_id, ended.attempt))
+    def _result(self, name: str, ended: FinishedCommand) -> AttemptResult | None:
+        execution = self._held(name, HeldAttempt(ended.execution_id, ended.attempt))
         job = self._view.sent_by(execution) if execution else None
         if execution is None or job is None:
             return None
-        request = Request(execution=execution, job=changed(job, execution.change))
+        request = Request(execution=execution, job=job_with_change(job, execution.change))
         order, started_us = order_of(request), execution.attempt_started_us
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
@@ -290,7 +294,7 @@ class WorkerDesk:
 
     # ---- leases ------------------------------------------------------------------------------
 
-    async def _renew(self, name: str, claim: Claim) -> Handed | None:
+    async def _renew(self, name: str, claim: Claim) -> ClaimResponse | None:
         """Return the response to a claim that renews leases, or None for any other claim."""
         if claim.most or claim.wait_s or not claim.holds or self._view.level() < 4:
             return None
@@ -298,7 +302,7 @@ class WorkerDesk:
         worker = self._view.worker(name)
         if worker is None or worker.session != claim.session:
             return None
-        return Handed(
+        return ClaimResponse(
             self._view.applied_index,
             claim.turn,
             stop=self._to_stop(name, claim),
@@ -306,18 +310,20 @@ class WorkerDesk:
             lease_s=SILENCE_US / 1e6,
         )
 
-    async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[Held, ...]:
+    async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[HeldAttempt, ...]:
         """Return the orders that need a lease, after recording that the worker is alive."""
         if self._view.level() < 4:  # an older node would count an expired lease as a failure
             return ()
-        fenced = self._repeatable(name, (Held(new.execution_id, new.attempt) for new in orders))
+        fenced = self._repeatable(
+            name, (HeldAttempt(new.execution_id, new.attempt) for new in orders)
+        )
         worker = self._view.worker(name)
         # The Raft log does not count a repeated claim as a sign that the worker is alive.
         if fenced and worker and self._clock.now_us() - worker.heard_us > SECOND_US:
             await self._confirmations.take(name)
         return fenced
 
-    def _repeatable(self, name: str, attempts: Iterable[Held]) -> tuple[Held, ...]:
+    def _repeatable(self, name: str, attempts: Iterable[HeldAttempt]) -> tuple[HeldAttempt, ...]:
         """Return the attempts that another worker could repeat if this one stops responding."""
         other_labels = {worker.labels for worker in self._view.workers() if worker.name != name}
         repeatable = []
@@ -346,10 +352,10 @@ class WorkerDesk:
         if worker is None or worker.by != actor:
             return
         self._heard.add(name)
-        if self._noting is None:
-            self._noting = asyncio.create_task(self._tell())
+        if self._liveness_task is None:
+            self._liveness_task = asyncio.create_task(self._flush_liveness())
 
-    async def _tell(self) -> None:
+    async def _flush_liveness(self) -> None:
         try:
             while self._heard:
                 seen, self._heard = self._heard, set()
@@ -360,9 +366,9 @@ class WorkerDesk:
                         await self._proposer.propose(command, "", "")
                     except ChronosError as error:
                         log.warning("worker liveness not recorded", error=str(error))
-                await asyncio.sleep(HEARD_S)
+                await asyncio.sleep(LIVENESS_INTERVAL_S)
         finally:
-            self._noting = None
+            self._liveness_task = None
 
     @contextmanager
     def _following(self) -> Iterator[Follower]:
@@ -374,7 +380,7 @@ class WorkerDesk:
             self._followers.discard(follower)
 
 
-def _is_with(execution: Execution, name: str) -> bool:
+def _is_leased_to(execution: Execution, name: str) -> bool:
     """Return whether a run is currently running on the named worker."""
     lease = execution.lease
     return execution.status is Status.RUNNING and lease is not None and lease.worker == name

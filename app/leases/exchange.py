@@ -15,7 +15,7 @@ REPORT_MAX: Final = 500
 WAIT_S_MAX: Final = 20.0
 
 
-class Held(msgspec.Struct, frozen=True, array_like=True):
+class HeldAttempt(msgspec.Struct, frozen=True, array_like=True):
     """An attempt that a worker is currently running."""
 
     execution_id: ExecutionId
@@ -44,10 +44,10 @@ class Claim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     most: int = 1
     wait_s: float = 0.0
     index: int = 0
-    holds: tuple[Held, ...] = ()
+    holds: tuple[HeldAttempt, ...] = ()
 
 
-class Handed(msgspec.Struct, frozen=True):
+class ClaimResponse(msgspec.Struct, frozen=True):
     """The response to a worker's claim: the runs to start and the attempts to stop.
 
     `turn` is the number for the worker's next claim. `fenced` lists the orders, or the attempts of
@@ -58,12 +58,12 @@ class Handed(msgspec.Struct, frozen=True):
     index: int
     turn: int
     orders: tuple[Order, ...] = ()
-    stop: tuple[Held, ...] = ()
-    fenced: tuple[Held, ...] = ()
+    stop: tuple[HeldAttempt, ...] = ()
+    fenced: tuple[HeldAttempt, ...] = ()
     lease_s: float = 0.0
 
 
-class Ended(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class FinishedCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The result of a command that a worker has finished, and its duration in microseconds."""
 
     execution_id: ExecutionId
@@ -72,7 +72,7 @@ class Ended(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     ran: Ran
 
 
-class Wrote(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class CommandOutput(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The output of a running command since the worker's last report."""
 
     execution_id: ExecutionId
@@ -83,11 +83,11 @@ class Wrote(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A worker's report of results and output. An empty one only signals that it is alive."""
 
-    ended: tuple[Ended, ...] = ()
-    wrote: tuple[Wrote, ...] = ()
+    ended: tuple[FinishedCommand, ...] = ()
+    wrote: tuple[CommandOutput, ...] = ()
 
 
-class Taken(msgspec.Struct, frozen=True):
+class ReportResponse(msgspec.Struct, frozen=True):
     """The response to a worker's report: how many items arrived too late to be recorded."""
 
     late: int = 0

@@ -9,13 +9,13 @@ from functools import partial
 
 import structlog
 
-from app.gate.gathering import Gathering
+from app.gate.gathering import RequestBatcher
 from app.gate.proposer import Proposer
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, new_request_id
 from engine.dispatch.redactor import credentials_of, redact, redact_result
-from engine.dispatch.secrets import OpenConnection, OpenSecret, settled
-from engine.model.change import changed
+from engine.dispatch.secrets import OpenConnection, OpenSecret, await_secrets
+from engine.model.change import job_with_change
 from engine.model.execution import AttemptResult
 from engine.state.messages.workers import ReportAttempts, Said
 from engine.state.view import View
@@ -37,7 +37,7 @@ class TargetReports:
         self._view = view
         self._open_secret = open_secret
         self._open_connection = open_connection
-        self._gathering = Gathering(self._propose)
+        self._gathering = RequestBatcher(self._propose)
 
     async def take(self, report: AttemptResult | Said, token: str) -> bool:
         """Redact and record a report, and return whether its attempt was still running.
@@ -64,14 +64,14 @@ class TargetReports:
         execution = self._view.execution(execution_id)
         if execution is None or (job := self._view.sent_by(execution)) is None:
             return []
-        spec = changed(job, execution.change).spec
+        spec = job_with_change(job, execution.change).spec
         readers = [partial(self._secret, name) for name in spec.secrets]
         if spec.webhook.connection:
             readers.append(partial(self._credentials, spec.webhook.connection))
         values: list[str] = []
         for read in readers:
             try:
-                values += await settled(read)
+                values += await await_secrets(read)
             except ChronosError as error:  # refusing the report would lose the result of the work
                 log.warning("cannot read a secret to redact it", run=execution_id, error=str(error))
         return values

@@ -16,9 +16,9 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.rates import Rate
 
-KEPT_MAX: Final = 20_000
+BUCKETS_MAX: Final = 20_000
 """Maximum number of callers tracked (about 8 MB). The least recently seen is reset first."""
-COUNT_US: Final = SECOND_US
+NODE_COUNT_INTERVAL_US: Final = SECOND_US
 """Microseconds between recounts of the live nodes."""
 
 
@@ -53,14 +53,14 @@ class Limit:
         *,
         clock_us: Callable[[], int],
         others: Callable[[], int] = lambda: 0,
-        kept_max: int = KEPT_MAX,
+        kept_max: int = BUCKETS_MAX,
     ):
         self.name = name
         self.rate = rate
         self.policy = f'"{name}";q={rate.requests};w={rate.window_s}'.encode()
         self.clock_us = clock_us
         self._others = others
-        self._kept_max = kept_max
+        self._buckets_max = kept_max
         self._kept: OrderedDict[str, Bucket] = OrderedDict()
         self._per_us = rate.requests / (rate.window_s * SECOND_US)
         self._count_at_us = 0
@@ -74,7 +74,7 @@ class Limit:
             self._count(now)
         bucket = self._kept.get(key)
         if bucket is None:
-            if len(self._kept) >= self._kept_max:
+            if len(self._kept) >= self._buckets_max:
                 self._kept.popitem(last=False)
             bucket = self._kept[key] = Bucket(self.share, self.rate.requests - self.share, now)
             return bucket
@@ -108,4 +108,4 @@ class Limit:
         self._nodes = 1 + self._others()
         # At least one token, or a node could never admit a request without borrowing.
         self.share = min(float(self.rate.requests), max(1.0, self.rate.requests / self._nodes))
-        self._count_at_us = now + COUNT_US
+        self._count_at_us = now + NODE_COUNT_INTERVAL_US

@@ -12,19 +12,19 @@ from typing import Final
 import httpx
 
 from app.limits.buckets import Bucket, Limit
-from app.peers import asking
+from app.peers import peer_client_options
 
 PATH: Final = "/internal/limits"
 TIMEOUT_S: Final = 0.5
-DRY_US: Final = 250_000
+BORROW_BACKOFF_US: Final = 250_000
 """Microseconds to wait before borrowing again after receiving almost no tokens."""
-NEARLY_NOTHING: Final = 0.01
+MIN_USEFUL_SHARE: Final = 0.01
 """Fraction of a node's share below which borrowed tokens count as almost none."""
-ASKS_MAX: Final = 16
+CONCURRENT_BORROWS_MAX: Final = 16
 """Maximum number of buckets that borrow at once. Callers with other empty buckets must wait."""
 
 
-class Lending:
+class TokenBorrower:
     """Requests rate limit tokens from the other nodes.
 
     Args:
@@ -49,7 +49,7 @@ class Lending:
         """Refill a locally empty bucket with tokens from the other nodes, if they have any."""
         if bucket.asked is None:
             is_dry = limit.clock_us() < bucket.dry_until_us
-            if is_dry or self._asks >= ASKS_MAX or not self.others():
+            if is_dry or self._asks >= CONCURRENT_BORROWS_MAX or not self.others():
                 return
             self._asks += 1
             bucket.asked = asyncio.create_task(self._fill(limit, key, bucket))
@@ -64,8 +64,8 @@ class Lending:
             brought = sum(lent for lent, _ in responses)
             bucket.here += brought
             bucket.elsewhere = sum(remaining for _, remaining in responses)
-            if brought < max(1.0, limit.share * NEARLY_NOTHING):
-                bucket.dry_until_us = limit.clock_us() + DRY_US
+            if brought < max(1.0, limit.share * MIN_USEFUL_SHARE):
+                bucket.dry_until_us = limit.clock_us() + BORROW_BACKOFF_US
         finally:
             self._asks -= 1
             bucket.asked = None
@@ -74,7 +74,7 @@ class Lending:
         """Request tokens from a peer; return (given, remaining), or zeros if it fails."""
         body = {"limit": limit.name, "key": key, "wanted": wanted}
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_S, **asking(url)) as client:
+            async with httpx.AsyncClient(timeout=TIMEOUT_S, **peer_client_options(url)) as client:
                 for token in self._tokens:
                     headers = {"X-Chronos-Peer": token}
                     response = await client.post(url + PATH, json=body, headers=headers)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from app.config import Config
 from app.limits.buckets import Bucket, Limit
-from app.limits.lending import Lending
+from app.limits.lending import TokenBorrower
 from engine.core.rates import Rate, parse_rate
 
 
@@ -23,7 +23,7 @@ class Limits:
         lending: borrows unused tokens from the other nodes.
     """
 
-    def __init__(self, config: Config, clock_us: Callable[[], int], lending: Lending):
+    def __init__(self, config: Config, clock_us: Callable[[], int], lending: TokenBorrower):
         self._lending = lending
 
         def limit(name: str, rate: Rate | None) -> Limit | None:

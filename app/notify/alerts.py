@@ -20,7 +20,7 @@ from app.observe.runs import MISSED
 from engine.core.containment import contained, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.dispatch.reached import reaches_others, server_reached
+from engine.dispatch.reached import job_server_name, uses_shared_server
 from engine.history.recent_failures import PastFailure
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.finding import FindingState
@@ -37,9 +37,9 @@ from engine.timing.parse import MANUALLY
 if TYPE_CHECKING:
     from app.notify.failed_steps import FailedStep, FailedSteps
 
-HEARD_MAX: Final = 10_000
-ROUNDED: Final = 1e-6
-OF_COSTS: Final = "cost:"
+RECORDED_EVENTS_MAX: Final = 10_000
+ROUNDING_TOLERANCE: Final = 1e-6
+COST_KEY_PREFIX: Final = "cost:"
 """Marks the key of an alert about a cost budget. It follows the alert rule's key."""
 FRESH_US: Final = 300_000_000
 """Maximum age of an event that still raises an alert, such as after a leaderless period."""
@@ -52,7 +52,7 @@ BURST_US: Final = 600_000_000
 STREAKS_MAX: Final = 100_000
 _SUCCESS: Final = Status.SUCCESS
 _FAILURES: Final = frozenset({Status.FAILED, Status.UNKNOWN})
-_NO_ANSWER: Final = frozenset({0, 502, 503, 504})
+_TARGET_DOWN_CODES: Final = frozenset({0, 502, 503, 504})
 """Status codes that suggest that the target is down; 0 stands for no response."""
 _UNINTENDED: Final = ("dependencies:", "no room:", "concurrency: the queue", "replaced by ")
 """Reasons for skipping or cancelling a run that count as lost work.
@@ -62,13 +62,13 @@ by design, and that run reports its own outcome.
 """
 _QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
 """A number, duration or timestamp, but not the digits in a name such as `node-2`."""
-_HEARD: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
+_ALERTING_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
 
 Tally = tuple[int, int]
 """The number of finished runs, and how many of them failed."""
 
 
-class Group(NamedTuple):
+class AlertGroup(NamedTuple):
     """The incident that an alert may share with other jobs of its namespace.
 
     Attributes:
@@ -107,7 +107,7 @@ class Alert(NamedTuple):
     job_id: JobId = ""
     execution_id: ExecutionId = ""
     namespace: str = ""
-    group: Group | None = None
+    group: AlertGroup | None = None
     runs_disabled: bool = False
     workflows: tuple[JobId, ...] = ()
     failed_step: FailedStep | None = None
@@ -122,7 +122,7 @@ class _Failure(NamedTuple):
     calling_step: str
 
 
-class Heard:
+class AlertCollector:
     """A Raft log subscriber that remembers each job's latest failed, missed and lost run.
 
     It also remembers automatic rollbacks of canaries. Failures caused by a chaos experiment are
@@ -153,7 +153,7 @@ class Heard:
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
                 if event.job.id in self._streaks:
                     del self._streaks[event.job.id]
-            elif type(event) in _HEARD:
+            elif type(event) in _ALERTING_EVENTS:
                 self._examine(event, committed.actor, committed.at)
 
     def recall(self, failures: Sequence[PastFailure]) -> None:
@@ -164,8 +164,8 @@ class Heard:
             if job is None or (failure.trigger == Trigger.WORKFLOW and not job.enabled):
                 continue
             event = failure_event(failure, job)
-            make: _MakeAlert = _missed if type(event) is FiresSkipped else _failed
-            recorded = self._events.get((_injected if failure.experiment else make, job.id))
+            make: _MakeAlert = _missed_alert if type(event) is FiresSkipped else _failure_alert
+            recorded = self._events.get((_injected_alert if failure.experiment else make, job.id))
             if recorded is None or recorded[1] < failure.recorded_us:
                 self._examine(event, "", failure.recorded_us)
 
@@ -175,10 +175,10 @@ class Heard:
                 is_lost = event.status in _FAILURES or event.reason.startswith(_UNINTENDED)
                 if is_lost and self._is_unattended(run, job):
                     failure = _Failure(event, _workflows_of(self._view, job, run), None, "")
-                    self._keep(_injected, failure, job.id, recorded_us)
+                    self._remember(_injected_alert, failure, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if event.experiment:
                 if reason.startswith(_UNINTENDED):
-                    self._keep(_injected, event, job.id, recorded_us)
+                    self._remember(_injected_alert, event, job.id, recorded_us)
             case ExecutionEnded(execution=run, job=job, status=status) if status in _FAILURES:
                 # A paused heartbeat job is under maintenance.
                 is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
@@ -186,7 +186,7 @@ class Heard:
                     workflows = _workflows_of(self._view, job, run)
                     step = _calling_step(self._view, job, run)
                     failure = _Failure(event, workflows, self._failed_steps.add(event), step)
-                    self._keep(_failed, failure, job.id, recorded_us)
+                    self._remember(_failure_alert, failure, job.id, recorded_us)
             case ExecutionEnded(execution=run, job=job, status=status, reason=reason):
                 is_automatic = run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
                 if is_automatic and (reason.startswith(_UNINTENDED) or self._is_throttled(event)):
@@ -194,15 +194,15 @@ class Heard:
                     is_rare = _is_rare(run.scheduled_us, self._view.next_us(job.id))
                     is_streak = self._count_lost(job.id, recorded_us, patience_us)
                     if is_streak or (is_rare and status is Status.SKIPPED):
-                        self._keep(_lost, event, job.id, recorded_us)
+                        self._remember(_lost_run_alert, event, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if reason.startswith(MISSED):
-                self._keep(_missed, event, job.id, recorded_us)
+                self._remember(_missed_alert, event, job.id, recorded_us)
             case FiresSkipped(job=job, reason=reason) if reason.startswith(_UNINTENDED):
                 if self._count_lost(job.id, recorded_us) or _is_rare(event.last_us, event.next_us):
-                    self._keep(_lost, event, job.id, recorded_us)
+                    self._remember(_lost_run_alert, event, job.id, recorded_us)
             case CanaryEnded(job=job, is_promoted=False):
                 if any(node.node == actor for node in self._view.nodes()):
-                    self._keep(_rolled_back, event, job.id, recorded_us)
+                    self._remember(_rollback_alert, event, job.id, recorded_us)
 
     @cached_property
     def _failed_steps(self) -> FailedSteps:
@@ -247,14 +247,14 @@ class Heard:
             del self._streaks[next(iter(self._streaks))]
         return runs + 1 >= LOST_RUNS_MIN and recorded_us - since >= patience_us
 
-    def _keep(
+    def _remember(
         self, make: _MakeAlert, event: Event | _Failure, job_id: JobId, recorded_us: Instant
     ) -> None:
         key = (make, job_id)
         with self._lock:
             self._events.pop(key, None)
             self._events[key] = (next(self._number), recorded_us, event)
-            if len(self._events) > HEARD_MAX:
+            if len(self._events) > RECORDED_EVENTS_MAX:
                 del self._events[next(iter(self._events))]
 
     def after(self, number: int, now: Instant) -> tuple[int, list[Alert]]:
@@ -298,16 +298,16 @@ def _calling_step(view: View, job: Job, run: Execution) -> str:
     return f"step {run.part.node} of {name_of(workflow)}"
 
 
-def _failed(failure: _Failure, seen_us: Instant) -> Alert:
+def _failure_alert(failure: _Failure, seen_us: Instant) -> Alert:
     event, workflows, failed_step, calling_step = failure
     job, run, result = event.job, event.execution, event.result
-    is_silent = result is not None and result.status_code in _NO_ANSWER
+    is_silent = result is not None and result.status_code in _TARGET_DOWN_CODES
     cause = (result.error if result else "") or event.reason
     if result is not None and result.injected and result.is_injected_failure:
         name, is_silent = result.injected.experiment, False
         cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
     cause = f"{calling_step}: {cause}" if calling_step else cause
-    is_down = is_silent and reaches_others(job.spec.protocol)
+    is_down = is_silent and uses_shared_server(job.spec.protocol)
     alert = _run_alert(job, run, cause, seen_us, is_down=is_down)
     return alert._replace(workflows=workflows, failed_step=failed_step)
 
@@ -316,9 +316,9 @@ def _run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, *, is_dow
     """Build the alert for a run that failed, or that is waiting for its target."""
     group = None
     # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
-    if (run.attempt_started_us or run.awaits) and (target := server_reached(job.spec)):
+    if (run.attempt_started_us or run.awaits) and (target := job_server_name(job.spec)):
         title, waits = f"Jobs that call {target} fail", bool(run.awaits)
-        group = Group(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
+        group = AlertGroup(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
     return _job_alert(
         AlertKind.FAILED,
         "failed",
@@ -333,7 +333,7 @@ def _run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, *, is_dow
     )
 
 
-def _injected(failure: _Failure | FiresSkipped, seen_us: Instant) -> Alert:
+def _injected_alert(failure: _Failure | FiresSkipped, seen_us: Instant) -> Alert:
     if isinstance(failure, FiresSkipped):
         cause = f"skipped: {failure.reason}"
         alert = _experiment_alert(failure.experiment, failure.job, failure.last_us, seen_us, cause)
@@ -360,15 +360,15 @@ def _experiment_alert(
         at=fire_us,
         seen=seen_us,
         cause=cause,
-        group=Group(f"experiment:{experiment}", title, is_certain=True),
+        group=AlertGroup(f"experiment:{experiment}", title, is_certain=True),
         runs_disabled=not job.enabled,
     )
 
 
-def _missed(event: FiresSkipped, seen_us: Instant) -> Alert:
-    group = Group("missed", "Fire times were missed", is_certain=True)
+def _missed_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
+    group = AlertGroup("missed", "Fire times were missed", is_certain=True)
     if event.job.spec.runs_elsewhere:
-        group = Group("heartbeats", "Several heartbeats missed their pings")
+        group = AlertGroup("heartbeats", "Several heartbeats missed their pings")
     return _job_alert(
         AlertKind.MISSED,
         "missed",
@@ -381,7 +381,7 @@ def _missed(event: FiresSkipped, seen_us: Instant) -> Alert:
     )
 
 
-def _lost(event: FiresSkipped | ExecutionEnded, seen_us: Instant) -> Alert:
+def _lost_run_alert(event: FiresSkipped | ExecutionEnded, seen_us: Instant) -> Alert:
     if isinstance(event, FiresSkipped):
         fire_us, run_id, status = event.last_us, event.id, Status.SKIPPED
     else:
@@ -395,12 +395,12 @@ def _lost(event: FiresSkipped | ExecutionEnded, seen_us: Instant) -> Alert:
         seen=seen_us,
         cause=f"the latest run was {status}: {event.reason}",
         execution_id=run_id,
-        group=Group("lost", "Runs of several jobs are skipped or cancelled"),
+        group=AlertGroup("lost", "Runs of several jobs are skipped or cancelled"),
         runs_disabled=not event.job.enabled,
     )
 
 
-def _rolled_back(event: CanaryEnded, seen_us: Instant) -> Alert:
+def _rollback_alert(event: CanaryEnded, seen_us: Instant) -> Alert:
     canary = event.canary
     problem = f"is back on version {canary.base}"
     cause = f"version {canary.version} was rolled back: {event.reason}"
@@ -409,7 +409,7 @@ def _rolled_back(event: CanaryEnded, seen_us: Instant) -> Alert:
     )
 
 
-def lasting(
+def ongoing_alerts(
     view: View,
     rules: Sequence[Rule],
     alarms: Callable[[], list[str]],
@@ -424,16 +424,18 @@ def lasting(
     the cost budget alerts. If either is None (not evaluated yet), its open incidents stay open.
     """
     yield from open_alerts(view, now, AlertKind.FORECAST) if foreseen is None else foreseen
-    yield from open_alerts(view, now, AlertKind.BUDGET, f":{OF_COSTS}") if spent is None else spent
-    yield from _waiting(view, now)
+    yield from (
+        open_alerts(view, now, AlertKind.BUDGET, f":{COST_KEY_PREFIX}") if spent is None else spent
+    )
+    yield from _circuit_alerts(view, now)
     for rule in rules:
         with contained("alert rule", rule.key) as outcome:
             if rule.spec.objective:
-                yield from _overdrawn(view, rule, tallies, now)
+                yield from _error_budget_alerts(view, rule, tallies, now)
             if rule.spec.longer_than:
-                yield from _long(view, rule, now)
+                yield from _long_run_alerts(view, rule, now)
             if rule.spec.done_by and AlertKind.NOT_DONE in rule.spec.on:
-                yield from _not_done(view, rule, now)
+                yield from _deadline_alerts(view, rule, now)
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
             for kind in (AlertKind.BUDGET, AlertKind.LONG, AlertKind.NOT_DONE):
                 yield from open_alerts(view, now, kind, f":{rule.key}:")
@@ -454,7 +456,7 @@ def alarm_alert(text: str, now: Instant) -> Alert:
     return Alert(AlertKind.ALARM, key, now, now, title, cause or text)
 
 
-def _waiting(view: View, now: Instant) -> Iterator[Alert]:
+def _circuit_alerts(view: View, now: Instant) -> Iterator[Alert]:
     """Yield an alert for each run that is waiting because its target is not responding."""
     down = {
         circuit.target: circuit.reason
@@ -463,17 +465,20 @@ def _waiting(view: View, now: Instant) -> Iterator[Alert]:
     }
     for execution in view.open_executions() if down else ():
         job = view.job(execution.job_id) if execution.awaits in down else None
-        if job is not None and server_reached(job.spec):
+        if job is not None and job_server_name(job.spec):
             alert = _run_alert(job, execution, down[execution.awaits], now, is_down=True)
             yield alert._replace(workflows=_workflows_of(view, job, execution))
 
 
-def _overdrawn(
+def _error_budget_alerts(
     view: View, rule: Rule, tallies: Mapping[JobId, Tally], now: Instant
 ) -> Iterator[Alert]:
     """Yield an alert for each job that has failed more often than its objective allows."""
     for job_id, (runs, failed) in tallies.items():
-        job, allowed = view.job(job_id), runs * (100 - rule.spec.objective) / 100 + ROUNDED
+        job, allowed = (
+            view.job(job_id),
+            runs * (100 - rule.spec.objective) / 100 + ROUNDING_TOLERANCE,
+        )
         if failed > allowed and job and job.enabled and rule.applies_to(job, AlertKind.BUDGET):
             title = f"{name_of(job)} fails more often than its objective allows"
             cause = (
@@ -484,7 +489,7 @@ def _overdrawn(
             yield Alert(AlertKind.BUDGET, key, now, now, title, cause, job_id)
 
 
-def _long(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
+def _long_run_alerts(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     most = parse_duration(rule.spec.longer_than)
     for execution in view.open_executions():
         if execution.started_us and now - execution.started_us > most:
@@ -504,7 +509,7 @@ def _long(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
                 )
 
 
-def _not_done(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
+def _deadline_alerts(view: View, rule: Rule, now: Instant) -> Iterator[Alert]:
     """Yield an alert for each job that missed an alert rule's latest `done_by` deadline.
 
     That is a job that was due in the day before the deadline and has not succeeded.

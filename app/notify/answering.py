@@ -10,14 +10,14 @@ from typing import Final, NamedTuple
 
 import orjson
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.model.incident import Incident
 
 PATH: Final = "/answer/"
 _LABEL: Final = "answer"
 
 
-class Invitation(NamedTuple):
+class AcknowledgementToken(NamedTuple):
     """The content of an acknowledgement link.
 
     `openings` is the number of times that the incident had opened when the link was sent.
@@ -28,7 +28,7 @@ class Invitation(NamedTuple):
     channel: str
 
 
-def answer_path(keyring: Keyring, incident: Incident, channel: str) -> str:
+def acknowledgement_path(keyring: Keyring, incident: Incident, channel: str) -> str:
     """Return the REST API path that acknowledges an incident.
 
     Args:
@@ -36,13 +36,15 @@ def answer_path(keyring: Keyring, incident: Incident, channel: str) -> str:
         incident: the open incident.
         channel: the key of the channel that is being notified.
     """
-    payload = orjson.dumps([*Invitation(incident.id, incident.openings, channel)]).decode()
+    payload = orjson.dumps(
+        [*AcknowledgementToken(incident.id, incident.openings, channel)]
+    ).decode()
     return PATH + keyring.seal(payload, _LABEL, for_urls=True)
 
 
-def invitation_of(token: str, keyring: Keyring) -> Invitation | None:
+def parse_acknowledgement_token(token: str, keyring: Keyring) -> AcknowledgementToken | None:
     """Decrypt the token of an acknowledgement link, or return None if it is invalid."""
     try:
-        return Invitation(*orjson.loads(keyring.open(token, _LABEL)))
-    except (Locked, ValueError):
+        return AcknowledgementToken(*orjson.loads(keyring.open(token, _LABEL)))
+    except (KeyringError, ValueError):
         return None

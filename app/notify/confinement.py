@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from engine.dispatch.egress import Route
 from engine.dispatch.outbound import HostRefused
-from engine.dispatch.tls import in_memory, path_of
+from engine.dispatch.tls import memory_file, memory_file_path
 from engine.model.connection import Connection
 from engine.model.targets.server import WEB
 
@@ -42,8 +42,10 @@ class Confinement:
         if self._route.reach is not None:
             self._record_lookups()
             sys.addaudithook(self._check_socket)
-        with in_memory(self._route.authorities(Connection(""))) as bundle:
-            os.environ["SSL_CERT_FILE"] = os.environ["REQUESTS_CA_BUNDLE"] = path_of(bundle)
+        with memory_file(self._route.authorities(Connection(""))) as bundle:
+            os.environ["SSL_CERT_FILE"] = os.environ["REQUESTS_CA_BUNDLE"] = memory_file_path(
+                bundle
+            )
             yield
 
     def _route_requests(self) -> None:

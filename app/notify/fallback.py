@@ -22,7 +22,7 @@ from engine.core.ids import Instant
 from engine.model.incident import Incident
 from engine.state.view import View
 
-PACE_S: Final = 2.0
+POLL_INTERVAL_S: Final = 2.0
 GRACE_US: Final = 25_000_000
 """Microseconds that the leader's notifier gets to send an alarm. It normally needs up to 15 s."""
 
@@ -46,7 +46,7 @@ class FallbackNotifier:
     async def run(self) -> None:
         """Check this node's alarms periodically, until cancelled."""
         while True:
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             await self.check()
 
     async def check(self) -> None:

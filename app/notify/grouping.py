@@ -12,10 +12,10 @@ from functools import cached_property
 from itertools import count, takewhile
 from typing import Final
 
-from app.notify.alerts import Alert, Group
+from app.notify.alerts import Alert, AlertGroup
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
-from engine.dispatch.reached import server_reached
+from engine.dispatch.reached import job_server_name
 from engine.model.execution import Status
 from engine.model.incident import Incident
 from engine.state.view import View
@@ -162,7 +162,9 @@ class Grouper:
             sizes[homes[job]] += 1
         yield from (alert._replace(key=homes[alert.job_id], title=title) for alert in new)
 
-    def _shared_title(self, groups: Mapping[JobId, Group], namespace: str, is_open: bool) -> str:
+    def _shared_title(
+        self, groups: Mapping[JobId, AlertGroup], namespace: str, is_open: bool
+    ) -> str:
         """Return the title of the incident that these jobs share, or "" if each gets its own."""
         group = next(iter(groups.values()))
         title, target = group.title, group.target
@@ -184,14 +186,14 @@ class Grouper:
             for key, incident in self._known.items()
             if incident.is_open and incident.jobs and key == f"failed:{incident.jobs[0]}"
         )
-        return Counter((server_reached(job.spec), job.namespace) for job in jobs if job)
+        return Counter((job_server_name(job.spec), job.namespace) for job in jobs if job)
 
     @cached_property
     def _responsive_targets(self) -> set[str]:
         """The targets of recently successful runs. Visits every job, once per outage."""
         since = self._now - RESPONSIVE_US
         return {
-            server_reached(job.spec)
+            job_server_name(job.spec)
             for job in self._view.jobs()
             if (latest := self._view.last_run(job.id))
             and (last := latest.real)

@@ -14,9 +14,9 @@ from engine.dispatch.dispatcher import MakeDispatcher, MaySend, Request, WorkerL
 from engine.dispatch.looped import Looped
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 from engine.model.job import Job
-from engine.model.kinds.channel import EVERYBODYS
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.resource import key_of
 from engine.model.targets import options_of
 from engine.model.targets.notification import Notification
@@ -72,7 +72,7 @@ class NotificationDispatcher(Looped):
         )
 
     def _send(self, request: Request) -> None:
-        self._sender.carry(self._channel(request.job), _note(request))
+        self._sender.carry(self._channel(request.job), _build_note(request))
 
     def _channel(self, job: Job) -> str:
         """Return the key of the job's channel: in the job's namespace, or else the shared one."""
@@ -81,7 +81,7 @@ class NotificationDispatcher(Looped):
         return (
             namespaced_key
             if self._sender.has(namespaced_key)
-            else key_of(CHANNEL, EVERYBODYS, options.channel)
+            else key_of(CHANNEL, GLOBAL_CHANNEL_NAMESPACE, options.channel)
         )
 
 
@@ -92,7 +92,7 @@ def _options(job: Job) -> Notification:
     return options.filled(job.namespace, {}) if job.spec.has_escapes else options
 
 
-def _note(request: Request) -> Note:
+def _build_note(request: Request) -> Note:
     options, run = _options(request.job), request.execution
     document = {
         "event": "notification",
@@ -103,7 +103,7 @@ def _note(request: Request) -> Note:
         "execution_id": run.id,
     }
     # A message of type RESOLVED does not page anyone.
-    news = News.OPENED if options.urgent else News.RESOLVED
+    news = NotificationReason.OPENED if options.urgent else NotificationReason.RESOLVED
     links = tuple(_URL.findall(options.text))  # such jobs are often used to send links
     return Note(run.id, run.id, news, options.title, options.text, "", document, links=links)
 

@@ -14,24 +14,24 @@ import structlog
 from msgspec import structs
 
 from app.gate.discussions import COMMENTS, DISCUSSION, WAITING, comments_of
-from app.notify.sending import Note, Sender, Undelivered, page_at
+from app.notify.sending import Note, Sender, Undelivered, console_page_url
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_request_id
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 from engine.model.job import Document
-from engine.model.kinds.channel import EVERYBODYS
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
 from engine.model.resource import Resource, key_of
 from engine.raft.store import Store
 from engine.state.messages.resources import ApplyResources, Draft
 
-PACE_S: Final = 1.0
-AGAIN_S: Final = 30.0
+POLL_INTERVAL_S: Final = 1.0
+RETRY_INTERVAL_S: Final = 30.0
 """Seconds between delivery attempts to a channel that does not respond."""
-GIVEN_UP_US: Final = 86_400_000_000
-KEPT_MAX: Final = 2_000
+GIVE_UP_AFTER_US: Final = 86_400_000_000
+DISCUSSIONS_MAX: Final = 2_000
 """Maximum number of discussions of runs and anomalies. The most recently active are kept."""
 _PAGES: Final = {
     "job": ("job", "id"),
@@ -41,7 +41,7 @@ _PAGES: Final = {
 log = structlog.get_logger(__name__)
 
 
-class Mentions:
+class MentionNotifier:
     """Delivers the pending mentions in comments to their notification channels.
 
     Args:
@@ -61,26 +61,26 @@ class Mentions:
         """Deliver pending mentions periodically, until cancelled."""
         seen_changes, again_us = -1, 0
         while True:
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             view, now = self._store.view, self._clock.now_us()
             if view.resource_changes == seen_changes and now < again_us:
                 continue
-            seen_changes, again_us = view.resource_changes, now + int(AGAIN_S * 1e6)
+            seen_changes, again_us = view.resource_changes, now + int(RETRY_INTERVAL_S * 1e6)
             discussions = view.resources(DISCUSSION)
             try:
                 for discussion in discussions:
                     try:
                         if any(comment[WAITING] for comment in comments_of(discussion)):
-                            await self._tell(discussion, now)
+                            await self._deliver_pending(discussion, now)
                     except ChronosError:
                         raise
                     except Exception as error:
                         report_item_failure("discussion", discussion.key, error)
-                await self._forget(discussions)
+                await self._prune_discussions(discussions)
             except ChronosError as error:
                 log.warning("mention delivery postponed", error=str(error))
 
-    async def _tell(self, discussion: Resource, now: Instant) -> None:
+    async def _deliver_pending(self, discussion: Resource, now: Instant) -> None:
         """Send the pending mentions of one discussion, and record which were delivered."""
         finished: set[tuple[str, str]] = set()
         for comment in comments_of(discussion):
@@ -89,11 +89,11 @@ class Mentions:
                     await asyncio.to_thread(self._send, discussion, comment, key, now)
                 except Undelivered as error:
                     log.warning("mention not delivered", channel=key, error=str(error))
-                    if not error.is_final and now - comment["at_us"] < GIVEN_UP_US:
+                    if not error.is_final and now - comment["at_us"] < GIVE_UP_AFTER_US:
                         continue
                 except Exception as error:
                     report_item_failure("channel", key, error)
-                    if now - comment["at_us"] < GIVEN_UP_US:
+                    if now - comment["at_us"] < GIVE_UP_AFTER_US:
                         continue
                 finished.add((comment["id"], key))
         latest = self._store.view.resource(discussion.key)
@@ -113,12 +113,12 @@ class Mentions:
         kind, _, identity = about.partition("/")
         name = f"{current_job.namespace}/{current_job.name}" if current_job else identity
         page, parameter = _PAGES[kind]
-        link = page_at(self._console, page, **{parameter: identity})
+        link = console_page_url(self._console, page, **{parameter: identity})
         title = f"{comment['by']} mentioned you on {'' if kind == 'job' else f'a {kind} of '}{name}"
         note = Note(
             id=comment["id"],
             thread=comment["id"],
-            news=News.RESOLVED,  # so that no service pages anyone
+            news=NotificationReason.RESOLVED,  # so that no service pages anyone
             title=title,
             text="\n".join(filter(None, (comment["text"], link))),
             link=link,
@@ -145,18 +145,18 @@ class Mentions:
             yield key
             return
         channel_namespace, _, name = RotaSpec.model_validate(rota.body).on_call(now).rpartition("/")
-        yield key_of("channel", channel_namespace or namespace or EVERYBODYS, name)
+        yield key_of("channel", channel_namespace or namespace or GLOBAL_CHANNEL_NAMESPACE, name)
 
-    async def _forget(self, discussions: list[Resource]) -> None:
+    async def _prune_discussions(self, discussions: list[Resource]) -> None:
         """Delete the least recently active discussions of runs and anomalies over the limit."""
         passing = [
             discussion
             for discussion in discussions
             if not str(discussion.body["about"]).startswith("job/")
         ]
-        if len(passing) > KEPT_MAX:
+        if len(passing) > DISCUSSIONS_MAX:
             old = sorted(passing, key=lambda discussion: discussion.updated_us)[
-                : len(passing) - KEPT_MAX
+                : len(passing) - DISCUSSIONS_MAX
             ]
             await self._propose(ApplyResources(delete=tuple(discussion.key for discussion in old)))
 

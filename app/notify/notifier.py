@@ -14,7 +14,7 @@ from typing import Final
 import structlog
 from msgspec import structs
 
-from app.notify.alerts import FRESH_US, Alert, Heard, Tally, lasting
+from app.notify.alerts import FRESH_US, Alert, AlertCollector, Tally, ongoing_alerts
 from app.notify.planning import plan
 from app.notify.rules import Rule, rules_of
 from app.notify.sending import Undelivered
@@ -28,15 +28,15 @@ from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages.incidents import RecordIncidents
 
-PACE_S: Final = 0.5
-LOOK_US: Final = 5_000_000
+POLL_INTERVAL_S: Final = 0.5
+EVALUATION_INTERVAL_US: Final = 5_000_000
 """Minimum interval between evaluations of ongoing conditions. Longer if they are slow."""
 TALLY_US: Final = 300_000_000
 MONTH_US: Final = 30 * 86_400_000_000
-AT_ONCE: Final = 8
+DELIVERY_THREADS: Final = 8
 FIRST_WAIT_US: Final = 5_000_000
 WAIT_US_MAX: Final = 600_000_000
-GIVEN_UP_US: Final = 86_400_000_000
+GIVE_UP_AFTER_US: Final = 86_400_000_000
 """Time (one day) after which a message that could not be delivered is abandoned."""
 log = structlog.get_logger(__name__)
 
@@ -81,21 +81,21 @@ class Notifier:
         self._alarms = alarms
         self._send = send
         self._tally = tallies
-        self._foreseen = foreseen
-        self._spent = spent
+        self._forecast_alerts = foreseen
+        self._budget_alerts = spent
         self._past_failures = past_failures
         self._recalled_through = 0
-        self._heard = Heard(store.view)
+        self._heard = AlertCollector(store.view)
         self.take = self._heard.take
         self._failed_epoch: int | None = None
-        self._forget()
+        self._reset()
 
-    def _forget(self) -> None:
+    def _reset(self) -> None:
         self._number = 0
         self._planned_us: Instant = 0
         """When the previous round began; 0 if the next alerts may have been reported before."""
-        self._lasting: list[Alert] = []
-        self._look_at: Instant = 0
+        self._ongoing_alerts: list[Alert] = []
+        self._next_evaluation_us: Instant = 0
         self._tallied: tuple[Instant, Mapping[JobId, Tally]] = 0, {}
         self._sending: set[str] = set()
         self._sent: dict[str, Message] = {}
@@ -104,12 +104,12 @@ class Notifier:
         """Process alerts until cancelled, retrying anything that fails in the next round."""
         epoch = self._epoch()
         if epoch != self._failed_epoch:  # a restart must not repeat what was sent but not recorded
-            self._forget()
+            self._reset()
         self._failed_epoch = None
-        pool = ThreadPoolExecutor(AT_ONCE, "notify")
+        pool = ThreadPoolExecutor(DELIVERY_THREADS, "notify")
         try:
             while True:
-                await asyncio.sleep(PACE_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
                 try:
                     await self._round(pool)
                 except (ChronosError, ValueError) as error:
@@ -132,19 +132,23 @@ class Notifier:
         # than the recoveries recorded in that round, but it is new.
         alerts = [alert._replace(seen=max(alert.seen, self._planned_us + 1)) for alert in alerts]
         rules = rules_of(view)
-        if now >= self._look_at:
-            external_alerts = self._foreseen(), self._spent()
-            self._lasting = await asyncio.to_thread(
+        if now >= self._next_evaluation_us:
+            external_alerts = self._forecast_alerts(), self._budget_alerts()
+            self._ongoing_alerts = await asyncio.to_thread(
                 lambda: list(
-                    lasting(
+                    ongoing_alerts(
                         view, rules, self._alarms, self._tallies(rules, now), now, *external_alerts
                     )
                 )
             )
             took = self._clock.now_us() - now
-            self._look_at = now + max(LOOK_US, 20 * took)
-        news = {current.id: current for current in view.incidents() if self._is_sent(current)}
-        changed = plan(view, rules, (*alerts, *self._lasting), now, level=self._level())
+            self._next_evaluation_us = now + max(EVALUATION_INTERVAL_US, 20 * took)
+        news = {
+            current.id: current
+            for current in view.incidents()
+            if self._has_delivery_result(current)
+        }
+        changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now, level=self._level())
         news |= {incident.id: incident for incident in changed}
         if news:
             sent = self._sent.copy()
@@ -186,7 +190,7 @@ class Notifier:
             self._tallied = now, self._tally(now - MONTH_US)
         return self._tallied[1]
 
-    def _is_sent(self, incident: Incident) -> bool:
+    def _has_delivery_result(self, incident: Incident) -> bool:
         """Return whether a delivery of one of an incident's messages ended since the last round."""
         return bool(self._sent) and any(message.id in self._sent for message in incident.messages)
 
@@ -205,7 +209,7 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
         now = clock.now_us()
         is_final = isinstance(error, Undelivered) and error.is_final
         wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
-        is_final |= now + wait_us - message.made_us > GIVEN_UP_US
+        is_final |= now + wait_us - message.made_us > GIVE_UP_AFTER_US
         due_us = None if is_final else now + wait_us
         reason = str(error) or type(error).__name__
         return structs.replace(message, attempts=attempts, due_us=due_us, error=reason[:500])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from engine.history.recent_failures import PastFailure
 from engine.model.execution import (
-    ELSEWHERE,
+    EXTERNAL_EPOCH,
     AttemptOutcome,
     AttemptResult,
     Execution,
@@ -35,10 +35,10 @@ def failure_event(failure: PastFailure, job: Job) -> ExecutionEnded | FiresSkipp
         trigger=Trigger(failure.trigger),
         scheduled_us=fire_us,
         status=Status.RUNNING,
-        epoch=ELSEWHERE if job.spec.runs_elsewhere else 0,
+        epoch=EXTERNAL_EPOCH if job.spec.runs_elsewhere else 0,
     )
     if failure.experiment:
-        run = run.exposed(failure.experiment, fails_attempt=True)
+        run = run.with_exposure(failure.experiment, fails_attempt=True)
     result = AttemptResult(
         execution_id=run.id,
         attempt=run.attempt,

@@ -13,9 +13,9 @@ from app.notify.grouping import JOBS_MAX, Grouper
 from app.notify.routing import with_messages
 from app.notify.rules import Rule
 from app.notify.tracking import (
-    BACK_US,
-    NOTED_US,
-    TRACKED,
+    RECORD_INTERVAL_US,
+    RECURRENCE_WINDOW_US,
+    TRACKED_KINDS,
     downgraded,
     recently_ended,
     upgraded,
@@ -27,7 +27,7 @@ from engine.core.ids import Instant, incident_id
 from engine.model.incident import TRACKING_LEVEL, AlertKind, Incident
 from engine.state.view import View
 
-GATHERED_US: Final = 2_000_000
+GROUP_WAIT_US: Final = 2_000_000
 """How long a new incident collects jobs before its first message."""
 ENDED_US: Final = 3_600_000_000
 """Time after its resolution at which an incident stops producing messages."""
@@ -82,7 +82,7 @@ def _advance(
     if not incident.is_open:
         is_recent = now - incident.resolved_us < ENDED_US
         return with_messages(view, incident, rules, now) if is_recent else incident
-    if now - incident.opened_us < GATHERED_US:
+    if now - incident.opened_us < GROUP_WAIT_US:
         return incident
     incident = with_recoveries(view, incident, {alert.job_id for alert in alerts}, now)
     notified = with_messages(view, incident, rules, now)
@@ -93,8 +93,8 @@ def _advance(
 
 def _is_over(incident: Incident, now: Instant) -> bool:
     """Return whether an incident that has no current alert can be resolved."""
-    is_flapping = incident.openings > 1 and now - incident.last_us < BACK_US
-    if incident.kind in TRACKED and is_flapping:
+    is_flapping = incident.openings > 1 and now - incident.last_us < RECURRENCE_WINDOW_US
+    if incident.kind in TRACKED_KINDS and is_flapping:
         return False
     return all(job.recovered_us for job in incident.affected.values())
 
@@ -112,17 +112,19 @@ def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -
         return existing
     latest = alerts[-1]
     incident = (
-        existing if existing is not None and existing.is_open else _opened(existing, latest, now)
+        existing
+        if existing is not None and existing.is_open
+        else _open_incident(existing, latest, now)
     )
     jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
     last_us = max(alert.at for alert in alerts)
-    if incident.kind in TRACKED:
+    if incident.kind in TRACKED_KINDS:
         incident = with_failures(incident, alerts, now)
         last_us = max(last_us, incident.last_us)
     if (
         incident is existing
         and len(jobs) == len(existing.jobs)
-        and last_us - existing.last_us < NOTED_US
+        and last_us - existing.last_us < RECORD_INTERVAL_US
     ):
         return existing
     return structs.replace(
@@ -135,11 +137,11 @@ def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -
     )
 
 
-def _opened(resolved: Incident | None, alert: Alert, now: Instant) -> Incident:
+def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Incident:
     """Reopen a recently resolved incident, or open a new one. It has no jobs yet."""
     # A forecast incident covers one day's batch, however much later it changes.
     is_same = alert.kind is AlertKind.FORECAST
-    if resolved is not None and (is_same or now - resolved.resolved_us < BACK_US):
+    if resolved is not None and (is_same or now - resolved.resolved_us < RECURRENCE_WINDOW_US):
         return structs.replace(
             resolved,
             title=alert.title,

@@ -12,7 +12,7 @@ from app.notify.sending import Undelivered, current_route
 from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError
 from engine.dispatch.outbound import HostRefused
-from engine.dispatch.ways import Ways
+from engine.dispatch.ways import CurlNetwork
 from engine.model.urls import sendable_url
 
 TIMEOUT_S: Final = 15.0
@@ -34,7 +34,7 @@ def deliver(
     """
     route, all_headers = current_route(), {"User-Agent": "chronos", **headers}
     try:
-        with closing(Ways(route.settings, SystemClock())) as ways:
+        with closing(CurlNetwork(route.settings, SystemClock())) as ways:
             status, response = ways.request(
                 sendable_url(url), all_headers, body, route.reach, TIMEOUT_S
             )

@@ -10,13 +10,13 @@ from msgspec import structs
 
 from app.notify.grouping import is_shared
 from app.notify.rules import Rule
-from app.notify.tracking import BACK_US
+from app.notify.tracking import RECURRENCE_WINDOW_US
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
-from engine.model.incident import AlertKind, Incident, Message, News
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.job import Job
-from engine.model.kinds.channel import EVERYBODYS
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
 from engine.model.kinds.rule import RuleSpec, channel_keys
 from engine.model.resource import Resource
@@ -29,7 +29,7 @@ UPDATE_MAX_US: Final = 300_000_000
 JOBS_NAMED: Final = 10
 REPEATS_MAX: Final = 10
 """Maximum finished updates, and reminders, that an incident retains for each channel."""
-_OF_A_RULE: Final = frozenset(
+_RULE_SPECIFIC_KINDS: Final = frozenset(
     {AlertKind.LONG, AlertKind.NOT_DONE, AlertKind.BUDGET, AlertKind.FORECAST}
 )
 
@@ -45,7 +45,9 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
     for rule in rules:
         with contained("alert rule", rule.key):
             if (jobs := _reported_jobs(view, rule, incident, now)) is not None:
-                channels = _on_call(view, rule, rule.spec.channels, now) or _near(view, incident)
+                channels = _on_call(view, rule, rule.spec.channels, now) or _default_channels(
+                    view, incident
+                )
                 matches.append((rule, channels, jobs))
                 for channel in channels:
                     audience[channel] |= dict.fromkeys(jobs)
@@ -58,7 +60,7 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
                 continue
             if spec.escalate_after and outbox.age(channels) >= parse_duration(spec.escalate_after):
                 for channel in _on_call(view, rule, spec.escalate_to, now):
-                    outbox.add(channel, News.ESCALATED, failing)
+                    outbox.add(channel, NotificationReason.ESCALATED, failing)
             for channel in channels if spec.remind_every else ():
                 outbox.remind(channel, failing, parse_duration(spec.remind_every))
     return outbox.incident
@@ -86,13 +88,13 @@ class _Outbox:
         self.incident = incident
         self._now = now
 
-    def add(self, channel: str, news: News, jobs: Sequence[JobId] = ()) -> None:
+    def add(self, channel: str, news: NotificationReason, jobs: Sequence[JobId] = ()) -> None:
         """Add a message unless it exists, and drop the oldest repeated ones over the limit."""
         if self._find(channel, news) is not None:
             return
         message = self.incident.message(channel, news, self._now)
         messages = [*self.incident.messages, structs.replace(message, jobs=(*jobs[:JOBS_NAMED],))]
-        if news in (News.UPDATED, News.REMINDER):
+        if news in (NotificationReason.UPDATED, NotificationReason.REMINDER):
             finished = [
                 old for old in self._sent_to(channel) if old.news is news and old.due_us is None
             ]
@@ -110,13 +112,13 @@ class _Outbox:
             if (job := affected.get(job_id)) and channel not in job.notified
         }
         joined = [job.joined_us for job in new.values()]
-        if (first := self._find(channel, News.OPENED)) is None:
+        if (first := self._find(channel, NotificationReason.OPENED)) is None:
             # An acknowledgement covers only the jobs that were affected at the time.
             if acknowledged_us and max(joined, default=0) <= acknowledged_us:
                 return
-            self.add(channel, News.OPENED, jobs)
+            self.add(channel, NotificationReason.OPENED, jobs)
         elif new and self._is_update_due(first, min(joined)):
-            self.add(channel, News.UPDATED, list(new))
+            self.add(channel, NotificationReason.UPDATED, list(new))
         else:
             return
         notified = {
@@ -129,7 +131,7 @@ class _Outbox:
         if all(job.recovered_us for job in self.incident.affected.values()):
             return True  # the incident is about to be resolved
         updates = sum(
-            message.news is News.UPDATED and message.made_us >= first.made_us
+            message.news is NotificationReason.UPDATED and message.made_us >= first.made_us
             for message in self._sent_to(first.channel)
         )
         return self._now - joined_us >= min(UPDATE_FIRST_US << min(updates, 10), UPDATE_MAX_US)
@@ -138,20 +140,22 @@ class _Outbox:
         """Send a reminder if the channel's last message is old enough and no longer waiting."""
         sent = self._sent_to(channel)
         if sent and sent[-1].due_us is None and self._now - sent[-1].made_us >= interval_us:
-            self.add(channel, News.REMINDER, jobs)
+            self.add(channel, NotificationReason.REMINDER, jobs)
 
     def resolve(self) -> None:
         """Report an incident's resolution to the channels notified since it last opened."""
         for channel in dict.fromkeys(message.channel for message in self.incident.messages):
-            if self._find(channel, News.OPENED) or self._find(channel, News.ESCALATED):
-                self.add(channel, News.RESOLVED)
+            if self._find(channel, NotificationReason.OPENED) or self._find(
+                channel, NotificationReason.ESCALATED
+            ):
+                self.add(channel, NotificationReason.RESOLVED)
 
     def age(self, channels: Iterable[str]) -> int:
         """Return the microseconds since the first of these channels was notified."""
-        opened = (self._find(channel, News.OPENED) for channel in channels)
+        opened = (self._find(channel, NotificationReason.OPENED) for channel in channels)
         return max((self._now - message.made_us for message in opened if message), default=0)
 
-    def _find(self, channel: str, news: News) -> Message | None:
+    def _find(self, channel: str, news: NotificationReason) -> Message | None:
         message_id = self.incident.message(channel, news, self._now).id
         return next(
             (message for message in self.incident.messages if message.id == message_id), None
@@ -166,14 +170,14 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
     spec, kind = rule.spec, incident.kind
     if kind not in spec.on or spec.is_quiet(now):
         return None
-    if kind in _OF_A_RULE:
+    if kind in _RULE_SPECIFIC_KINDS:
         return [] if incident.key.startswith(f"{kind}:{rule.key}:") else None
     if not incident.jobs:
         return None if spec.jobs or spec.tags else []
     jobs = []
     for job_id in incident.jobs:
         job, recovered_us = view.job(job_id), incident.recovered_us(job_id)
-        if job is None or (recovered_us and now - recovered_us >= BACK_US):
+        if job is None or (recovered_us and now - recovered_us >= RECURRENCE_WINDOW_US):
             continue
         if job.namespace != incident.namespace and is_shared(incident):
             continue
@@ -199,7 +203,7 @@ def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
     return rule.applies_to(job, kind)
 
 
-def _near(view: View, incident: Incident) -> list[str]:
+def _default_channels(view: View, incident: Incident) -> list[str]:
     """Return the channels for a rule that names none: in `default` and the jobs' namespace."""
     namespaces = {incident.namespace}
     if not is_shared(incident):
@@ -208,7 +212,11 @@ def _near(view: View, incident: Incident) -> list[str]:
 
 
 def _channels_for(channels: Iterable[Resource], namespaces: Collection[str]) -> list[str]:
-    return [channel.key for channel in channels if channel.namespace in {EVERYBODYS, *namespaces}]
+    return [
+        channel.key
+        for channel in channels
+        if channel.namespace in {GLOBAL_CHANNEL_NAMESPACE, *namespaces}
+    ]
 
 
 def _on_call(view: View, rule: Rule, names: tuple[str, ...], now: Instant) -> list[str]:

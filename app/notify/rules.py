@@ -11,7 +11,7 @@ from engine.model.job import Job
 from engine.model.kinds.rule import RuleSpec, minute_of
 from engine.model.resource import key_of
 from engine.state.view import View
-from engine.timing.local_days import DAY_US, landing, wall_at
+from engine.timing.local_days import DAY_US, first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 
 DEFAULT: Final = key_of("rule", "default", "default")
@@ -72,4 +72,8 @@ def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:
     due = wall // DAY_US * DAY_US + minute_of(spec.done_by) * _MINUTE_US
     if due > wall:
         due -= DAY_US
-    return landing(zone, due - DAY_US), landing(zone, due), landing(zone, due + DAY_US)
+    return (
+        first_instant_showing(zone, due - DAY_US),
+        first_instant_showing(zone, due),
+        first_instant_showing(zone, due + DAY_US),
+    )

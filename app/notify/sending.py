@@ -12,7 +12,7 @@ import structlog
 from msgspec import structs
 
 from app.keyring import Keyring
-from app.notify.answering import answer_path
+from app.notify.answering import acknowledgement_path
 from app.notify.excerpts import output_tail, printable
 from app.notify.grouping import is_shared
 from engine.core.clock import rfc3339
@@ -22,21 +22,21 @@ from engine.core.registry import Registry
 from engine.dispatch.egress import Egress, Route
 from engine.dispatch.outbound import HostRefused, HttpSettings
 from engine.dispatch.redactor import redact
-from engine.model.incident import AlertKind, Incident, Message, News
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.job import Document
-from engine.model.kinds.channel import EVERYBODYS
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.ownership import SUSPENSION_ALARM
 from engine.state.view import View
 
 JOBS_SHOWN: Final = 10
 CAUSE_SHOWN: Final = 500
 OUTPUT_HEADING: Final = "\n\nOutput:\n"
-BEGINS: Final = {
-    News.OPENED: "",
-    News.UPDATED: "More jobs affected: ",
-    News.REMINDER: "Still open: ",
-    News.ESCALATED: "Nobody answered: ",
-    News.RESOLVED: "Over: ",
+TITLE_PREFIXES: Final = {
+    NotificationReason.OPENED: "",
+    NotificationReason.UPDATED: "More jobs affected: ",
+    NotificationReason.REMINDER: "Still open: ",
+    NotificationReason.ESCALATED: "Nobody answered: ",
+    NotificationReason.RESOLVED: "Over: ",
 }
 log = structlog.get_logger(__name__)
 
@@ -70,7 +70,7 @@ class Note(NamedTuple):
 
     id: str
     thread: str
-    news: News
+    news: NotificationReason
     title: str
     text: str
     link: str
@@ -87,14 +87,14 @@ class Note(NamedTuple):
         return self.text.removesuffix(OUTPUT_HEADING + self.output)
 
 
-Carry = Callable[[str, Note], None]
+ChannelBackend = Callable[[str, Note], None]
 """Delivers a notification to an address over `current_route`.
 
 Raises `Undelivered` or a network error on failure.
 """
 
 _route: Final[ContextVar[Route]] = ContextVar("route")
-"""The current network route. Not an argument of `Carry`, which other packages implement."""
+"""The current network route. Not an argument of `ChannelBackend`, which other packages implement."""
 
 
 def current_route() -> Route:
@@ -112,11 +112,11 @@ def using_route(route: Route) -> Iterator[None]:
         _route.reset(token)
 
 
-CARRIERS: Final[Registry[Carry]] = Registry(
+CHANNEL_BACKENDS: Final[Registry[ChannelBackend]] = Registry(
     "channel", package="app.notify.channels", group="chronos.channels"
 )
 """Registry of channel backends, by the URL scheme of their addresses."""
-OTHERS: Final = "apprise"
+FALLBACK_BACKEND: Final = "apprise"
 """The backend for all address schemes that have no backend of their own."""
 
 
@@ -187,9 +187,9 @@ class Sender:
         address = self._keyring.open(resource.sealed["address"], f"{channel}.address")
         try:
             with using_route(self._egress.route(resource.namespace)):
-                carrier_of(address)(address, note)
+                backend_for(address)(address, note)
         except Exception as error:  # a server's error may quote the secret address
-            reason = redact(str(error) or type(error).__name__, _hidden_in(address))
+            reason = redact(str(error) or type(error).__name__, _sensitive_parts(address))
             is_final = (
                 error.is_final if isinstance(error, Undelivered) else isinstance(error, HostRefused)
             )
@@ -208,7 +208,7 @@ class Sender:
             last_us=now,
             resolved_us=now,  # so that no service pages anyone
         )
-        note = self.note(incident, incident.message(channel, News.RESOLVED, now))
+        note = self.note(incident, incident.message(channel, NotificationReason.RESOLVED, now))
         self.carry(channel, note._replace(title=incident.title, text=cause))
 
     def note(self, incident: Incident, message: Message) -> Note:
@@ -218,20 +218,26 @@ class Sender:
         omitted = incident.jobs_total - len(jobs)
         omitted_text = f" and {omitted} more" if omitted > 0 else ""
         incident = _focused(incident, message)
-        is_over = message.news is News.RESOLVED
+        is_over = message.news is NotificationReason.RESOLVED
         # An incident of an earlier release may be about a run in another namespace.
         has_run = not is_over and bool(incident.execution_id) and len(names) == len(incident.jobs)
         run = incident.execution_id if has_run else ""
         output = output_tail(_optional(self._output, run) or "") if run else ""
         link = self._page("notifications", incident=incident.id)
         link = link or self._resource(f"incidents/{incident.id}")
-        answer = answer_path(self._keyring, incident, message.channel) if incident.is_open else ""
+        answer = (
+            acknowledgement_path(self._keyring, incident, message.channel)
+            if incident.is_open
+            else ""
+        )
         joined = [names[job] for job in message.jobs if job in names]
         recovered = [name for job, name in names.items() if incident.recovered_us(job)][:JOBS_SHOWN]
-        help_lines = [] if is_over else list(self._help(incident, run, answer))
+        help_lines = [] if is_over else list(self._troubleshooting_lines(incident, run, answer))
         lines = [
             printable(incident.cause)[:CAUSE_SHOWN],
-            f"Newly affected: {', '.join(joined)}" if message.news is News.UPDATED else "",
+            f"Newly affected: {', '.join(joined)}"
+            if message.news is NotificationReason.UPDATED
+            else "",
             f"Jobs: {', '.join(jobs)}{omitted_text}" if jobs else "",
             f"Recovered: {', '.join(recovered)}" if recovered and not is_over else "",
             f"Since {_to_the_second(incident.opened_us)}",
@@ -252,7 +258,7 @@ class Sender:
             id=message.id,
             thread=incident.id,
             news=message.news,
-            title=BEGINS[message.news] + incident.title,
+            title=TITLE_PREFIXES[message.news] + incident.title,
             text=f"{text}{OUTPUT_HEADING}{output}" if output else text,
             link=link,
             document=document,
@@ -263,7 +269,9 @@ class Sender:
             links=(link, *(word for line in help_lines for word in line.split() if "://" in word)),
         )
 
-    def _help(self, incident: Incident, run: ExecutionId, answer: str) -> Iterator[str]:
+    def _troubleshooting_lines(
+        self, incident: Incident, run: ExecutionId, answer: str
+    ) -> Iterator[str]:
         """Yield lines that help a responder: the last successful run, and related links."""
         successes = _optional(self._successes, incident.jobs) if incident.jobs_total == 1 else None
         if successes and (success_us := successes.get(incident.jobs[0])):
@@ -280,7 +288,7 @@ class Sender:
             yield f"Acknowledge: {self._api}{answer}"
 
     def _page(self, name: str, **query: str) -> str:
-        return page_at(self._console, name, **query)
+        return console_page_url(self._console, name, **query)
 
     def _resource(self, path: str) -> str:
         """Return a REST API URL, for use when the console's address is unknown."""
@@ -294,7 +302,10 @@ class Sender:
         """
         namespace = message.channel.split("/")[1]
         jobs = {key: self._view.job(key) for key in (*message.jobs, *incident.jobs)}
-        if len({job.namespace for job in jobs.values() if job}) > 1 and namespace != EVERYBODYS:
+        if (
+            len({job.namespace for job in jobs.values() if job}) > 1
+            and namespace != GLOBAL_CHANNEL_NAMESPACE
+        ):
             jobs = {key: job for key, job in jobs.items() if job and job.namespace == namespace}
         return {key: f"{job.namespace}/{job.name}" if job else key for key, job in jobs.items()}
 
@@ -320,12 +331,12 @@ def _to_the_second(instant: Instant) -> str | None:
     return rfc3339(instant - instant % 1_000_000)
 
 
-def page_at(console: str, name: str, **asked: str) -> str:
+def console_page_url(console: str, name: str, **asked: str) -> str:
     """Return the URL of a console page, or "" if the console's URL is not configured."""
     return f"{console.rstrip('/')}/{name}?{urlencode(asked)}" if console else ""
 
 
-def _hidden_in(address: str) -> Iterator[str]:
+def _sensitive_parts(address: str) -> Iterator[str]:
     """Yield the parts of a channel's address to redact. The path often contains the key."""
     url, _, key = address.partition("#")
     parts = urlsplit(url)
@@ -333,10 +344,10 @@ def _hidden_in(address: str) -> Iterator[str]:
     yield parts.password or ""
 
 
-def carrier_of(address: str) -> Carry:
+def backend_for(address: str) -> ChannelBackend:
     """Return the channel backend that delivers to an address."""
     scheme = urlsplit(address).scheme.lower()
-    return CARRIERS.get(scheme if scheme in CARRIERS.names() else OTHERS)
+    return CHANNEL_BACKENDS.get(scheme if scheme in CHANNEL_BACKENDS.names() else FALLBACK_BACKEND)
 
 
 def incident_document(incident: Incident, jobs: list[str]) -> Document:

@@ -11,14 +11,14 @@ from app.notify.alerts import FRESH_US, Alert
 from app.notify.grouping import is_shared
 from engine.core.ids import Instant, JobId
 from engine.model.execution import Status
-from engine.model.incident import AffectedJob, AlertKind, Incident, News
+from engine.model.incident import AffectedJob, AlertKind, Incident, NotificationReason
 from engine.model.workflow import graph_of, is_step, workflow_id
 from engine.state.view import View
 
-TRACKED: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
-BACK_US: Final = 600_000_000
+TRACKED_KINDS: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
+RECURRENCE_WINDOW_US: Final = 600_000_000
 """A problem that returns within this time counts as the same problem."""
-NOTED_US: Final = 60_000_000
+RECORD_INTERVAL_US: Final = 60_000_000
 """Minimum interval between writes of a repeated failure to the Raft log."""
 CAUSE_MAX: Final = 300
 
@@ -42,7 +42,9 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
         if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
             job = structs.replace(job, notified=step.notified)
         # A flapping job is not announced again: the channels still consider it failing.
-        if old is not None and (not old.recovered_us or now - old.recovered_us < BACK_US):
+        if old is not None and (
+            not old.recovered_us or now - old.recovered_us < RECURRENCE_WINDOW_US
+        ):
             workflows = (*dict.fromkeys((*old.workflows, *alert.workflows)),)
             job = structs.replace(
                 job, joined_us=old.joined_us, notified=old.notified, workflows=workflows
@@ -60,7 +62,7 @@ def _is_change(job: AffectedJob, alert: Alert) -> bool:
     if not set(alert.workflows).issubset(job.workflows):
         return True
     # Whether a step has recovered depends on the exact run in which it failed.
-    interval_us = 1 if is_step(alert.job_id) else NOTED_US
+    interval_us = 1 if is_step(alert.job_id) else RECORD_INTERVAL_US
     return alert.at - job.fire_us >= interval_us or alert.runs_disabled != job.runs_disabled
 
 
@@ -123,12 +125,12 @@ def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]
 
 def upgraded(view: View, incident: Incident) -> Incident:
     """Estimate `affected` for an open incident that an older release recorded without it."""
-    if incident.affected or not incident.is_open or incident.kind not in TRACKED:
+    if incident.affected or not incident.is_open or incident.kind not in TRACKED_KINDS:
         return incident
     notified = tuple(
         message.channel
         for message in incident.messages
-        if message.id == incident.message(message.channel, News.OPENED, 0).id
+        if message.id == incident.message(message.channel, NotificationReason.OPENED, 0).id
     )
     affected = {
         job_id: AffectedJob(
@@ -147,6 +149,6 @@ def downgraded(incident: Incident) -> Incident:
     messages = tuple(
         structs.replace(message, jobs=())
         for message in incident.messages
-        if message.news not in (News.UPDATED, News.REMINDER)
+        if message.news not in (NotificationReason.UPDATED, NotificationReason.REMINDER)
     )
     return structs.replace(incident, affected={}, namespace="", messages=messages)

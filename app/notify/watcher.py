@@ -16,12 +16,12 @@ from engine.dispatch.egress import Route
 from engine.dispatch.http_client import http_client
 from engine.model.connection import Connection
 
-PACE_S: Final = 60.0
+PING_INTERVAL_S: Final = 60.0
 TIMEOUT_S: Final = 10.0
 log = structlog.get_logger(__name__)
 
 
-class Watcher:
+class ExternalHeartbeat:
     """Requests a URL every minute while this node is the leader and is healthy.
 
     Args:
@@ -33,15 +33,15 @@ class Watcher:
     def __init__(self, url: str, is_well: Callable[[], bool], route: Route):
         self._url = url
         self._route = route
-        self._is_well = is_well
+        self._is_healthy = is_well
 
     async def run(self) -> None:
         """Ping the external monitor every minute, until cancelled."""
         async with http_client(self._route, Connection(self._url), timeout=TIMEOUT_S) as client:
             while True:
-                if self._is_well():
+                if self._is_healthy():
                     try:
                         (await client.get(self._url)).raise_for_status()
                     except (httpx.HTTPError, httpx.InvalidURL) as error:
                         log.warning("external monitor unreachable", error=str(error))
-                await asyncio.sleep(PACE_S)
+                await asyncio.sleep(PING_INTERVAL_S)

@@ -10,7 +10,7 @@ from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.archived import Archived
+from engine.model.archived import BackupProgress
 from engine.model.resource import BACKUP, Resource
 from engine.state.view import View
 
@@ -21,7 +21,7 @@ A working backup advances every minute, except while it copies a large state or 
 """
 
 
-def kept(view: View) -> Iterator[tuple[str, Archived]]:
+def enabled_backups(view: View) -> Iterator[tuple[str, BackupProgress]]:
     """Yield the name and progress of each enabled backup."""
     for backup in view.resources(BACKUP):
         if backup.body.get("enabled", True):
@@ -70,7 +70,7 @@ class BackupMetrics(Collector):
             "Latest point in time that can be restored from the backup.",
             labels=("backup",),
         )
-        for name, archived in kept(self._view) if self._leads() else ():
+        for name, archived in enabled_backups(self._view) if self._leads() else ():
             through.add_metric((name,), archived.through_us / SECOND_US)
         yield through
 

@@ -19,8 +19,8 @@ from engine.core.supervisor import supervised_thread
 
 log = structlog.get_logger(__name__)
 
-LOOK_S = 5.0
-LOOKS_MAX = 6
+CHECK_INTERVAL_S = 5.0
+STALLED_CHECKS_MAX = 6
 """Number of consecutive checks without progress after which a thread counts as hung.
 
 Checks are counted instead of time, so that a stopped process or a suspended machine is not mistaken
@@ -46,14 +46,14 @@ class LoopBeat:
 
     def __call__(self) -> int:
         """Return the event loop's progress count. Called in the watchdog thread."""
-        self._loop.call_soon_threadsafe(self._move)
+        self._loop.call_soon_threadsafe(self._increment)
         return self._count
 
-    def _move(self) -> None:
+    def _increment(self) -> None:
         self._count += 1
 
 
-class Pulse:
+class ThreadWatchdog:
     """Detects hung threads by watching counters that increase while they are healthy.
 
     Args:
@@ -67,7 +67,7 @@ class Pulse:
         self._beats = beats
         self._on_hang = on_hang
         self._last: dict[str, int] = {}
-        self._still: dict[str, int] = dict.fromkeys(beats, 0)
+        self._stalled_checks: dict[str, int] = dict.fromkeys(beats, 0)
         self._stopped = threading.Event()
         self._thread = supervised_thread("pulse", self._run, is_stopped=self._stopped.is_set)
 
@@ -80,18 +80,22 @@ class Pulse:
         self._stopped.set()
 
     def _run(self) -> None:
-        while not self._stopped.wait(LOOK_S):
+        while not self._stopped.wait(CHECK_INTERVAL_S):
             self.look()
 
     def look(self) -> None:
         """Read each thread's counter once, and count consecutive checks without progress."""
         for name, beat in self._beats.items():
             count = beat()
-            self._still[name] = self._still[name] + 1 if count == self._last.get(name) else 0
+            self._stalled_checks[name] = (
+                self._stalled_checks[name] + 1 if count == self._last.get(name) else 0
+            )
             self._last[name] = count
-            if self._still[name] == LOOKS_MAX and not self._stopped.is_set():
-                seconds = round(LOOKS_MAX * LOOK_S)
+            if self._stalled_checks[name] == STALLED_CHECKS_MAX and not self._stopped.is_set():
+                seconds = round(STALLED_CHECKS_MAX * CHECK_INTERVAL_S)
                 log.critical("thread is hung; exiting", thread=name, seconds=seconds)
                 self._on_hang()
-            elif self._still[name] > 1:
-                log.error("thread is not making progress", thread=name, looks=self._still[name])
+            elif self._stalled_checks[name] > 1:
+                log.error(
+                    "thread is not making progress", thread=name, looks=self._stalled_checks[name]
+                )

@@ -39,12 +39,12 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 LABELS: Final = ("job_id", "job_name")
-OTHERS: Final = ("", "")
+OVERFLOW_LABELS: Final = ("", "")
 """The label values shared by all jobs beyond the limit."""
 
 DURATIONS_S: Final = (0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800)
 LATENESS_S: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 15, 60, 300)
-ALWAYS: Final = (Status.SUCCESS.value, Status.FAILED.value)
+INITIAL_STATUSES: Final = (Status.SUCCESS.value, Status.FAILED.value)
 """Statuses exported from the first scrape, as are retries.
 
 A counter that only appears with the first failure would hide that failure.
@@ -73,20 +73,20 @@ class _Histogram:
         return list(zip(names, accumulate(self.counts), strict=True))
 
 
-class _Runs:
+class _JobCounters:
     """This node's run counters for one job, or for all jobs beyond the label limit."""
 
     __slots__ = ("durations", "ended", "late_us", "missed_us", "retries", "succeeded_us")
 
     def __init__(self) -> None:
-        self.ended: dict[str, int] = dict.fromkeys(ALWAYS, 0)
+        self.ended: dict[str, int] = dict.fromkeys(INITIAL_STATUSES, 0)
         self.durations = _Histogram(DURATIONS_S)
         self.retries = 0
         self.late_us: int | None = None
         self.missed_us: Instant = 0
         self.succeeded_us: Instant = 0
 
-    def add(self, other: _Runs) -> None:
+    def add(self, other: _JobCounters) -> None:
         """Add the counters of a job that no longer has its own labels."""
         for status, count in other.ended.items():
             self.ended[status] = self.ended.get(status, 0) + count
@@ -96,7 +96,7 @@ class _Runs:
         self.retries += other.retries
 
 
-_Rows: TypeAlias = Collection[tuple[tuple[str, str], _Runs]]
+_Rows: TypeAlias = Collection[tuple[tuple[str, str], _JobCounters]]
 """Pairs of label values and the run counters for them."""
 
 
@@ -122,10 +122,10 @@ class RunMetrics(Collector):
         self._epoch = epoch
         self._jobs_max = jobs_max
         self._successes = successes
-        self._own_epoch = self._asked_epoch = 0
+        self._own_epoch = self._loaded_epoch = 0
         self._lock = threading.Lock()
-        self._runs: dict[JobId, _Runs] = {}
-        self._others = _Runs()
+        self._runs: dict[JobId, _JobCounters] = {}
+        self._others = _JobCounters()
         self._late = _Histogram(LATENESS_S)
         self._scheduled = self._missed = 0
 
@@ -154,27 +154,27 @@ class RunMetrics(Collector):
                 elif kind is ExecutionAdded:
                     self._scheduled += event.claimed  # type: ignore[attr-defined]  # as above
 
-    def _of(self, job_id: JobId) -> _Runs:
+    def _counters_for(self, job_id: JobId) -> _JobCounters:
         runs = self._runs.get(job_id)
         if runs is not None:
             return runs
         if len(self._runs) >= self._jobs_max:
             return self._others
-        runs = self._runs[job_id] = _Runs()
+        runs = self._runs[job_id] = _JobCounters()
         return runs
 
     def _begun(self, event: AttemptBegun) -> None:
         execution = event.execution
         self._scheduled += event.claimed
         if execution.attempt > 1:
-            self._of(execution.job_id).retries += 1
+            self._counters_for(execution.job_id).retries += 1
         elif execution.trigger is Trigger.SCHEDULE:
             late_us = _late_us(execution)
             self._late.add(late_us / _US)
-            self._of(execution.job_id).late_us = late_us
+            self._counters_for(execution.job_id).late_us = late_us
 
     def _ended(self, event: ExecutionEnded) -> None:
-        execution, runs = event.execution, self._of(event.execution.job_id)
+        execution, runs = event.execution, self._counters_for(event.execution.job_id)
         status = event.status  # already a string
         runs.ended[status] = runs.ended.get(status, 0) + 1
         if execution.started_us:
@@ -183,7 +183,7 @@ class RunMetrics(Collector):
             runs.succeeded_us = event.completed_us
 
     def _skipped(self, event: FiresSkipped, skipped_us: Instant) -> None:
-        runs = self._of(event.job.id)
+        runs = self._counters_for(event.job.id)
         status = Status.SKIPPED.value
         runs.ended[status] = runs.ended.get(status, 0) + event.fires
         if event.reason.startswith(MISSED):
@@ -197,22 +197,22 @@ class RunMetrics(Collector):
         jobs = self._view.oldest_jobs(self._jobs_max)
         epoch = self._epoch()
         with self._lock:
-            self._keep_to(jobs)
-        if epoch and epoch != self._asked_epoch and self._recall(jobs):
-            self._asked_epoch = epoch
+            self._limit_labels_to(jobs)
+        if epoch and epoch != self._loaded_epoch and self._load_last_successes(jobs):
+            self._loaded_epoch = epoch
         # No lock: only one thread counts, and anything that it adds now is in the next scrape.
-        rows = [(_labels(job), self._of(job.id)) for job in jobs]
-        yield from _counted([*rows, (OTHERS, self._others)])
+        rows = [(_labels(job), self._counters_for(job.id)) for job in jobs]
+        yield from _counter_metrics([*rows, (OVERFLOW_LABELS, self._others)])
         yield from self._totals()
         if epoch:
-            yield from self._present(jobs)
-            yield from _latest([*rows, (OTHERS, self._others)])
+            yield from self._state_gauges(jobs)
+            yield from _last_run_gauges([*rows, (OVERFLOW_LABELS, self._others)])
 
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
 
-    def _keep_to(self, jobs: Collection[Job]) -> None:
+    def _limit_labels_to(self, jobs: Collection[Job]) -> None:
         """Keep separate counters for exactly these jobs."""
         job_ids = {job.id for job in jobs}
         for job_id in [job_id for job_id in self._runs if job_id not in job_ids]:
@@ -220,9 +220,9 @@ class RunMetrics(Collector):
             if self._view.job(job_id) is not None:
                 self._others.add(runs)
         for job_id in job_ids:
-            self._of(job_id)
+            self._counters_for(job_id)
 
-    def _recall(self, jobs: Collection[Job]) -> bool:
+    def _load_last_successes(self, jobs: Collection[Job]) -> bool:
         """Load the jobs' last successes from the history, and return whether that worked."""
         try:
             successes = self._successes([job.id for job in jobs]) if jobs else {}
@@ -231,7 +231,7 @@ class RunMetrics(Collector):
             return False
         with self._lock:
             for job_id, succeeded_us in successes.items():
-                runs = self._of(job_id)
+                runs = self._counters_for(job_id)
                 runs.succeeded_us = max(runs.succeeded_us, succeeded_us)
         return True
 
@@ -254,7 +254,7 @@ class RunMetrics(Collector):
             sum_value=self._late.total,
         )
 
-    def _present(self, jobs: Collection[Job]) -> Iterator[Metric]:
+    def _state_gauges(self, jobs: Collection[Job]) -> Iterator[Metric]:
         """Yield each job's consecutive failures and next fire time."""
         failures = _gauge(
             "consecutive_failures",
@@ -270,7 +270,7 @@ class RunMetrics(Collector):
         yield from (failures, following)
 
 
-def _latest(rows: _Rows) -> Iterator[Metric]:
+def _last_run_gauges(rows: _Rows) -> Iterator[Metric]:
     """Yield each job's last success time, last lateness and last missed time."""
     success = _gauge(
         "last_success_timestamp_seconds",
@@ -282,7 +282,7 @@ def _latest(rows: _Rows) -> Iterator[Metric]:
         "Unix time at which the job last missed a fire time, under the current leader.",
     )
     for labels, runs in rows:
-        if runs.succeeded_us and labels != OTHERS:
+        if runs.succeeded_us and labels != OVERFLOW_LABELS:
             success.add_metric(labels, runs.succeeded_us / _US)
         if runs.late_us is not None:
             late.add_metric(labels, runs.late_us / _US)
@@ -291,7 +291,7 @@ def _latest(rows: _Rows) -> Iterator[Metric]:
     yield from (success, late, missed)
 
 
-def _counted(rows: _Rows) -> Iterator[Metric]:
+def _counter_metrics(rows: _Rows) -> Iterator[Metric]:
     ended = CounterMetricFamily(
         "chronos_executions", "Number of finished runs and skipped fire times.", labels=_WITH_STATUS
     )

@@ -10,7 +10,7 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US, Clock
-from engine.guard.places import EVERYWHERE, Places
+from engine.guard.places import EVERYWHERE, NamespaceSet
 
 GRACE_US: Final = 30 * SECOND_US
 """Time that a source may be unreachable, such as during a restart, before an alarm."""
@@ -77,7 +77,7 @@ class SourceStates(Collector):
             for trigger in sorted({*read, *silent})
         ]
 
-    def alarms(self, namespaces: Places = EVERYWHERE) -> Iterator[str]:
+    def alarms(self, namespaces: NamespaceSet = EVERYWHERE) -> Iterator[str]:
         """Yield alarms for the triggers in these namespaces that fail or receive no events."""
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):

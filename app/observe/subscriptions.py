@@ -10,15 +10,15 @@ from prometheus_client.registry import Collector
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
-from engine.guard.places import Places
-from engine.state.subscriptions import Delivered
+from engine.guard.places import NamespaceSet
+from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
 
 GRACE_US: Final = 300 * SECOND_US
 """Time that a subscriber may be unreachable, such as during an upgrade, before an alarm."""
 
 
-def served(view: View) -> Iterator[tuple[str, Delivered]]:
+def enabled_subscriptions(view: View) -> Iterator[tuple[str, DeliveryPosition]]:
     """Yield the `namespace/name` and delivery progress of each enabled subscription."""
     for subscription in view.resources("subscription"):
         progress = view.delivered(subscription.key)
@@ -26,9 +26,9 @@ def served(view: View) -> Iterator[tuple[str, Delivered]]:
             yield f"{subscription.namespace}/{subscription.name}", progress
 
 
-def failing(view: View, now: Instant, namespaces: Places) -> Iterator[str]:
+def subscription_alarms(view: View, now: Instant, namespaces: NamespaceSet) -> Iterator[str]:
     """Yield alarms for subscriptions in these namespaces whose events cannot be delivered."""
-    for name, progress in served(view):
+    for name, progress in enabled_subscriptions(view):
         if name.partition("/")[0] not in namespaces:
             continue
         if progress.fault and progress.waits_since_us and now - progress.waits_since_us >= GRACE_US:
@@ -62,7 +62,7 @@ class SubscriptionMetrics(Collector):
             labels=("subscription",),
         )
         now = self._clock.now_us()
-        for name, progress in served(self._view) if self._leads() else ():
+        for name, progress in enabled_subscriptions(self._view) if self._leads() else ():
             reached.add_metric((name,), float(not progress.fault))
             since_us = progress.waits_since_us or now
             lag.add_metric((name,), max(0, now - since_us) / SECOND_US)

@@ -14,13 +14,13 @@ from typing import Final
 import msgspec
 import structlog
 
-from analytics.shared import LOOKED_BACK_US
-from app.operate.tasks import Round
+from analytics.shared import LOOKBACK_US
+from app.operate.tasks import AnomalyRequest
 from app.operate.worker_process import WorkerProcess
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
-from engine.dispatch.reached import server_reached
+from engine.dispatch.reached import job_server_name
 from engine.history.segments import live_paths
 from engine.model.finding import Finding
 from engine.model.job import Job
@@ -30,8 +30,8 @@ from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.imports import ExecutionsImported
 
-LOOK: Final = "app.operate.analyst_worker:look"
-FINISHES: Final = frozenset({ExecutionEnded, ExecutionsImported})
+WORKER_FUNCTION: Final = "app.operate.analyst_worker:look"
+RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported})
 FIRST_AFTER_S: Final = 5.0
 ROUND_S_MAX: Final = 600.0
 IDLE_US: Final = 900_000_000
@@ -40,7 +40,7 @@ IDLE_US: Final = 900_000_000
 log = structlog.get_logger(__name__)
 
 
-class Analyst:
+class AnomalyMonitor:
     """Periodically runs anomaly detection, and writes new anomalies to the Raft log.
 
     Args:
@@ -58,13 +58,13 @@ class Analyst:
         self._export_dir = export_dir
         self._interval_s = interval_us / 1e6
         self._proposed: dict[str, Finding] = {}
-        self._news = True
-        self._news_us = clock.now_us()
+        self._has_new_runs = True
+        self._last_new_run_us = clock.now_us()
 
     def take(self, committed: Committed) -> None:
         """Record whether a committed log entry finished any runs. Thread-safe."""
-        if not FINISHES.isdisjoint(map(type, committed.events)):
-            self._news = True
+        if not RUN_END_EVENTS.isdisjoint(map(type, committed.events)):
+            self._has_new_runs = True
 
     async def run(self) -> None:
         """Detect anomalies until cancelled, retrying after errors in the next round."""
@@ -76,7 +76,7 @@ class Analyst:
             if self._is_idle() or not live_paths(self._export_dir, "executions"):
                 continue
             try:
-                async with WorkerProcess(LOOK, Finding, self._export_dir) as worker:
+                async with WorkerProcess(WORKER_FUNCTION, Finding, self._export_dir) as worker:
                     self._proposed.clear()
                     while not self._is_idle():
                         async with asyncio.timeout(ROUND_S_MAX):
@@ -87,14 +87,14 @@ class Analyst:
 
     def _is_idle(self) -> bool:
         now_us = self._clock.now_us()
-        if self._news:
-            self._news, self._news_us = False, now_us
-        return now_us - self._news_us >= IDLE_US
+        if self._has_new_runs:
+            self._has_new_runs, self._last_new_run_us = False, now_us
+        return now_us - self._last_new_run_us >= IDLE_US
 
     async def _round(self, worker: WorkerProcess[Finding]) -> None:
         now_us = self._clock.now_us()
         # In a thread: with many jobs, this would block the scheduler's loop and delay runs.
-        request = await asyncio.to_thread(_asked, self._store.view.jobs, now_us)
+        request = await asyncio.to_thread(_build_round, self._store.view.jobs, now_us)
         async for findings in worker.ask(request):
             # Propose only the anomalies that are new or have changed.
             if news := [
@@ -102,17 +102,17 @@ class Analyst:
             ]:
                 await self._store.propose(RecordFindings(findings=tuple(news)), actor=self._node)
                 self._proposed.update((finding.id, finding) for finding in news)
-        before = now_us - 2 * LOOKED_BACK_US
+        before = now_us - 2 * LOOKBACK_US
         self._proposed = {
             k: finding for k, finding in self._proposed.items() if finding.last_us >= before
         }
 
 
-def _asked(jobs_of: Callable[[], Sequence[Job]], now_us: Instant) -> Round:
+def _build_round(jobs_of: Callable[[], Sequence[Job]], now_us: Instant) -> AnomalyRequest:
     jobs = jobs_of()
-    return Round(
+    return AnomalyRequest(
         now_us=now_us,
         zones={job.id: job.spec.timezone for job in jobs if job.spec.timezone != "UTC"},
         names={job.id: job.name for job in jobs},
-        hosts={job.id: host for job in jobs if (host := server_reached(job.spec))},
+        hosts={job.id: host for job in jobs if (host := job_server_name(job.spec))},
     )

@@ -10,11 +10,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NoReturn
 
-STANDARD: Final = 2
+LAST_STANDARD_FD: Final = 2
 """The highest of the three standard file descriptors, which survive the restart."""
 
 
-def begin_anew() -> NoReturn:
+def restart_process() -> NoReturn:
     """Re-execute this program without a graceful shutdown, as after a power failure.
 
     The process keeps its ID, so a supervisor does not see it exit.
@@ -25,7 +25,7 @@ def begin_anew() -> NoReturn:
             os.waitpid(child, 0)
     for name in os.listdir("/dev/fd"):
         with contextlib.suppress(OSError):
-            if int(name) > STANDARD:
+            if int(name) > LAST_STANDARD_FD:
                 os.set_inheritable(int(name), False)
     # this same program
     os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606

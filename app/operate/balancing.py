@@ -16,17 +16,17 @@ from app.gate.gate import Gate
 from app.gate.refused import Refused
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument
-from engine.core.ids import Instant, JobId, part_of
-from engine.history.habits import NotedVersion
+from engine.core.ids import Instant, JobId, sub_request_id
+from engine.history.habits import CommentedVersion
 from engine.model.document import job_document
 from engine.state.view import View
 
-NOTE: Final = "balance "
-_NOTED: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
+COMMENT_PREFIX: Final = "balance "
+_BATCH_COMMENT: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
 
 
 @dataclass(slots=True)
-class Done:
+class BatchResult:
     """The result of a batch: changed jobs with their new versions, and skipped jobs with why."""
 
     batch: str
@@ -35,7 +35,7 @@ class Done:
 
 
 @dataclass(slots=True)
-class Batch:
+class MoveBatch:
     """A set of schedule changes applied together. `undoable` counts jobs not edited since."""
 
     name: str
@@ -58,12 +58,12 @@ async def apply_moves(
     versions: dict[JobId, int],
     actor: str,
     request_id: str,
-) -> Done:
+) -> BatchResult:
     """Apply each schedule change as a new job version, skipping jobs edited since the plan.
 
     `versions` are the versions that the caller saw, for the jobs that it named.
     """
-    done = Done(batch_name(request_id))
+    done = BatchResult(batch_name(request_id))
     for move in moves:
         job = view.job(move.job.id)
         expected_version = versions.get(move.job.id, move.job.version)
@@ -74,13 +74,13 @@ async def apply_moves(
             "schedule": move.timing.text,
             "window": format_duration(move.window_us),
         }
-        note = f"{NOTE}{done.batch}: starts {move.minutes} min later, within its window"
+        note = f"{COMMENT_PREFIX}{done.batch}: starts {move.minutes} min later, within its window"
         try:
             changed = await gate.jobs.update(
                 job.id,
                 document,
                 actor=actor,
-                request_id=part_of(request_id, job.id),
+                request_id=sub_request_id(request_id, job.id),
                 if_version=expected_version,
                 comment=note,
             )
@@ -98,9 +98,9 @@ async def apply_moves(
     return done
 
 
-def told_again(batch: str, noted: Iterable[NotedVersion]) -> Done:
+def result_from_versions(batch: str, noted: Iterable[CommentedVersion]) -> BatchResult:
     """Rebuild a batch's result from job versions, for a request that was already applied."""
-    done = Done(batch)
+    done = BatchResult(batch)
     for version in noted:
         name = f"{version.namespace}/{version.job_name}"
         done.changed.append({"job_id": version.job_id, "job": name, "version": version.version})
@@ -110,22 +110,22 @@ def told_again(batch: str, noted: Iterable[NotedVersion]) -> Done:
 async def undo_moves(
     gate: Gate,
     view: View,
-    noted: Iterable[NotedVersion],
+    noted: Iterable[CommentedVersion],
     *,
     batch: str,
     actor: str,
     request_id: str,
     dry_run: bool = False,
-) -> Done:
+) -> BatchResult:
     """Roll back each job of a batch to its previous version, skipping jobs edited since.
 
     With `dry_run`, only list the jobs that would be rolled back and the versions that they would
     get.
     """
-    done = Done(batch)
+    done = BatchResult(batch)
     for version in noted:
         name = f"{version.namespace}/{version.job_name}"
-        job, part = view.job(version.job_id), part_of(request_id, version.job_id)
+        job, part = view.job(version.job_id), sub_request_id(request_id, version.job_id)
         is_as_left = job is not None and job.version == version.version
         if job is None or not (is_as_left or gate.proposer.accepted(part)):
             reason = "it was deleted" if job is None else "it was edited since"
@@ -152,19 +152,19 @@ async def undo_moves(
     return done
 
 
-def batches_of(noted: Iterable[NotedVersion], view: View) -> list[Batch]:
+def batches_of(noted: Iterable[CommentedVersion], view: View) -> list[MoveBatch]:
     """Group job versions into batches, newest first, omitting batches with nothing to undo."""
-    batches: dict[str, Batch] = {}
+    batches: dict[str, MoveBatch] = {}
     for version in noted:
-        match = _NOTED.match(version.comment)
+        match = _BATCH_COMMENT.match(version.comment)
         if match is None:
             continue
-        batch = batches.setdefault(match[1], Batch(match[1], version.at_us, version.by))
+        batch = batches.setdefault(match[1], MoveBatch(match[1], version.at_us, version.by))
         batch.moved += 1
         job = view.job(version.job_id)
         batch.undoable += job is not None and job.version == version.version
     return [batch for batch in batches.values() if batch.undoable]
 
 
-def _skip(done: Done, job_id: JobId, name: str, reason: str) -> None:
+def _skip(done: BatchResult, job_id: JobId, name: str, reason: str) -> None:
     done.skipped.append({"job_id": job_id, "job": name, "reason": reason})

@@ -11,10 +11,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from analytics.models.batch_fires import runs_all_day, some_fires
+from analytics.models.batch_fires import batch_fire_times, runs_all_day
 from app.notify.alerts import Alert, name_of, open_alerts
 from app.notify.rules import Rule, deadlines
-from app.operate.tasks import Batch, BatchEnd, BatchPart
+from app.operate.tasks import BatchEnd, BatchForecastRequest, BatchPart
 from engine.core.clock import to_datetime
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
@@ -27,18 +27,20 @@ from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 
 JOBS_MAX: Final = 1_000
-GOOD_AGAIN: Final = 0.5
+RESOLVE_FACTOR: Final = 0.5
 """A forecast alert resolves at this fraction of the rule's probability, to avoid flapping."""
 
 
-class Watched(NamedTuple):
+class WatchedBatch(NamedTuple):
     """A batch of runs, and the alert rule that watches it."""
 
     rule: Rule
-    batch: Batch
+    batch: BatchForecastRequest
 
 
-def watched(view: View, rules: Sequence[Rule], now: Instant) -> tuple[list[Watched], list[Alert]]:
+def active_batches(
+    view: View, rules: Sequence[Rule], now: Instant
+) -> tuple[list[WatchedBatch], list[Alert]]:
     """Return the batches in progress, and alerts for the rules that cannot be forecast."""
     batches, refused = [], []
     opened: dict[JobId, list[Execution]] = defaultdict(list)
@@ -55,9 +57,9 @@ def watched(view: View, rules: Sequence[Rule], now: Instant) -> tuple[list[Watch
             jobs = [job for job in jobs if not runs_all_day(view.fires(job), last)]
             for since, until in ((before, last), (last, following)):
                 if parts := list(_parts(view, jobs, opened, since, until, now)):
-                    day, _ = _shown(rule, until)
+                    day, _ = _local_day_and_time(rule, until)
                     key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
-                    batches.append(Watched(rule, Batch(key, now, until, parts)))
+                    batches.append(WatchedBatch(rule, BatchForecastRequest(key, now, until, parts)))
         if outcome.error is not None:  # its state is unknown, so its incidents stay open
             refused += open_alerts(view, now, AlertKind.FORECAST, f":{rule.key}:")
     return batches, refused
@@ -77,7 +79,7 @@ def _parts(
     if not any(first is not None and first < min(until, now) for first in firsts):
         return
     for job in jobs:
-        fires = some_fires(schedules[job.id], now, until - 1) if now < until else []
+        fires = batch_fire_times(schedules[job.id], now, until - 1) if now < until else []
         fires = [fire for fire in fires if view.held_at(job, fire) is None]
         runs = [run for run in opened[job.id] if since <= run.scheduled_us < until]
         fires = sorted(run.scheduled_us for run in runs if run.after) + fires
@@ -103,16 +105,16 @@ def waits_for(view: View, job: Job) -> list[JobId]:
     return [upstream.id for name in dependencies.depends_on if (upstream := view.job(name))]
 
 
-def alert_of(view: View, watched_batch: Watched, end: BatchEnd) -> Alert | None:
+def forecast_alert(view: View, watched_batch: WatchedBatch, end: BatchEnd) -> Alert | None:
     """Return an alert if a batch is late or likely enough to be late, otherwise None."""
     rule, batch = watched_batch
     is_open = any(incident.key == batch.key and incident.is_open for incident in view.incidents())
-    if 100 * end.late < rule.spec.probability * (GOOD_AGAIN if is_open else 1):
+    if 100 * end.late < rule.spec.probability * (RESOLVE_FACTOR if is_open else 1):
         return None
-    due, _ = _shown(rule, batch.by_us)
+    due, _ = _local_day_and_time(rule, batch.by_us)
 
     def at(instant: Instant) -> str:
-        day, time = _shown(rule, instant)
+        day, time = _local_day_and_time(rule, instant)
         return time if day == due else f"{day} {time}"
 
     is_past = batch.now_us >= batch.by_us
@@ -147,7 +149,7 @@ def _name(rule: Rule) -> str:
     return rule.key.rpartition("/")[2]
 
 
-def _shown(rule: Rule, instant: Instant) -> tuple[str, str]:
+def _local_day_and_time(rule: Rule, instant: Instant) -> tuple[str, str]:
     """Return the date and time of an instant in an alert rule's time zone."""
     text = to_datetime(wall_at(find_zone(rule.spec.timezone), instant)).isoformat()
     return text[:10], text[11:16]

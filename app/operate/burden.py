@@ -21,18 +21,18 @@ from typing import Final, NamedTuple, NoReturn
 
 from engine.core.program import program
 
-TURN_S: Final = 0.1
-PIECE_BYTES: Final = 32 << 20
-LEFT_SHARE: Final = 0.15
+CYCLE_S: Final = 0.1
+CHUNK_BYTES: Final = 32 << 20
+RESERVED_SHARE: Final = 0.15
 """The fraction of the machine's memory that is left for other processes."""
 SWAPPED_BYTES: Final = 16 << 20
 
 
-class Burden:
+class StressProcesses:
     """Starts, extends and stops the CPU or memory stress processes of one node."""
 
     def __init__(self) -> None:
-        self._what = ("", 0)
+        self._current_load = ("", 0)
         self._processes: list[subprocess.Popen[bytes]] = []
         self._hits = 0
 
@@ -47,17 +47,17 @@ class Burden:
 
     def give(self, kind: str, percent: int, count: int, lasts_us: int) -> None:
         """Keep `count` stress processes running for `lasts_us`, or stop them if that is 0."""
-        is_same = self._what == (kind, percent) and all(
+        is_same = self._current_load == (kind, percent) and all(
             process.poll() is None for process in self._processes
         )
         if not lasts_us or not is_same:
-            self._end()
+            self._kill_all()
         if not lasts_us:
             return
         if not self._processes:
-            self._what = kind, percent
+            self._current_load = kind, percent
             command = program("app.operate.burden", kind, str(percent))
-            self._processes = [_begun(command) for _ in range(count)]
+            self._processes = [_start_process(command) for _ in range(count)]
         until = time.monotonic() + lasts_us / 1e6
         for process in self._processes:
             assert process.stdin is not None
@@ -65,7 +65,7 @@ class Burden:
                 process.stdin.write(f"{until}\n".encode())
                 process.stdin.flush()
 
-    def _end(self) -> None:
+    def _kill_all(self) -> None:
         for process in self._processes:
             process.kill()
             for pipe in filter(None, (process.stdin, process.stdout)):
@@ -75,7 +75,7 @@ class Burden:
         self._processes = []
 
 
-def _begun(command: list[str]) -> subprocess.Popen[bytes]:
+def _start_process(command: list[str]) -> subprocess.Popen[bytes]:
     # a trusted command
     process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout is not None
@@ -83,20 +83,20 @@ def _begun(command: list[str]) -> subprocess.Popen[bytes]:
     return process
 
 
-class Memory:
+class MemoryStressor:
     """Allocates up to a given percentage of the memory that other processes do not need."""
 
     def __init__(self, percent: int):
         self._held: list[bytearray] = []
-        status = room()
-        self._least = int(status.whole * LEFT_SHARE)
+        status = read_memory_status()
+        self._least = int(status.whole * RESERVED_SHARE)
         self._most = (status.free - self._least) * percent // 100
-        self._piece = min(PIECE_BYTES, self._most)
+        self._piece = min(CHUNK_BYTES, self._most)
         self._swap = status.swap - SWAPPED_BYTES
 
     def turn(self) -> bool:
         """Allocate or release some memory, and return whether any is held."""
-        status = room()
+        status = read_memory_status()
         spare = status.free - self._least
         if spare < 0 or status.swap < self._swap:
             del self._held[len(self._held) // 2 :]
@@ -106,7 +106,7 @@ class Memory:
         return bool(self._held)
 
 
-class Room(NamedTuple):
+class MemoryStatus(NamedTuple):
     """Available memory, total memory and free swap, in bytes."""
 
     free: int
@@ -114,7 +114,9 @@ class Room(NamedTuple):
     swap: int
 
 
-def room(proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")) -> Room:
+def read_memory_status(
+    proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")
+) -> MemoryStatus:
     """Return the memory available to this process, within machine and cgroup limits."""
     lines = (line.split() for line in (proc / "meminfo").read_text().splitlines())
     meminfo = {fields[0]: int(fields[1]) << 10 for fields in lines}
@@ -125,26 +127,28 @@ def room(proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")) -> R
             most = int((folder / "memory.max").read_text())
             free = min(free, most - int((folder / "memory.current").read_text()))
             total = min(total, most)
-    return Room(free, total, meminfo.get("SwapFree:", 0))
+    return MemoryStatus(free, total, meminfo.get("SwapFree:", 0))
 
 
 def work(kind: str, percent: int) -> NoReturn:
     """Consume CPU or memory until the latest deadline passes or standard input closes."""
-    memory = Memory(percent) if kind == "memory" else None
-    busy_s = TURN_S * percent / 100 if memory is None else 0.0
-    _obey()
+    memory = MemoryStressor(percent) if kind == "memory" else None
+    busy_s = CYCLE_S * percent / 100 if memory is None else 0.0
+    _read_deadline()
     while True:
         end = time.monotonic() + busy_s
         while time.monotonic() < end:
             pass
         if memory is None or memory.turn():
-            with contextlib.suppress(BrokenPipeError):  # the node is gone, which `_obey` notices
+            with contextlib.suppress(
+                BrokenPipeError
+            ):  # the node is gone, which `_read_deadline` notices
                 os.write(1, b".")
-        if select.select([0], [], [], TURN_S - busy_s)[0]:
-            _obey()
+        if select.select([0], [], [], CYCLE_S - busy_s)[0]:
+            _read_deadline()
 
 
-def _obey() -> None:
+def _read_deadline() -> None:
     """Read the next deadline and set a kernel timer for it; exit if the node is gone.
 
     The timer ends the process on time, however busy it is.

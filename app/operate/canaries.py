@@ -12,17 +12,17 @@ from engine.core.clock import Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
-from engine.history.canaries import tried_runs
+from engine.history.canaries import canary_version_runs
 from engine.history.readable import Readable
 from engine.model.canary import Canary
 from engine.raft.store import Store
 from engine.state.messages.canaries import EndCanary, RaiseCanary
 
-LOOK_S: Final = 2.0
+POLL_INTERVAL_S: Final = 2.0
 log = structlog.get_logger(__name__)
 
 
-class CanaryKeeper:
+class CanaryController:
     """Evaluates canaries against their rules while this node is the leader.
 
     Args:
@@ -40,7 +40,7 @@ class CanaryKeeper:
     async def run(self) -> None:
         """Evaluate all canaries periodically, until cancelled."""
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             try:
                 await self.look()
             except ChronosError as error:
@@ -51,7 +51,7 @@ class CanaryKeeper:
         for job_id, canary in self._store.view.canaries().items():
             decision = None
             with contained("canary", job_id):
-                decision = await asyncio.to_thread(self._judged, job_id, canary)
+                decision = await asyncio.to_thread(self._evaluate, job_id, canary)
             if decision is None:
                 continue
             goes_on, reason = decision
@@ -64,6 +64,6 @@ class CanaryKeeper:
             )
             await self._store.propose(command, actor=self._node)
 
-    def _judged(self, job_id: JobId, canary: Canary) -> tuple[bool, str] | None:
-        comparison = compare(canary, tried_runs(self._history, job_id, canary))
+    def _evaluate(self, job_id: JobId, canary: Canary) -> tuple[bool, str] | None:
+        comparison = compare(canary, canary_version_runs(self._history, job_id, canary))
         return verdict(canary, comparison, self._clock.now_us())

@@ -17,10 +17,10 @@ import structlog
 from engine.core.errors import ChronosError
 from engine.dispatch.commands.leases import CommandLease, CommandLeases
 from engine.dispatch.outbox import BATCH_MAX, Outbox
-from engine.dispatch.reports import Attempt
+from engine.dispatch.reports import AttemptKey
 from engine.dispatch.worker import Worker
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
-from engine.model.steps import steps_until
+from engine.model.steps import interrupted_trace_json
 from engine.raft.store import Store, accepted
 from engine.state.command_leases import TAKEOVER_US, is_node_command
 from engine.state.messages import Committed
@@ -58,9 +58,9 @@ class CommandMonitor:
         self._worker = worker
         self._outbox = outbox
         self._leading_epoch = leading_epoch
-        self._leased: dict[Attempt, None] = {}
+        self._leased: dict[AttemptKey, None] = {}
         """The attempts that the Raft log leases to this node, whether or not their commands run."""
-        self._missing: set[Attempt] = set()
+        self._missing: set[AttemptKey] = set()
 
     @property
     def running(self) -> int:
@@ -113,7 +113,7 @@ class CommandMonitor:
                 active.append((lease, execution))
         return active
 
-    def _running(self, attempt: Attempt) -> Execution | None:
+    def _running(self, attempt: AttemptKey) -> Execution | None:
         execution = self._store.view.execution(attempt[0])
         is_running = execution is not None and execution.status is Status.RUNNING
         return execution if execution and is_running and execution.attempt == attempt[1] else None
@@ -174,5 +174,5 @@ class CommandMonitor:
             started_us=execution.attempt_started_us,
             finished_us=finished_us,
             error=error,
-            trace=steps_until(execution, finished_us, error),
+            trace=interrupted_trace_json(execution, finished_us, error),
         )

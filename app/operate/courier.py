@@ -31,10 +31,10 @@ GRACE_US: Final = 5 * SECOND_US
 
 MakeWorker = Callable[[Callable[[list[AttemptResult]], None]], Worker]
 """Creates a dispatch worker that passes results to a callback in the worker's thread."""
-Heard = Callable[[AttemptResult], None]
+ResultCallback = Callable[[AttemptResult], None]
 
 
-class Letters:
+class EventRequestBuilder:
     """Builds the dispatch requests that deliver events to one subscription.
 
     Args:
@@ -119,7 +119,7 @@ class Letters:
         return Request(execution=run, job=job, own=overrides)
 
 
-class Courier:
+class EventSender:
     """Sends event deliveries through a dedicated dispatch worker. Used from one event loop.
 
     Args:
@@ -131,35 +131,35 @@ class Courier:
         self._make_worker = make_worker
         self.clock = clock
         self._worker: Worker | None = None
-        self._under_way: dict[ExecutionId, Heard] = {}
+        self._in_flight: dict[ExecutionId, ResultCallback] = {}
 
-    def send(self, request: Request, heard: Heard) -> None:
+    def send(self, request: Request, heard: ResultCallback) -> None:
         """Send an event, and call `heard` with the result in this event loop."""
         if self._worker is None:
             loop = asyncio.get_running_loop()
 
             def on_results(results: list[AttemptResult]) -> None:
-                loop.call_soon_threadsafe(self._hear, results)
+                loop.call_soon_threadsafe(self._on_results, results)
 
             self._worker = self._make_worker(on_results)
             self._worker.start()
-        self._under_way[request.execution.id] = heard
+        self._in_flight[request.execution.id] = heard
         self._worker.submit([request])
 
     def cancel(self, in_flight: Mapping[ExecutionId, object]) -> None:
         """Cancel the deliveries with these IDs."""
         for identity in in_flight:
-            if self._under_way.pop(identity, None) and self._worker:
+            if self._in_flight.pop(identity, None) and self._worker:
                 self._worker.cancel(identity)
 
-    def _hear(self, results: list[AttemptResult]) -> None:
+    def _on_results(self, results: list[AttemptResult]) -> None:
         for result in results:
-            if callback := self._under_way.pop(result.execution_id, None):
+            if callback := self._in_flight.pop(result.execution_id, None):
                 callback(result)
 
     async def close(self) -> None:
         """Stop the dispatch thread after a grace period for deliveries in progress."""
         worker, self._worker = self._worker, None
-        self._under_way.clear()
+        self._in_flight.clear()
         if worker is not None:
             await asyncio.to_thread(worker.stop, GRACE_US)

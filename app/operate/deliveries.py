@@ -11,31 +11,31 @@ from typing import Final, NamedTuple
 import structlog
 
 from app.keyring import Keyring
-from app.operate.courier import Courier, Letters, MakeWorker
+from app.operate.courier import EventRequestBuilder, EventSender, MakeWorker
 from app.operate.delivery import Delivery
 from engine.core.clock import Clock
 from engine.core.containment import contained, describe_error
 from engine.core.errors import ChronosError
 from engine.core.supervisor import spawn
-from engine.history.journal import END, Happened, Place, given_up, happened
+from engine.history.journal import END, JournalEvent, LogPosition, events_after, undelivered_after
 from engine.history.readable import Readable
 from engine.model.resource import CONNECTION, Resource
 from engine.raft.store import Store
 from engine.state.messages.subscriptions import Moved, MoveSubscriptions
-from engine.state.subscriptions import Delivered
+from engine.state.subscriptions import DeliveryPosition
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 """Seconds between checks for changed subscriptions and writes of their progress to the log."""
-NOTE_ENTRIES: Final = 10_000
+CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which a subscription without events records its position."""
-PARTS_KEPT: Final = 16
+CACHED_PAGES_MAX: Final = 16
 
-Found = tuple[list[Happened], Place]
+EventPage = tuple[list[JournalEvent], LogPosition]
 
 
-class Key(NamedTuple):
+class DeliveryKey(NamedTuple):
     """Identifies a delivery task: a subscription, and the values whose change restarts it."""
 
     name: str
@@ -44,27 +44,27 @@ class Key(NamedTuple):
     is_again: bool
 
 
-class Journal:
+class SharedEventReader:
     """Reads events from the history once for all subscriptions at the same position."""
 
     def __init__(self, history: Readable):
         self._history = history
-        self._parts: OrderedDict[Place, asyncio.Task[Found]] = OrderedDict()
+        self._parts: OrderedDict[LogPosition, asyncio.Task[EventPage]] = OrderedDict()
 
-    async def after(self, place: Place) -> Found:
+    async def after(self, place: LogPosition) -> EventPage:
         """Return the next events after a position, and the position that was read up to."""
         if self._history.watermark <= place.entry:
             return [], place
         part = self._parts.get(place)
         if part is None or (part.done() and part.exception() is not None):
-            part = asyncio.create_task(asyncio.to_thread(happened, self._history, place))
+            part = asyncio.create_task(asyncio.to_thread(events_after, self._history, place))
             self._parts[place] = part
-            if len(self._parts) > PARTS_KEPT:
+            if len(self._parts) > CACHED_PAGES_MAX:
                 self._parts.popitem(last=False)
         return await asyncio.shield(part)
 
 
-class Deliveries:
+class SubscriptionManager:
     """Runs a delivery task for each subscription, and records its progress in the Raft log.
 
     Args:
@@ -92,12 +92,12 @@ class Deliveries:
         self._history = history
         self._keyring = keyring
         self._epoch = epoch
-        self._courier = Courier(make_worker, clock)
-        self._journal = Journal(history)
-        self._served: dict[Key, tuple[Delivery, asyncio.Task[None]]] = {}
-        self._noted: dict[Key, int] = {}
+        self._courier = EventSender(make_worker, clock)
+        self._journal = SharedEventReader(history)
+        self._active: dict[DeliveryKey, tuple[Delivery, asyncio.Task[None]]] = {}
+        self._recorded_counts: dict[DeliveryKey, int] = {}
         """For each delivery task, the number of finished events already recorded in the log."""
-        self._faults: dict[str, str] = {}
+        self._errors: dict[str, str] = {}
         """The errors of subscriptions whose delivery cannot be started."""
 
     async def run(self) -> None:
@@ -105,16 +105,16 @@ class Deliveries:
         try:
             while True:
                 try:
-                    await self._follow()
+                    await self._reconcile()
                     await self.note()
                 except ChronosError as error:
                     log.warning("subscription progress not recorded; retrying", error=str(error))
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
-            self._end([*self._served])
+            self._end([*self._active])
             await self._courier.close()
 
-    async def _follow(self) -> None:
+    async def _reconcile(self) -> None:
         """Start delivery for new subscriptions, and stop it for changed or deleted ones."""
         desired = {}
         for subscription in self._store.view.resources("subscription"):
@@ -126,18 +126,21 @@ class Deliveries:
                 subscription.version,
                 *self._connection(subscription),
             )
-            desired[Key(subscription.key, revision, progress.turn, False)] = subscription, progress
+            desired[DeliveryKey(subscription.key, revision, progress.turn, False)] = (
+                subscription,
+                progress,
+            )
             if progress.again < progress.again_upto:
-                desired[Key(subscription.key, revision, progress.turn, True)] = (
+                desired[DeliveryKey(subscription.key, revision, progress.turn, True)] = (
                     subscription,
                     progress,
                 )
-        self._end(self._served.keys() - desired.keys())
-        for key in desired.keys() - self._served.keys():
+        self._end(self._active.keys() - desired.keys())
+        for key in desired.keys() - self._active.keys():
             with contained("subscription", key.name) as outcome:
                 self._begin(key, *desired[key])
             if outcome.error is not None:
-                self._faults[key.name] = describe_error(outcome.error)
+                self._errors[key.name] = describe_error(outcome.error)
 
     def _connection(self, subscription: Resource) -> tuple[int, ...]:
         """Return the creation time and version of a subscription's connection, if it has one."""
@@ -145,42 +148,44 @@ class Deliveries:
         connection = self._store.view.resource(server) if server else None
         return (connection.created_us, connection.version) if connection else ()
 
-    def _begin(self, key: Key, subscription: Resource, progress: Delivered) -> None:
+    def _begin(self, key: DeliveryKey, subscription: Resource, progress: DeliveryPosition) -> None:
         sealed = subscription.sealed.get("secret")
-        self._faults.pop(subscription.key, None)
+        self._errors.pop(subscription.key, None)
         try:
             secret = self._keyring.open(sealed, f"{subscription.key}.secret") if sealed else ""
-            letters = Letters(subscription, self._store.view.resource, secret)
+            letters = EventRequestBuilder(subscription, self._store.view.resource, secret)
         except (ChronosError, ValueError) as error:
-            self._faults[subscription.key] = str(error)
+            self._errors[subscription.key] = str(error)
             return
         start, turn, read = (
-            Place(progress.entry, progress.position),
+            LogPosition(progress.entry, progress.position),
             str(progress.turn),
             self._journal.after,
         )
         if key.is_again:
-            start, turn = Place(progress.again, END), f"{turn} again"
-            read = partial(self._given_up, subscription, progress.again_upto)
+            start, turn = LogPosition(progress.again, END), f"{turn} again"
+            read = partial(self._read_undelivered, subscription, progress.again_upto)
         delivery = Delivery(
             subscription, turn, start, read, letters, self._courier, self._store.view
         )
-        self._served[key] = (
+        self._active[key] = (
             delivery,
             spawn("subscription-delivery", delivery.run, item=subscription.key),
         )
 
-    async def _given_up(self, subscription: Resource, upto: int, after: Place) -> Found:
+    async def _read_undelivered(
+        self, subscription: Resource, upto: int, after: LogPosition
+    ) -> EventPage:
         if after.entry >= upto and after.position == END:
             return [], after
         return await asyncio.to_thread(
-            given_up, self._history, subscription.namespace, subscription.name, after, upto
+            undelivered_after, self._history, subscription.namespace, subscription.name, after, upto
         )
 
-    def _end(self, keys: Collection[Key]) -> None:
+    def _end(self, keys: Collection[DeliveryKey]) -> None:
         for key in [*keys]:
-            _, task = self._served.pop(key)
-            self._noted.pop(key, None)
+            _, task = self._active.pop(key)
+            self._recorded_counts.pop(key, None)
             task.cancel()
 
     # ---- progress in the Raft log ----
@@ -188,47 +193,48 @@ class Deliveries:
     async def note(self) -> None:
         """Write the progress of subscriptions, and their undelivered events, to the Raft log."""
         moved: list[Moved] = []
-        reported: dict[Key, tuple[int, int]] = {}
+        reported: dict[DeliveryKey, tuple[int, int]] = {}
         for subscription in self._store.view.resources("subscription"):
             progress = self._store.view.delivered(subscription.key)
             if progress is None:
                 continue
-            now = self._now(subscription.key, progress)
+            now = self._current_progress(subscription.key, progress)
             deliveries = {
                 key: served
-                for key, (served, _) in self._served.items()
+                for key, (served, _) in self._active.items()
                 if key.name == subscription.key
             }
             is_news = any(
-                served.over != self._noted.get(key, 0) for key, served in deliveries.items()
+                served.over != self._recorded_counts.get(key, 0)
+                for key, served in deliveries.items()
             )
-            if is_news or _matters(progress, now):
+            if is_news or _is_worth_recording(progress, now):
                 moved.append(now)
                 reported |= {
                     key: (served.over, len(served.lost)) for key, served in deliveries.items()
                 }
         if not moved:
             return
-        lost = [event for key in reported for event in self._served[key][0].lost]
+        lost = [event for key in reported for event in self._active[key][0].lost]
         command = MoveSubscriptions(
             epoch=self._epoch(), moved=tuple(moved), undelivered=tuple(lost)
         )
         await self._store.propose(command, actor=self._node)
         for key, (over, count) in reported.items():
-            served = self._served[key][0]
-            self._noted[key] = over
+            served = self._active[key][0]
+            self._recorded_counts[key] = over
             del served.lost[:count]
             served.settle()
 
-    def _now(self, name: str, progress: Delivered) -> Moved:
+    def _current_progress(self, name: str, progress: DeliveryPosition) -> Moved:
         """Return a subscription's current delivery position and error."""
         position, redelivered, waits_since_us = (
-            Place(progress.entry, progress.position),
+            LogPosition(progress.entry, progress.position),
             progress.again,
             0,
         )
-        error = self._faults.get(name, "")
-        for key, (delivery, _) in self._served.items():
+        error = self._errors.get(name, "")
+        for key, (delivery, _) in self._active.items():
             if key.name != name or key.turn != progress.turn:
                 continue
             error = error or delivery.loop_error or delivery.fault
@@ -242,13 +248,13 @@ class Deliveries:
         )
 
 
-def _matters(recorded: Delivered, now: Moved) -> bool:
+def _is_worth_recording(recorded: DeliveryPosition, now: Moved) -> bool:
     """Return whether a subscription's progress has changed enough to write to the log.
 
     Writing every change would never end, because each write is itself a new log entry.
     """
     return (
-        now.entry - recorded.entry >= NOTE_ENTRIES
+        now.entry - recorded.entry >= CHECKPOINT_ENTRIES
         or now.again != recorded.again
         or now.fault != recorded.fault
         or now.waits_since_us != recorded.waits_since_us

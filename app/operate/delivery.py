@@ -16,16 +16,16 @@ from typing import Final
 import orjson
 import structlog
 
-from app.operate.courier import Courier, Letters
+from app.operate.courier import EventRequestBuilder, EventSender
 from app.operate.own_events import with_job
 from engine.core.clock import SECOND_US
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
-from engine.dispatch.guards.guard import fault_of
-from engine.history.journal import Happened, Place
+from engine.dispatch.guards.guard import target_error_of
+from engine.history.journal import JournalEvent, LogPosition
 from engine.model.event import HOPS, hops_of
 from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.expression import Faulty, as_text, evaluate
+from engine.model.expression import ExpressionError, as_text, evaluate
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.state.messages.subscriptions import Undelivered
@@ -33,24 +33,24 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 0.25
-AHEAD: Final = 1_000
+POLL_INTERVAL_S: Final = 0.25
+READ_AHEAD_MAX: Final = 1_000
 """Maximum number of events read ahead of the first unfinished one."""
-AT_ONCE: Final = 64
+IN_FLIGHT_MAX: Final = 64
 WAIT_US: Final = SECOND_US
 WAIT_US_MAX: Final = 60 * SECOND_US
 """Upper limit of the delay, which doubles each time, after a rejection or no response."""
 LOST_BYTES: Final = 1 << 20
 
-Read = Callable[[Place], Awaitable[tuple[list[Happened], Place]]]
+ReadEvents = Callable[[LogPosition], Awaitable[tuple[list[JournalEvent], LogPosition]]]
 """Returns the next events after a position, and the position that was read up to."""
 
 
 @dataclass(slots=True, eq=False)
-class Parcel:
+class PendingEvent:
     """An event that is being delivered. `refusals` counts the responses that rejected it."""
 
-    place: Place
+    place: LogPosition
     at_us: int
     event: dict[str, object]
     identity: str
@@ -79,10 +79,10 @@ class Delivery:
         self,
         subscription: Resource,
         turn: str,
-        start: Place,
-        read: Read,
-        letters: Letters,
-        courier: Courier,
+        start: LogPosition,
+        read: ReadEvents,
+        letters: EventRequestBuilder,
+        courier: EventSender,
         view: View,
     ):
         self._subscription = subscription
@@ -90,14 +90,14 @@ class Delivery:
         self._turn = turn
         self._read_upto = self.done = start
         self._read = read
-        self._letters = letters
-        self._courier = courier
+        self._requests = letters
+        self._sender = courier
         self._view = view
-        self._line: deque[Parcel] = deque()
-        self._by_key: dict[str, deque[Parcel]] = {}
-        self._ready: deque[Parcel] = deque()
-        self._under_way: dict[str, Parcel] = {}
-        self._news = asyncio.Event()
+        self._window: deque[PendingEvent] = deque()
+        self._by_key: dict[str, deque[PendingEvent]] = {}
+        self._ready: deque[PendingEvent] = deque()
+        self._in_flight: dict[str, PendingEvent] = {}
+        self._wakeup = asyncio.Event()
         self._wait_us = 0
         self._waits_until_us = 0
         self.lost: list[Undelivered] = []
@@ -111,14 +111,14 @@ class Delivery:
     @property
     def waits_since_us(self) -> int:
         """The time of the oldest event that is waiting for delivery, or 0 if there is none."""
-        return self._line[0].at_us if self._line else 0
+        return self._window[0].at_us if self._window else 0
 
     async def run(self) -> None:
         """Read and deliver the subscription's events, until cancelled."""
         try:
             while True:
-                self._news.clear()
-                is_behind = len(self._line) < AHEAD and await self._read_on()
+                self._wakeup.clear()
+                is_behind = len(self._window) < READ_AHEAD_MAX and await self._read_more()
                 self._send()
                 self.loop_error = ""
                 if not is_behind:
@@ -127,25 +127,27 @@ class Delivery:
             self.loop_error = describe_error(error)
             raise
         finally:
-            self._courier.cancel(self._under_way)
+            self._sender.cancel(self._in_flight)
             # Their results will not arrive, so a restart sends them again under the same ids.
-            self._ready.extendleft(reversed(self._under_way.values()))
-            self._under_way.clear()
+            self._ready.extendleft(reversed(self._in_flight.values()))
+            self._in_flight.clear()
 
     async def _wait(self) -> None:
         try:
-            async with asyncio.timeout(LOOK_S):
-                await self._news.wait()
+            async with asyncio.timeout(POLL_INTERVAL_S):
+                await self._wakeup.wait()
         except TimeoutError:
             return
 
-    async def _read_on(self) -> bool:
+    async def _read_more(self) -> bool:
         """Queue the next events from the history, and return whether there may be more."""
         entries, reached = await self._read(self._read_upto)
         if reached == self._read_upto:
             return False
-        for parcel in await asyncio.to_thread(lambda: [*self._wanted(entries)]) if entries else ():
-            self._line.append(parcel)
+        for parcel in (
+            await asyncio.to_thread(lambda: [*self._select_events(entries)]) if entries else ()
+        ):
+            self._window.append(parcel)
             queue = self._by_key.setdefault(parcel.key, deque())
             queue.append(parcel)
             if len(queue) == 1:
@@ -154,14 +156,14 @@ class Delivery:
         self.settle()
         return True
 
-    def _wanted(self, entries: Sequence[Happened]) -> Iterator[Parcel]:
+    def _select_events(self, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
         """Yield the events that the subscription selects, prepared for delivery."""
         for entry in entries:
             try:
                 named = with_job(entry, self._view.job)
-                if named is not None and (parcel := self._parcel(named)):
+                if named is not None and (parcel := self._prepare(named)):
                     yield parcel
-            except Faulty as error:
+            except ExpressionError as error:
                 log.warning(
                     "event skipped because of an expression error",
                     subscription=self._subscription.key,
@@ -170,7 +172,7 @@ class Delivery:
             except Exception as error:
                 self._report(entry.event, error)
 
-    def _parcel(self, entry: Happened) -> Parcel | None:
+    def _prepare(self, entry: JournalEvent) -> PendingEvent | None:
         """Prepare an event for delivery, or return None if the subscription does not select it."""
         spec, subscription, event = self._spec, self._subscription, entry.event
         if not spec.hears(subscription.namespace, event["type"], entry.namespace):
@@ -180,7 +182,9 @@ class Delivery:
         mark = event_mark(subscription.key, subscription.created_us, event["source"], event["id"])
         identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
         key = as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
-        return Parcel(entry.place, entry.at_us, event | {HOPS: hops_of(event) + 1}, identity, key)
+        return PendingEvent(
+            entry.place, entry.at_us, event | {HOPS: hops_of(event) + 1}, identity, key
+        )
 
     def _report(self, event: dict[str, object], error: Exception) -> None:
         report_item_failure("event", f"{self._subscription.key} {event.get('id')}", error)
@@ -188,42 +192,44 @@ class Delivery:
     # ---- sending ----------------------------------------------------------------------------
 
     def _send(self) -> None:
-        clock = self._courier.clock
-        most = 1 if self.fault else AT_ONCE  # a single probe tests whether the target has recovered
+        clock = self._sender.clock
+        most = (
+            1 if self.fault else IN_FLIGHT_MAX
+        )  # a single probe tests whether the target has recovered
         if clock.monotonic_us() < self._waits_until_us:
             return
         now = clock.now_us()
-        while self._ready and len(self._under_way) < most:
+        while self._ready and len(self._in_flight) < most:
             parcel = self._ready.popleft()
             parcel.attempt += 1
             key = parcel.key if self._spec.key else ""
             try:
-                request = self._letters.request(
+                request = self._requests.request(
                     parcel.event, parcel.identity, key, parcel.attempt, now
                 )
             except Exception as error:
                 self._report(parcel.event, error)
                 self._give_up(parcel, 0, f"the request cannot be built: {describe_error(error)}")
                 continue
-            self._under_way[parcel.identity] = parcel
-            self._courier.send(request, partial(self._heard, parcel))
+            self._in_flight[parcel.identity] = parcel
+            self._sender.send(request, partial(self._heard, parcel))
 
-    def _heard(self, parcel: Parcel, result: AttemptResult) -> None:
+    def _heard(self, parcel: PendingEvent, result: AttemptResult) -> None:
         """Handle the result of a delivery attempt, and send the events that are now ready."""
-        del self._under_way[parcel.identity]
-        self._go_by(parcel, result)
+        del self._in_flight[parcel.identity]
+        self._apply_result(parcel, result)
         self._send()
-        self._news.set()
+        self._wakeup.set()
 
-    def _go_by(self, parcel: Parcel, result: AttemptResult) -> None:
+    def _apply_result(self, parcel: PendingEvent, result: AttemptResult) -> None:
         wait_us = result.retry_after_us
         if result.outcome is AttemptOutcome.SUCCESS:
             self.fault, self._wait_us = "", 0
-            self._end(parcel)
-        elif wait_us is not None and fault_of(result):
+            self._finish(parcel)
+        elif wait_us is not None and target_error_of(result):
             # The target is down. The event is not at fault, and all others would fail too.
             self.fault = result.error or f"HTTP {result.status_code}"
-            now = self._courier.clock.monotonic_us()
+            now = self._sender.clock.monotonic_us()
             # otherwise it was sent before the current backoff began
             if now >= self._waits_until_us:
                 self._wait_us = min(2 * self._wait_us or WAIT_US, WAIT_US_MAX)
@@ -240,11 +246,11 @@ class Delivery:
                 loop = asyncio.get_running_loop()
                 loop.call_later(max(pause_us, wait_us) / SECOND_US, self._again, parcel)
 
-    def _again(self, parcel: Parcel) -> None:
+    def _again(self, parcel: PendingEvent) -> None:
         self._ready.append(parcel)
-        self._news.set()
+        self._wakeup.set()
 
-    def _give_up(self, parcel: Parcel, status_code: int, reason: str) -> None:
+    def _give_up(self, parcel: PendingEvent, status_code: int, reason: str) -> None:
         parcel.lost = Undelivered(
             self._subscription.key,
             orjson.dumps(parcel.event).decode(),
@@ -252,9 +258,9 @@ class Delivery:
             status_code,
             reason,
         )
-        self._end(parcel)
+        self._finish(parcel)
 
-    def _end(self, parcel: Parcel) -> None:
+    def _finish(self, parcel: PendingEvent) -> None:
         """Mark an event as finished, so that the next event with its key can be sent."""
         parcel.is_over = True
         queue = self._by_key[parcel.key]
@@ -268,12 +274,12 @@ class Delivery:
     def settle(self) -> None:
         """Advance the position past finished events, collecting abandoned ones in small batches."""
         size = sum(len(undelivered.event) for undelivered in self.lost)
-        while self._line and self._line[0].is_over and size < LOST_BYTES:
-            parcel = self._line.popleft()
+        while self._window and self._window[0].is_over and size < LOST_BYTES:
+            parcel = self._window.popleft()
             self.done = parcel.place
             self.over += 1
             if parcel.lost is not None:
                 self.lost.append(parcel.lost)
                 size += len(parcel.lost.event)
-        if not self._line:
+        if not self._window:
             self.done = self._read_upto

@@ -7,34 +7,34 @@ from functools import partial
 import structlog
 
 from app.gate.refused import Refused
-from app.operate.burden import Burden
-from app.operate.faults import CARRIED_OUT, Effects, Order, Seams
-from app.operate.faults.disk import meet
+from app.operate.burden import StressProcesses
+from app.operate.faults import FAULT_HANDLERS, Effects, FaultHooks, FaultOrder
+from app.operate.faults.disk import apply_disk_fault
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.core.lasting import LASTS_US, Lasting
-from engine.core.wrong_clock import WrongClock
+from engine.core.lasting import FAULT_TTL_US, ExpiringValue
+from engine.core.wrong_clock import SkewedClock
 from engine.history.store import History
 from engine.raft.pysync.node import RaftNode
 
 log = structlog.get_logger(__name__)
 
 
-def seams_of(raft: RaftNode, history: History, clock: WrongClock) -> Seams:
+def create_fault_hooks(raft: RaftNode, history: History, clock: SkewedClock) -> FaultHooks:
     """Create the hooks through which faults are injected into a node's components."""
-    seams = Seams(
+    seams = FaultHooks(
         links=raft.links,
-        silence=Lasting(),
+        silence=ExpiringValue(),
         ahead_us=clock.ahead_us,
-        write_s=Lasting(),
-        burden=Burden(),
+        write_s=ExpiringValue(),
+        burden=StressProcesses(),
         hand_over=partial(raft.transfer, None),
     )
-    history.before_write = partial(meet, seams.write_s)
+    history.before_write = partial(apply_disk_fault, seams.write_s)
     return seams
 
 
-class DisturbedNode:
+class NodeFaultInjector:
     """Applies the leader's fault injection orders to this node, and tracks their effects.
 
     Args:
@@ -42,29 +42,29 @@ class DisturbedNode:
         clock: the cluster clock, used to tell the age of an order.
     """
 
-    def __init__(self, seams: Seams, clock: Clock):
+    def __init__(self, seams: FaultHooks, clock: Clock):
         self._seams = seams
         self._clock = clock
-        self._order: Lasting[Order] = Lasting(clock.monotonic_us)
+        self._order: ExpiringValue[FaultOrder] = ExpiringValue(clock.monotonic_us)
         self._started_us = clock.monotonic_us()
-        self._latest: Order | None = None
+        self._latest: FaultOrder | None = None
         self._hits = 0
         self._effective: dict[str, Instant] = {}
 
-    def obey(self, order: Order) -> None:
+    def obey(self, order: FaultOrder) -> None:
         """Inject a fault until a few seconds after it was ordered, or end it.
 
         Raises:
             Refused: this release does not support the fault.
         """
-        if order.fault not in CARRIED_OUT:
+        if order.fault not in FAULT_HANDLERS:
             raise Refused("CONFLICT", f"this node does not support the fault {order.fault[:40]!r}")
         self._credit_hits()
         self._latest = order
         current = self._order.value
         if current is not None and current.fault != order.fault:
-            CARRIED_OUT[current.fault](self._seams, current, 0)
-        lasts_us = LASTS_US - max(0, self._clock.now_us() - order.given_us)
+            FAULT_HANDLERS[current.fault](self._seams, current, 0)
+        lasts_us = FAULT_TTL_US - max(0, self._clock.now_us() - order.given_us)
         lasts_us = 0 if order.ends else max(0, lasts_us)
         is_new = current is None or current.experiment != order.experiment
         if is_new is (lasts_us > 0):
@@ -74,7 +74,7 @@ class DisturbedNode:
                 else ("fault injection ended on this node")
             )
             log.warning(event, experiment=order.experiment, fault=order.fault)
-        CARRIED_OUT[order.fault](self._seams, order, lasts_us)
+        FAULT_HANDLERS[order.fault](self._seams, order, lasts_us)
         self._order.give(order, lasts_us)
 
     def effects(self) -> Effects:

@@ -18,20 +18,20 @@ from typing import Final, cast
 import numpy as np
 import structlog
 
-from app.operate.tasks import Texts, Vectors
+from app.operate.tasks import EmbeddingRequest, Vectors
 from app.operate.worker_process import WorkerFailed, WorkerProcess
-from app.workbench.search.meanings import Floats, Meanings, NotYet
+from app.workbench.search.meanings import EmbeddingStore, EmbeddingUnavailable, Floats
 from engine.core.errors import ChronosError
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra as lacks
 
 EMBED: Final = "app.operate.embedding_worker:embed"
-AT_ONCE: Final = 256
-PACE_S: Final = 15.0
+BATCH_SIZE: Final = 256
+REFRESH_INTERVAL_S: Final = 15.0
 """Seconds between checks for new text. Until then, only keyword search finds a new job."""
 RETRY_S: Final = 60.0
-PATIENCE_S: Final = 0.5
+QUERY_TIMEOUT_S: Final = 0.5
 """Maximum number of seconds that a search query waits for its embedding."""
-REMEMBERED: Final = 1_000
+QUERY_CACHE_SIZE: Final = 1_000
 log = structlog.get_logger(__name__)
 
 
@@ -51,11 +51,11 @@ class Embedder:
     def __init__(self, model: str, folder: Path):
         self._model = model
         self._folder = folder
-        self.meanings = Meanings(lru_cache(REMEMBERED)(self.ask) if model else None)
+        self.meanings = EmbeddingStore(lru_cache(QUERY_CACHE_SIZE)(self.ask) if model else None)
         self.refresh: Callable[[], object] = lambda: None
         self.ready = asyncio.Event()
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._asker: WorkerProcess[Vectors] | None = None
+        self._query_process: WorkerProcess[Vectors] | None = None
         self._turn = asyncio.Lock()
         self._reason = "the model is being loaded"
 
@@ -84,35 +84,35 @@ class Embedder:
 
         Raises:
             InvalidDocument: the model does not exist.
-            NotYet: a required library is missing.
+            EmbeddingUnavailable: a required library is missing.
             WorkerFailed: a subprocess failed.
         """
         if missing_extra := lacks("search"):
-            raise NotYet(missing_extra)
+            raise EmbeddingUnavailable(missing_extra)
         await asyncio.to_thread(self._folder.mkdir, parents=True, exist_ok=True)
         await asyncio.to_thread(self.meanings.read, self._file)
         async with WorkerProcess(EMBED, Vectors, self._folder, nice=0) as query_process:
             await self._vectors(query_process, [self._model])  # loads the model
-            self._asker = query_process
+            self._query_process = query_process
             try:
-                while self._asker is query_process:
+                while self._query_process is query_process:
                     await asyncio.to_thread(self.refresh)
                     if self.meanings.waiting(1):
-                        await self._learn()
+                        await self._index_pending()
                     self.ready.set()
-                    await asyncio.sleep(PACE_S)
+                    await asyncio.sleep(REFRESH_INTERVAL_S)
             finally:
-                self._asker = None
+                self._query_process = None
 
-    async def _learn(self) -> None:
+    async def _index_pending(self) -> None:
         async with WorkerProcess(EMBED, Vectors, self._folder) as learner:
-            while texts := self.meanings.waiting(AT_ONCE):
+            while texts := self.meanings.waiting(BATCH_SIZE):
                 vectors = await self._vectors(learner, list(texts.values()))
                 await asyncio.to_thread(self.meanings.learn, texts, vectors)
         await asyncio.to_thread(self.meanings.write, self._file)
 
     async def _vectors(self, process: WorkerProcess[Vectors], texts: Sequence[str]) -> Floats:
-        request = Texts(self._model, list(texts))
+        request = EmbeddingRequest(self._model, list(texts))
         chunks = [chunk async for several in process.ask(request) for chunk in several]
         return np.concatenate(
             [np.frombuffer(chunk.data, "<f4").reshape(-1, chunk.width) for chunk in chunks]
@@ -122,25 +122,27 @@ class Embedder:
         """Return the embedding of a search query. Must not be called on the node's event loop.
 
         Raises:
-            NotYet: no embedding can be computed right now.
+            EmbeddingUnavailable: no embedding can be computed right now.
         """
-        if self._loop is None or self._asker is None:
-            raise NotYet(self._reason)
-        future = asyncio.run_coroutine_threadsafe(self._answer(self._asker, question), self._loop)
+        if self._loop is None or self._query_process is None:
+            raise EmbeddingUnavailable(self._reason)
+        future = asyncio.run_coroutine_threadsafe(
+            self._embed_query(self._query_process, question), self._loop
+        )
         try:
-            return future.result(PATIENCE_S)
+            return future.result(QUERY_TIMEOUT_S)
         except (
             concurrent.futures.TimeoutError
         ):  # not cancelled: the next query would read the rest of this response
-            raise NotYet("the model is busy") from None
+            raise EmbeddingUnavailable("the model is busy") from None
         except (ChronosError, ValueError) as error:
-            raise NotYet(str(error)) from error
+            raise EmbeddingUnavailable(str(error)) from error
 
-    async def _answer(self, process: WorkerProcess[Vectors], question: str) -> Floats:
+    async def _embed_query(self, process: WorkerProcess[Vectors], question: str) -> Floats:
         async with self._turn:
             try:
                 [vector] = await self._vectors(process, [question])
             except WorkerFailed:
-                self._asker = None
+                self._query_process = None
                 raise
             return cast(Floats, vector)

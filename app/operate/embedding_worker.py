@@ -16,7 +16,7 @@ from huggingface_hub.utils.tqdm import disable_progress_bars
 from numpy.typing import NDArray
 from tokenizers import Tokenizer
 
-from app.operate.tasks import Texts, Vectors
+from app.operate.tasks import EmbeddingRequest, Vectors
 from engine.core.errors import InvalidDocument, Problem
 
 # ONNX Runtime sends usage data to Microsoft unless this is set before it is imported.
@@ -24,13 +24,13 @@ os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 import onnxruntime
 
 TOKENS_MAX: Final = 128
-AT_ONCE: Final = 16
+BATCH_SIZE: Final = 16
 TOKENIZER: Final = "tokenizer.json"
-NETWORKS: Final = ("onnx/model_quantized.onnx", "onnx/model.onnx", "model.onnx")
+ONNX_FILES: Final = ("onnx/model_quantized.onnx", "onnx/model.onnx", "model.onnx")
 """The file names under which a model's ONNX network is looked for, in order of preference."""
 
 
-def embed(folder: Path, request: Texts) -> Iterator[Vectors]:
+def embed(folder: Path, request: EmbeddingRequest) -> Iterator[Vectors]:
     """Yield the embeddings of texts, as unit vectors.
 
     Args:
@@ -38,12 +38,12 @@ def embed(folder: Path, request: Texts) -> Iterator[Vectors]:
         request: the model name and the texts.
     """
     model = _model(folder, request.model)
-    for start in range(0, len(request.texts), AT_ONCE):
-        vectors = model.meanings(request.texts[start : start + AT_ONCE])
+    for start in range(0, len(request.texts), BATCH_SIZE):
+        vectors = model.meanings(request.texts[start : start + BATCH_SIZE])
         yield Vectors(vectors.shape[1], vectors.astype("<f4").tobytes())
 
 
-class Model:
+class TextEncoder:
     """A text encoder that averages the token embeddings of an ONNX model."""
 
     def __init__(self, tokenizer: Path, network: Path):
@@ -74,23 +74,23 @@ class Model:
 
 
 @lru_cache(maxsize=1)
-def _model(folder: Path, name: str) -> Model:
-    directory = Path(name) if Path(name).is_dir() else _of_hub(folder, name)
+def _model(folder: Path, name: str) -> TextEncoder:
+    directory = Path(name) if Path(name).is_dir() else _download_model(folder, name)
     networks = [
-        directory / file_name for file_name in NETWORKS if (directory / file_name).is_file()
+        directory / file_name for file_name in ONNX_FILES if (directory / file_name).is_file()
     ]
     if not networks or not (directory / TOKENIZER).is_file():
-        raise _refusal(f"{name} does not contain both {TOKENIZER} and an ONNX model")
-    return Model(directory / TOKENIZER, networks[0])
+        raise _invalid_model_error(f"{name} does not contain both {TOKENIZER} and an ONNX model")
+    return TextEncoder(directory / TOKENIZER, networks[0])
 
 
-def _of_hub(folder: Path, name: str) -> Path:
+def _download_model(folder: Path, name: str) -> Path:
     """Return the directory of a Hugging Face model, downloading it only if not cached."""
     have = partial(
         snapshot_download,
         name,
         cache_dir=folder / "models",
-        allow_patterns=[TOKENIZER, NETWORKS[0]],
+        allow_patterns=[TOKENIZER, ONNX_FILES[0]],
     )
     disable_progress_bars()
     try:
@@ -99,9 +99,9 @@ def _of_hub(folder: Path, name: str) -> Path:
         return Path(have())
     except (HfHubHTTPError, HFValidationError, LocalEntryNotFoundError, OSError) as error:
         reason = f"{name} could not be downloaded from Hugging Face: {str(error).splitlines()[0]}"
-        raise _refusal(reason) from error
+        raise _invalid_model_error(reason) from error
 
 
-def _refusal(reason: str) -> InvalidDocument:
+def _invalid_model_error(reason: str) -> InvalidDocument:
     hint = "use a model such as Xenova/all-MiniLM-L6-v2, or a directory"
     return InvalidDocument([Problem("search.model", reason, hint)])

@@ -17,14 +17,14 @@ import structlog
 from msgspec import structs
 
 from app.gate.refused import Refused
-from app.operate.orders import Orders
+from app.operate.orders import FaultCoordinator
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.disturbing import Fault
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.history.readable import Readable
 from engine.history.trials import DueRuns, OpenRun, watched_jobs
 from engine.model.faults import FAULTS, LEADER, RESTART
@@ -51,15 +51,15 @@ from engine.timing.parse import parse_schedule
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 RENEW_US: Final = 2 * SECOND_US
 HISTORY_WAIT_S: Final = 0.1
 GRACE_US: Final = 10 * SECOND_US
 """How late a scheduled trial may start, and how long a node gets to report a fault's effect."""
 WAIT_US: Final = 600 * SECOND_US
 """Time after the fault to wait for a verdict, unless the experiment's duration is longer."""
-SHOWN: Final = 5
-FEW: Final = 20
+NAMES_LISTED_MAX: Final = 5
+EARLY_END_RUNS_MIN: Final = 20
 """A trial ends early only if at least this many runs were due."""
 TOOK_EFFECT: Final = "the fault took effect: "
 """Prefix of the note from which later leaders know that the fault's effect was observed."""
@@ -94,7 +94,7 @@ class _Observation(NamedTuple):
     is_silent: bool = False
 
 
-class Experiments:
+class ExperimentRunner:
     """Advances all chaos experiments once a second while this node is the leader.
 
     Args:
@@ -118,7 +118,7 @@ class Experiments:
         clock: Clock,
         disturb: Callable[[Sequence[Fault]], None],
         has_affected: Callable[[str, Instant], bool],
-        orders: Orders,
+        orders: FaultCoordinator,
     ):
         self._node = node
         self._store = store
@@ -139,7 +139,7 @@ class Experiments:
                 await self.look()
             except ChronosError as error:
                 log.warning("experiments could not be advanced", error=str(error))
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def look(self) -> None:
         """Start the trials that are due, advance the running ones, and renew their faults."""
@@ -169,7 +169,7 @@ class Experiments:
         if active_faults or self._disturbs:
             self._disturb(active_faults)
         self._disturbs = bool(active_faults)
-        await self._disturb_nodes()
+        await self._renew_node_fault()
         self._renewed_us = self._clock.monotonic_us()
 
     async def _save(self, experiment: Resource, trial: Trial) -> bool:
@@ -192,16 +192,16 @@ class Experiments:
         if ended is not None:
             await self._save(experiment, ended)
 
-    async def _disturb_nodes(self) -> None:
+    async def _renew_node_fault(self) -> None:
         """Renew the active node fault, and end all other node faults."""
         node = ""
-        for experiment, trial in [*self._disturbing()]:
+        for experiment, trial in [*self._active_trials()]:
             if FAULTS[spec_of(experiment).fault].on_node:
                 node = node_of(trial)
                 await self._inject(experiment, trial)
         await self._orders.take_back(keep=node)
 
-    def _disturbing(self) -> Iterator[tuple[Resource, Trial]]:
+    def _active_trials(self) -> Iterator[tuple[Resource, Trial]]:
         """Yield the experiments whose faults are active now, with their trials."""
         now = self._clock.now_us()
         for experiment in self._store.view.resources(EXPERIMENT):
@@ -214,7 +214,7 @@ class Experiments:
 
     def _faults(self) -> Iterator[Fault]:
         """Yield the active faults that apply to attempts rather than to nodes."""
-        for experiment, trial in self._disturbing():
+        for experiment, trial in self._active_trials():
             spec = spec_of(experiment)
             if not FAULTS[spec.fault].on_node:
                 delay_us = parse_duration(spec.delay or "0s")
@@ -244,7 +244,9 @@ class Experiments:
         self._progress[_name(experiment)] = _Progress(self._epoch(), experiment.version)
         peers = ", ".join(peer.node for peer in self._orders.peers_of(node, spec))
         template = FAULTS[spec.fault].words
-        description = template.format(jobs=", ".join(spec.jobs[:SHOWN]), node=node, peers=peers)
+        description = template.format(
+            jobs=", ".join(spec.jobs[:NAMES_LISTED_MAX]), node=node, peers=peers
+        )
         text = f"{description}, for {format_duration(length_us)}; watched jobs: {len(jobs)}"
         return structs.replace(trial, until_us=now + length_us, notes=(Note(now, text),))
 
@@ -252,11 +254,11 @@ class Experiments:
         """Return why a fault may not be injected into a node now, or "" if it may."""
         if not node:
             return "there is no such node"
-        if FAULTS[spec.fault].costs_node and not self._orders.spares(node):
+        if FAULTS[spec.fault].costs_node and not self._orders.has_majority_without(node):
             return f"without {node} too few nodes would be left"
         active = (
             _name(running)
-            for running, _ in self._disturbing()
+            for running, _ in self._active_trials()
             if FAULTS[spec_of(running).fault].on_node
         )
         blocker = next(active, "")
@@ -270,7 +272,7 @@ class Experiments:
                 self._epoch(), experiment.version
             )
             if len(trial.notes) < NOTES_MAX - 3:  # leaves room for the notes that matter more
-                trial = self._noted(trial, f"{self._node} continues it as the new leader")
+                trial = self._with_note(trial, f"{self._node} continues it as the new leader")
         if trial.halted_us > trial.begun_us:
             during = await self._count_so_far(experiment, trial)
             return self._ended(trial, during, STOPPED, "a user stopped it")
@@ -281,16 +283,16 @@ class Experiments:
         if not _has_note(trial, TOOK_EFFECT):
             observation = await self._observe(experiment, trial)
             if observation.has_effect:
-                trial = self._noted(trial, TOOK_EFFECT + observation.text)
+                trial = self._with_note(trial, TOOK_EFFECT + observation.text)
         if self._clock.now_us() >= trial.until_us:
             return await self._conclude(experiment, trial, progress, observation)
         during = await self._count_so_far(experiment, trial)
-        if during.due >= FEW and (breach := _breach(spec, during)):
+        if during.due >= EARLY_END_RUNS_MIN and (breach := _breach(spec, during)):
             verdict, reason = (
                 (BROKEN, breach) if observation.has_effect else _no_effect(observation, breach)
             )
             return self._ended(trial, during, verdict, f"ended early: {reason}")
-        if FAULTS[spec.fault].costs_node and not self._orders.spares(node_of(trial)):
+        if FAULTS[spec.fault].costs_node and not self._orders.has_majority_without(node_of(trial)):
             return self._ended(trial, during, STOPPED, "ended early: another node is missing")
         return trial
 
@@ -369,16 +371,16 @@ class Experiments:
             experiment, trial.begun_us, min(self._clock.now_us(), trial.until_us)
         )
 
-    def _noted(self, trial: Trial, text: str) -> Trial:
+    def _with_note(self, trial: Trial, text: str) -> Trial:
         return structs.replace(trial, notes=(*trial.notes, Note(self._clock.now_us(), text)))
 
     def _waiting(self, trial: Trial, subject: str) -> Trial:
-        return trial if _has_note(trial, WAITING) else self._noted(trial, WAITING + subject)
+        return trial if _has_note(trial, WAITING) else self._with_note(trial, WAITING + subject)
 
     def _ended(self, trial: Trial, during: Measured, verdict: str, reason: str) -> Trial:
         now = self._clock.now_us()
         return structs.replace(
-            self._noted(trial, reason),
+            self._with_note(trial, reason),
             during=during,
             verdict=verdict,
             until_us=min(trial.until_us, now),
@@ -395,14 +397,14 @@ def spec_of(one: Resource) -> ExperimentSpec:
     return ExperimentSpec.model_construct(None, **one.body)
 
 
-def is_asked(trial: Trial) -> bool:
+def is_start_requested(trial: Trial) -> bool:
     """Return whether a user has requested a trial and has not stopped it since."""
     return trial.asked_us > max(trial.begun_us, trial.halted_us)
 
 
 def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
     """Return whether a chaos experiment should start now, on request or automatically."""
-    if is_asked(trial):
+    if is_start_requested(trial):
         return True
     is_endless = spec.mode == "continuous"
     if not spec.enabled or spec.mode == "manual" or not (spec.schedule or is_endless):
@@ -418,7 +420,7 @@ def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
     return last_us is not None and last_us > trial.begun_us and now - last_us < GRACE_US
 
 
-def experiment_alarms(view: View, namespaces: Places) -> Iterator[str]:
+def experiment_alarms(view: View, namespaces: NamespaceSet) -> Iterator[str]:
     """Yield alarms for automatic chaos experiments whose latest trial did not hold.
 
     An alarm lasts until the next trial starts, or until a user stops or disables the experiment.
@@ -477,4 +479,6 @@ def _has_note(trial: Trial, prefix: str) -> bool:
 
 
 def _listed(runs: Sequence[OpenRun]) -> str:
-    return ", ".join(map(str, runs[:SHOWN])) + (" and more" if len(runs) > SHOWN else "")
+    return ", ".join(map(str, runs[:NAMES_LISTED_MAX])) + (
+        " and more" if len(runs) > NAMES_LISTED_MAX else ""
+    )

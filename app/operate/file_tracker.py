@@ -22,7 +22,7 @@ _STATX: Final = struct.Struct("=I76xqI164x")
 _SavedFile = tuple[bytes, int, int, int, int]
 
 
-class File(NamedTuple):
+class ScannedFile(NamedTuple):
     """A file as one scan saw it. `changed_ns` is its ctime, which `chmod` updates too."""
 
     path: str
@@ -55,7 +55,7 @@ class TrackedFile:
         is_redelivery: an identical file at this path was reported before.
     """
 
-    file: File
+    file: ScannedFile
     status: _Status
     seen_s: float
     is_redelivery: bool = False
@@ -80,7 +80,7 @@ class FileTracker:
     def __init__(self, since_ns: int):
         self.since_ns = since_ns
         self.present: dict[str, TrackedFile] = {}
-        self._removed: dict[tuple[str, int, int], File] = {}
+        self._removed: dict[tuple[str, int, int], ScannedFile] = {}
         self.is_saved = True
 
     def load(self, path: Path) -> None:
@@ -111,7 +111,9 @@ class FileTracker:
         for tracked in files:
             tracked.status, self.is_saved = _Status.REPORTED, False
 
-    def update(self, files: Iterable[File], now_s: float, settle_s: float) -> list[TrackedFile]:
+    def update(
+        self, files: Iterable[ScannedFile], now_s: float, settle_s: float
+    ) -> list[TrackedFile]:
         """Process a scan, and return the new files that have not changed for `settle_s`."""
         previous, present, ready = self.present, {}, []
         for file in files:
@@ -131,7 +133,7 @@ class FileTracker:
         self.present = present
         return ready
 
-    def _track(self, file: File, now_s: float) -> TrackedFile:
+    def _track(self, file: ScannedFile, now_s: float) -> TrackedFile:
         if file.changed_ns < self.since_ns:
             return TrackedFile(file, _Status.PREEXISTING, now_s)
         removed = self._removed.get(file.version)
@@ -148,15 +150,15 @@ class FileTracker:
                 del self._removed[next(iter(self._removed))]
 
 
-def _encoded(files: Iterable[File]) -> list[_SavedFile]:
+def _encoded(files: Iterable[ScannedFile]) -> list[_SavedFile]:
     return [(os.fsencode(file.path), *file[1:]) for file in files]
 
 
-def _decoded(files: Iterable[_SavedFile]) -> list[File]:
-    return [File(os.fsdecode(file[0]), *file[1:]) for file in files]
+def _decoded(files: Iterable[_SavedFile]) -> list[ScannedFile]:
+    return [ScannedFile(os.fsdecode(file[0]), *file[1:]) for file in files]
 
 
-def _is_same(before: File, after: File) -> bool:
+def _is_same(before: ScannedFile, after: ScannedFile) -> bool:
     """Return whether a file is unchanged between two scans, apart from its metadata."""
     if before.changed_ns == after.changed_ns or before.version != after.version:
         return before.version == after.version

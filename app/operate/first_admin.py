@@ -22,8 +22,8 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 NAME: Final = "admin"
-LOOK_S: Final = 1.0
-BYTES: Final = 18
+POLL_INTERVAL_S: Final = 1.0
+PASSWORD_BYTES: Final = 18
 
 
 class FirstAdministrator:
@@ -62,24 +62,26 @@ class FirstAdministrator:
             try:
                 if any(user.own.get(PASSWORD) for user in self._view.resources("user")):
                     if self._in_doubt:
-                        await self._check()
+                        await self._discard_stale_password()
                     if self._leads():
                         return
                 elif self._leads():
-                    await self._make()
+                    await self._create_account()
             except (ChronosError, OSError) as error:
                 log.info("first administrator not created yet", reason=str(error))
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _check(self) -> None:
+    async def _discard_stale_password(self) -> None:
         """Delete the password file if another leader created the account with its own password."""
-        if not await self._accounts.is_right(NAME, self._written(), self._url):
+        if not await self._accounts.verify_password(
+            NAME, self._read_or_create_password(), self._url
+        ):
             self._file.unlink()
         self._in_doubt = False
 
-    async def _make(self) -> None:
+    async def _create_account(self) -> None:
         """Create the account, writing its password first so that it cannot be lost."""
-        password, self._in_doubt = self._written(), True
+        password, self._in_doubt = self._read_or_create_password(), True
         kind = KINDS["user"]
         stored = self._view.resource(kind.key(NAME))
         await self._resources.save(
@@ -96,7 +98,7 @@ class FirstAdministrator:
             "first administrator created", password_in=str(self._file), log_in_by=login_command
         )
 
-    def _written(self) -> str:
+    def _read_or_create_password(self) -> str:
         """Return the password in the password file, generating the file if it is missing."""
         try:
             existing = self._file.read_text(encoding="utf-8").strip()
@@ -104,7 +106,7 @@ class FirstAdministrator:
             existing = ""
         if existing:
             return existing
-        password = secrets.token_urlsafe(BYTES)
+        password = secrets.token_urlsafe(PASSWORD_BYTES)
         descriptor = os.open(self._file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(password + "\n")

@@ -11,16 +11,16 @@ import pyarrow as pa
 
 from analytics.models.batch_finish import BatchJob, batch_finish
 from analytics.models.runs import Runs
-from app.operate.tasks import Batch, BatchEnd
+from app.operate.tasks import BatchEnd, BatchForecastRequest
 from engine.core.ids import JobId
 from engine.history.reader import SegmentReader
 
-RUNS_DRAWN_FROM: Final = 500
+SAMPLE_RUNS: Final = 500
 
 
-def foresee(export_dir: Path, batch: Batch) -> Iterator[BatchEnd]:
+def foresee(export_dir: Path, batch: BatchForecastRequest) -> Iterator[BatchEnd]:
     """Yield the forecast end of a batch, or nothing if none of its jobs has run ten times."""
-    table = SegmentReader(export_dir).runs([part.job_id for part in batch.parts], RUNS_DRAWN_FROM)
+    table = SegmentReader(export_dir).runs([part.job_id for part in batch.parts], SAMPLE_RUNS)
     runs = _by_job(table)
     drawn = [
         BatchJob(

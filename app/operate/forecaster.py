@@ -15,7 +15,7 @@ import structlog
 
 from app.notify.alerts import Alert, open_alerts
 from app.notify.rules import rules_of
-from app.operate.batches import alert_of, watched
+from app.operate.batches import active_batches, forecast_alert
 from app.operate.tasks import BatchEnd
 from app.operate.worker_process import WorkerProcess
 from engine.core.clock import Clock
@@ -24,10 +24,10 @@ from engine.core.errors import ChronosError
 from engine.model.incident import AlertKind
 from engine.raft.store import Store
 
-FORESEE: Final = "app.operate.forecast_worker:foresee"
+WORKER_FUNCTION: Final = "app.operate.forecast_worker:foresee"
 FIRST_AFTER_S: Final = 5.0
-LOOK_S: Final = 180.0
-ANSWER_S_MAX: Final = 120.0
+FORECAST_INTERVAL_S: Final = 180.0
+TIMEOUT_S: Final = 120.0
 log = structlog.get_logger(__name__)
 
 
@@ -56,24 +56,24 @@ class Forecaster:
         await asyncio.sleep(FIRST_AFTER_S)
         while True:
             try:
-                async with asyncio.timeout(ANSWER_S_MAX):
+                async with asyncio.timeout(TIMEOUT_S):
                     self.foreseen = await self.look()
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
                 log.warning("batch forecast failed", error=str(error) or type(error).__name__)
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(FORECAST_INTERVAL_S)
 
     async def look(self) -> list[Alert]:
         """Forecast all watched batches, and return the alerts for the late ones."""
         view, now = self._store.view, self._clock.now_us()
-        batches, alerts = await asyncio.to_thread(lambda: watched(view, rules_of(view), now))
+        batches, alerts = await asyncio.to_thread(lambda: active_batches(view, rules_of(view), now))
         while batches:  # an error may end the process, so the remaining batches get a new one
-            async with WorkerProcess(FORESEE, BatchEnd, self._export_dir) as worker:
+            async with WorkerProcess(WORKER_FUNCTION, BatchEnd, self._export_dir) as worker:
                 while batches:
                     item = batches.pop(0)
                     with contained("forecast", item.batch.key) as outcome:
                         async for ends in worker.ask(item.batch):
                             alerts += [
-                                alert for end in ends if (alert := alert_of(view, item, end))
+                                alert for end in ends if (alert := forecast_alert(view, item, end))
                             ]
                     if outcome.error is not None:
                         alerts += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)

@@ -6,18 +6,18 @@ import asyncio
 from collections.abc import Callable
 
 from app.gate.refused import Refused
-from app.operate.leader_calls import LeaderCalls
+from app.operate.leader_calls import LeaderClient
 from engine.raft.cluster_time import agree
 from engine.raft.pysync.node import RaftNode
 from engine.state.view import View
 
-HAND_OVER_S = 3.0
-IDLE_S = 0.5
+TRANSFER_TIMEOUT_S = 3.0
+DRAIN_TIMEOUT_S = 0.5
 """Seconds that a stopping leader waits for attempts in flight, to avoid sending them twice."""
-LOOK_S = 0.02
+POLL_INTERVAL_S = 0.02
 
 
-class HandOver:
+class LeadershipTransfer:
     """Transfers the leadership of this node, or asks the current leader to transfer it.
 
     Args:
@@ -26,7 +26,7 @@ class HandOver:
         leader: forwards the request if this node is not the leader.
     """
 
-    def __init__(self, raft: RaftNode, view: View, leader: LeaderCalls):
+    def __init__(self, raft: RaftNode, view: View, leader: LeaderClient):
         self._raft = raft
         self._view = view
         self._leader = leader
@@ -54,9 +54,9 @@ class HandOver:
         """Transfer leadership before this node stops, briefly waiting for attempts in flight."""
         if not self._leads():
             return
-        await _until(is_idle, IDLE_S)
+        await _wait_until(is_idle, DRAIN_TIMEOUT_S)
         self._raft.transfer(None)
-        await _until(lambda: not self._leads(), HAND_OVER_S)
+        await _wait_until(lambda: not self._leads(), TRANSFER_TIMEOUT_S)
 
     def _leads(self) -> bool:
         """Return whether this node is a healthy Raft leader with a connected peer."""
@@ -65,9 +65,9 @@ class HandOver:
         return status.role == "leader" and followed and not self._raft.fault
 
 
-async def _until(true: Callable[[], bool], seconds: float) -> None:
+async def _wait_until(true: Callable[[], bool], seconds: float) -> None:
     """Wait until a condition is true, for at most `seconds`."""
-    for _ in range(int(seconds / LOOK_S)):
+    for _ in range(int(seconds / POLL_INTERVAL_S)):
         if true():
             return
-        await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(POLL_INTERVAL_S)

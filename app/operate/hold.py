@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-LOOK_S: Final = 0.1
+POLL_INTERVAL_S: Final = 0.1
 Work = Callable[[int], Awaitable[None]]
 
 
-class Hold:
+class StandbyGate:
     """Blocks a leader's work until the node is released from standby, from any thread."""
 
     def __init__(self, is_held: bool):
@@ -25,7 +25,7 @@ class Hold:
 
         async def released(epoch: int) -> None:
             while self.is_held:  # noqa: ASYNC110  # it is released in another thread
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
             await work(epoch)
 
         return released

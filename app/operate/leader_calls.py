@@ -8,14 +8,14 @@ from typing import Any
 import httpx
 
 from app.gate.refused import Refused
-from app.peers import Peers, asking
+from app.peers import Peers, peer_client_options
 from engine.core.errors import NotReady
 from engine.raft.pysync.node import RaftNode
 
-ANSWER_S = 5.0
+TIMEOUT_S = 5.0
 
 
-class LeaderCalls:
+class LeaderClient:
     """Sends internal API requests to the current leader.
 
     Args:
@@ -48,21 +48,21 @@ class LeaderCalls:
         if not urls:
             raise NotReady("no leader is known; retry after a moment")
         try:
-            return await ask_node(urls[0], self._tokens, method, path, document)
+            return await call_node(urls[0], self._tokens, method, path, document)
         except httpx.HTTPError as error:
             raise NotReady(
                 f"the request to the leader failed: {error}; retry after a moment"
             ) from None
 
 
-async def ask_node(
+async def call_node(
     url: str,
     tokens: Sequence[str],
     method: str,
     path: str,
     document: Any = None,
     *,
-    within_s: float = ANSWER_S,
+    within_s: float = TIMEOUT_S,
 ) -> Any:
     """Send a request to another node of the cluster, and return the `data` of its response.
 
@@ -70,7 +70,7 @@ async def ask_node(
         Refused: the node refused the request.
         httpx.HTTPError: the node did not respond, or returned another error.
     """
-    async with httpx.AsyncClient(timeout=within_s, **asking(url)) as client:
+    async with httpx.AsyncClient(timeout=within_s, **peer_client_options(url)) as client:
         for token in tokens:
             headers = {"X-Chronos-Peer": token}
             response = await client.request(method, f"{url}{path}", json=document, headers=headers)

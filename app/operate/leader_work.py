@@ -10,7 +10,7 @@ from engine.core.supervisor import Work, spawn
 from engine.dispatch.watchdog import Watchdog
 from engine.dispatch.worker import Worker
 from engine.scheduler.loop import Scheduler
-from engine.scheduler.time_keeper import TimeKeeper
+from engine.scheduler.time_keeper import LogTimeCorrector
 
 
 class LeaderWork:
@@ -28,21 +28,21 @@ class LeaderWork:
         self,
         scheduler: Scheduler,
         watchdog: Watchdog,
-        keeper: TimeKeeper,
+        keeper: LogTimeCorrector,
         worker: Worker,
         beside: Mapping[str, Work],
     ):
         self._scheduler = scheduler
         self._watchdog = watchdog
-        self._keeper = keeper
+        self._time_keeper = keeper
         self._worker = worker
-        self._beside = beside
+        self._background_tasks = beside
 
     async def run(self, epoch: int) -> None:
         """Run the leader's tasks until cancelled, leaving unsent attempts to the next leader."""
-        tasks = [spawn(name, work) for name, work in self._beside.items()]
+        tasks = [spawn(name, work) for name, work in self._background_tasks.items()]
         tasks.append(spawn("watchdog", partial(self._watchdog.run, epoch)))
-        tasks.append(spawn("time-keeper", partial(self._keeper.run, epoch)))
+        tasks.append(spawn("time-keeper", partial(self._time_keeper.run, epoch)))
         try:
             # A restart keeps the epoch, so attempts in flight stay valid and are not sent again.
             schedule = partial(self._scheduler.run, epoch)

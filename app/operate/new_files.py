@@ -22,27 +22,27 @@ import msgspec
 import structlog
 
 from app.gate.events import Events
-from app.operate.file_tracker import File, FileTracker, TrackedFile
+from app.operate.file_tracker import FileTracker, ScannedFile, TrackedFile
 from app.operate.watched_folders import WatchedFolders
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
-from engine.model.event import OWN, Event
+from engine.model.event import CLUSTER_EVENT_PREFIX, Event
 from engine.model.resource import Resource
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
-LOOK_S_MAX: Final = 20.0
+SCAN_INTERVAL_S: Final = 1.0
+SCAN_INTERVAL_S_MAX: Final = 20.0
 FILES_MAX: Final = 250_000
 """A trigger whose pattern matches more files raises an alarm, because some are not seen."""
-AT_ONCE: Final = 1_000
-TYPE: Final = f"{OWN}file.appeared"
+EVENT_BATCH_SIZE: Final = 1_000
+TYPE: Final = f"{CLUSTER_EVENT_PREFIX}file.appeared"
 
 
-class NewFiles:
+class FileWatcher:
     """Scans the directories of file triggers while the node runs.
 
     Args:
@@ -80,7 +80,7 @@ class NewFiles:
         took_s = 0.0
         while self._folders:
             # Scans of large folders take at most a fifth of the time.
-            await asyncio.sleep(min(max(LOOK_S, 4 * took_s), LOOK_S_MAX))
+            await asyncio.sleep(min(max(SCAN_INTERVAL_S, 4 * took_s), SCAN_INTERVAL_S_MAX))
             began = self._now()
             await self.look()
             took_s = self._now() - began
@@ -118,8 +118,8 @@ class NewFiles:
         settle_s = parse_duration(trigger.body.get("settle") or "0s") / SECOND_US
         scanned = await asyncio.to_thread(self._find, trigger)
         ready = await asyncio.to_thread(tracker.update, scanned, self._now(), settle_s)
-        for start in range(0, len(ready), AT_ONCE):
-            files = ready[start : start + AT_ONCE]
+        for start in range(0, len(ready), EVENT_BATCH_SIZE):
+            files = ready[start : start + EVENT_BATCH_SIZE]
             await self._report(trigger, files)
             tracker.mark_reported(files)
         if not tracker.is_saved:
@@ -150,7 +150,7 @@ class NewFiles:
                 await self._reject(trigger, tracked.file, error)
         await self._events.take(events, actor="", only=trigger.key)
 
-    async def _reject(self, trigger: Resource, file: File, error: Exception) -> None:
+    async def _reject(self, trigger: Resource, file: ScannedFile, error: Exception) -> None:
         """Report a file that cannot become an event, and list it among the trigger's events."""
         report_item_failure("file", file.path, error)
         self._rejected.add(file.path)
@@ -158,11 +158,11 @@ class NewFiles:
         event = self._event(file._replace(path=printable, modified_ns=0))
         await self._events.leave(trigger, [event], f"the file was skipped: {error}")
 
-    def _find(self, trigger: Resource) -> list[File]:
+    def _find(self, trigger: Resource) -> list[ScannedFile]:
         """Return the files that a trigger watches, at most one more than `FILES_MAX`."""
         return list(islice(self._matching(trigger.namespace, trigger.body["files"]), FILES_MAX + 1))
 
-    def _matching(self, namespace: str, pattern: str) -> Iterator[File]:
+    def _matching(self, namespace: str, pattern: str) -> Iterator[ScannedFile]:
         """Yield the regular files that match a pattern in the namespace's watched directories."""
         allows = partial(self._folders.allows, namespace)
         is_watched_folder = cache(allows)
@@ -176,9 +176,9 @@ class NewFiles:
             is_watched = not is_link and is_watched_folder(path.rpartition("/")[0] or "/")
             if stat.S_ISREG(status.st_mode) and (is_watched or allows(path)):
                 times = status.st_mtime_ns, status.st_ctime_ns
-                yield File(path, status.st_size, *times, status.st_ino)
+                yield ScannedFile(path, status.st_size, *times, status.st_ino)
 
-    def _event(self, file: File, *, is_redelivery: bool = False) -> Event:
+    def _event(self, file: ScannedFile, *, is_redelivery: bool = False) -> Event:
         try:
             file.path.encode()
         except UnicodeEncodeError:

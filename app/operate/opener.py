@@ -12,14 +12,14 @@ from app.settings.sections import LocalSecretSettings
 from engine.core.clock import Clock
 from engine.dispatch.egress import Egress
 from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.secrets import Secret, from_vaults
+from engine.dispatch.secrets import Secret, resolve_vault_credentials
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.connection import Connection
-from engine.model.references import in_vault, is_local
+from engine.model.references import is_local, parse_vault_reference
 from engine.state.view import View
 
 
-class Opener:
+class CredentialResolver:
     """Resolves secrets from the cluster, a vault or the local machine, and connections.
 
     Args:
@@ -47,21 +47,23 @@ class Opener:
         self._keyring = keyring
         self._local = LocalSecrets(allowed.env, allowed.files)
         self._on_local = on_local
-        self.vaults = Vaults(partial(open_vault, view, keyring), self._of_this_machine, clock, http)
+        self.vaults = Vaults(partial(open_vault, view, keyring), self._local_secret, clock, http)
         self.egress = Egress(http, view.reach, self.connection)
 
     def secret(self, name: str) -> Secret:
         """Return the named secret. Implements `OpenSecret`."""
         if is_local(name):
-            return Secret(self._of_this_machine(name))
-        if in_vault(name):
+            return Secret(self._local_secret(name))
+        if parse_vault_reference(name):
             return self.vaults.open(name)
         return open_secret(self._view, self._keyring, name)
 
     def connection(self, name: str) -> Connection:
         """Return the named connection with its credentials. Implements `OpenConnection`."""
-        return from_vaults(open_connection(self._view, self._keyring, name), name, self.secret)
+        return resolve_vault_credentials(
+            open_connection(self._view, self._keyring, name), name, self.secret
+        )
 
-    def _of_this_machine(self, name: str) -> str:
+    def _local_secret(self, name: str) -> str:
         self._on_local(name)
         return self._local.open(name)

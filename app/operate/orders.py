@@ -10,9 +10,9 @@ import structlog
 from msgspec import convert, structs, to_builtins
 
 from app.gate.refused import Refused
-from app.operate.disturbed import DisturbedNode
-from app.operate.faults import Effects, Order
-from app.operate.leader_calls import ask_node
+from app.operate.disturbed import NodeFaultInjector
+from app.operate.faults import Effects, FaultOrder
+from app.operate.leader_calls import call_node
 from app.peers import Peers
 from engine.core.clock import SECOND_US, Clock
 from engine.core.durations import parse_duration
@@ -24,10 +24,10 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-ANSWER_S: Final = 1.0
+TIMEOUT_S: Final = 1.0
 
 
-class Orders:
+class FaultCoordinator:
     """Injects the node faults of chaos experiments across the cluster.
 
     Args:
@@ -43,7 +43,7 @@ class Orders:
     def __init__(
         self,
         node: str,
-        disturbed: DisturbedNode,
+        disturbed: NodeFaultInjector,
         *,
         raft: RaftNode,
         view: View,
@@ -58,7 +58,7 @@ class Orders:
         self._tokens = tokens
         self._peers = peers
         self._clock = clock
-        self._given: dict[str, Order] = {}
+        self._active_orders: dict[str, FaultOrder] = {}
         """The active fault order of each node, which has to be ended later."""
 
     def chosen(self, spec: ExperimentSpec) -> str:
@@ -74,7 +74,7 @@ class Orders:
         followers = sorted({*names} - {self._node})
         return followers[self._clock.now_us() // SECOND_US % len(followers)] if followers else ""
 
-    def spares(self, node: str) -> bool:
+    def has_majority_without(self, node: str) -> bool:
         """Return whether a majority of the nodes stays connected without the given node."""
         peers = self._raft.status().peers
         connected = {peer.address for peer in peers if peer.connected}
@@ -92,7 +92,7 @@ class Orders:
 
     async def give(self, experiment: str, node: str, spec: ExperimentSpec) -> str:
         """Inject a fault into a node for a few more seconds. Return the error, or ""."""
-        order = Order(
+        order = FaultOrder(
             experiment=experiment,
             fault=spec.fault,
             given_us=self._clock.now_us(),
@@ -101,13 +101,13 @@ class Orders:
             delay_us=parse_duration(spec.delay or "0s"),
         )
         if not FAULTS[spec.fault].once:
-            self._given[node] = order
+            self._active_orders[node] = order
         return await self._send(node, order)
 
     async def take_back(self, keep: str = "") -> None:
         """End the injected faults on all nodes immediately, except on the node `keep`."""
-        for node in [*self._given.keys() - {keep}]:
-            order = self._given.pop(node)
+        for node in [*self._active_orders.keys() - {keep}]:
+            order = self._active_orders.pop(node)
             await self._send(node, structs.replace(order, ends=True))
 
     async def effects(self, node: str) -> Effects | None:
@@ -128,7 +128,7 @@ class Orders:
             pass
         return None
 
-    async def _send(self, node: str, order: Order) -> str:
+    async def _send(self, node: str, order: FaultOrder) -> str:
         """Send a fault order to a node. Return the reason if it certainly was not applied."""
         try:
             if node == self._node:
@@ -150,7 +150,7 @@ class Orders:
         if not urls:
             raise Refused("CONFLICT", "it is not a member of the cluster")
         path = "/internal/faults"
-        return await ask_node(urls[0], self._tokens, method, path, document, within_s=ANSWER_S)
+        return await call_node(urls[0], self._tokens, method, path, document, within_s=TIMEOUT_S)
 
     def _members(self) -> list[NodeRegistered]:
         """Return the registered nodes that are still members of the Raft cluster."""

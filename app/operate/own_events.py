@@ -17,25 +17,25 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
-from engine.history.journal import END, Happened, Place, entry_before, happened
+from engine.history.journal import END, JournalEvent, LogPosition, entry_before, events_after
 from engine.history.readable import Readable
-from engine.model.event import OWN, Event
+from engine.model.event import CLUSTER_EVENT_PREFIX, Event
 from engine.model.job import Job
 from engine.raft.store import Store
 from engine.state.messages.events import HearJobs
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 0.25
-NOTE_ENTRIES: Final = 10_000
+POLL_INTERVAL_S: Final = 0.25
+CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which the read position is recorded in the Raft log."""
-EDIT_US: Final = 5 * SECOND_US
+EDIT_LOOKBACK_US: Final = 5 * SECOND_US
 """An edited trigger also gets events from this long before the edit, as they may be unread."""
 CHAIN_MAX: Final = 100
 """Maximum length of a chain of runs that trigger each other. A longer one is taken for a loop."""
 
 
-class OwnEvents:
+class InternalEventReader:
     """Reads the cluster's own events for triggers while this node is the leader.
 
     Args:
@@ -49,14 +49,14 @@ class OwnEvents:
         self._store = store
         self._history = history
         self._events = events
-        self._after = Place(0, END)
+        self._after = LogPosition(0, END)
         self._since_us: Instant | None = None
 
     async def run(self) -> None:
         """Pass new internal events to triggers, until cancelled."""
-        self._after = Place(self._store.view.heard_jobs, END)
+        self._after = LogPosition(self._store.view.job_completions_index, END)
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             try:
                 while await self.look():
                     pass
@@ -70,23 +70,29 @@ class OwnEvents:
             return False
         if since_us != self._since_us:  # do not scan years of history for the first trigger
             start = await asyncio.to_thread(entry_before, self._history, since_us)
-            self._after = max(self._after, Place(start, END))
+            self._after = max(self._after, LogPosition(start, END))
             self._since_us = since_us
-        entries, reached = await asyncio.to_thread(happened, self._history, self._after)
+        entries, reached = await asyncio.to_thread(events_after, self._history, self._after)
         if reached == self._after:
             return False
-        named_entries = [*self._named(entry for entry in entries if entry.at_us >= since_us)]
+        named_entries = [
+            *self._with_job_details(entry for entry in entries if entry.at_us >= since_us)
+        ]
         # A trigger only gets events of its own namespace: its author may have no access to others.
         for namespace in dict.fromkeys(entry.namespace for entry in named_entries):
-            events = [*_own(entry.event for entry in named_entries if entry.namespace == namespace)]
+            events = [
+                *_internal_events(
+                    entry.event for entry in named_entries if entry.namespace == namespace
+                )
+            ]
             await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
         view = self._store.view
-        if reached.entry - view.heard_jobs >= NOTE_ENTRIES:
+        if reached.entry - view.job_completions_index >= CHECKPOINT_ENTRIES:
             await self._store.propose(HearJobs(upto=reached.entry - 1), actor=self._node)
         self._after = reached
         return True
 
-    def _named(self, entries: Iterable[Happened]) -> Iterator[Happened]:
+    def _with_job_details(self, entries: Iterable[JournalEvent]) -> Iterator[JournalEvent]:
         for entry in entries:
             try:
                 if named := with_job(entry, self._store.view.job):
@@ -99,13 +105,16 @@ class OwnEvents:
         since = (
             trigger.updated_us
             for trigger in self._store.view.resources("trigger")
-            if any(text.startswith(OWN) for text in trigger.body.get("event_types", ()))
+            if any(
+                text.startswith(CLUSTER_EVENT_PREFIX)
+                for text in trigger.body.get("event_types", ())
+            )
         )
         first = min(since, default=None)
-        return None if first is None else first - EDIT_US
+        return None if first is None else first - EDIT_LOOKBACK_US
 
 
-def with_job(entry: Happened, find_job: Callable[[str], Job | None]) -> Happened | None:
+def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent | None:
     """Add a job's name and namespace to its event, or return None if the job was deleted."""
     if not entry.job_id:
         return entry
@@ -122,9 +131,9 @@ def with_job(entry: Happened, find_job: Callable[[str], Job | None]) -> Happened
     return entry._replace(namespace=job.namespace, event=event)
 
 
-def _own(events: Iterable[Event]) -> Iterator[Event]:
+def _internal_events(events: Iterable[Event]) -> Iterator[Event]:
     for event in events:
-        if not event["type"].startswith(OWN):
+        if not event["type"].startswith(CLUSTER_EVENT_PREFIX):
             continue
         try:
             if event["data"].get("chain", 0) > CHAIN_MAX:

@@ -12,7 +12,7 @@ from app.auth.owners import Owners
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
-from engine.guard.caller import behind
+from engine.guard.caller import responsible_user
 from engine.guard.delegation import is_job_takeover, is_resource_takeover
 from engine.model.ownership import Ownership
 from engine.raft.store import Store
@@ -101,7 +101,7 @@ class OwnerMonitor:
                         yield self._unowned(resource.key, resource.updated_by)
 
     def _unowned(self, key: str, editor: str) -> Review:
-        return Review(key, None, Ownership(owner="", by=behind(self._view, editor)))
+        return Review(key, None, Ownership(owner="", by=responsible_user(self._view, editor)))
 
     def _changes(self, owners: Owners) -> Iterator[Review]:
         for key, recorded in self._view.ownerships().items():

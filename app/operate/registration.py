@@ -15,7 +15,7 @@ from engine.state.messages.cluster import RegisterNode, ReportNodeStart
 log = structlog.get_logger(__name__)
 
 RETRY_S = 1.0
-LOOK_S = 2.0
+POLL_INTERVAL_S = 2.0
 
 
 async def keep_registered(
@@ -32,7 +32,7 @@ async def keep_registered(
     while True:
         now = await asyncio.to_thread(node)
         if now == registered:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             continue
         try:
             await store.propose(now, actor=now.node, request_id=new_request_id())

@@ -13,10 +13,10 @@ from typing import Final
 
 import msgspec
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Report
 from app.operate.reporter import Reporter
-from app.operate.tasks import Wanted
+from app.operate.tasks import ReportRequest
 from app.operate.worker_process import WorkerFailed
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
@@ -25,7 +25,7 @@ from engine.dispatch.dispatcher import MakeDispatcher, MaySend, Request, WorkerL
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
-from engine.model.steps import steps_of
+from engine.model.steps import attempt_trace_json
 from engine.model.target_document import report_document
 
 THREADS_MAX: Final = 16
@@ -38,7 +38,7 @@ class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
     """The stored response of a run that generated a report."""
 
     kind: str
-    asked: Asked
+    asked: ReportParameters
     title: str
     summary: str
 
@@ -51,7 +51,7 @@ def record_of(response: str) -> ReportRecord | None:
         return None
 
 
-def wanted_of(job: Job, scheduled_us: Instant) -> Wanted:
+def report_request_for(job: Job, scheduled_us: Instant) -> ReportRequest:
     """Return the report request that a job makes for a fire time.
 
     Raises:
@@ -60,7 +60,7 @@ def wanted_of(job: Job, scheduled_us: Instant) -> Wanted:
     order = job.spec.report
     if order is None:
         raise WorkerFailed("the job does not define a report")
-    parameters = Asked(
+    parameters = ReportParameters(
         since_us=scheduled_us - order.span_us,
         until_us=scheduled_us,
         zone=job.spec.timezone,
@@ -69,7 +69,7 @@ def wanted_of(job: Job, scheduled_us: Instant) -> Wanted:
         tags=tuple((key, value or None) for key, value in order.tags.items()),
         slo=order.slo,
     )
-    return Wanted(kind=order.kind, asked=parameters, form="json")
+    return ReportRequest(kind=order.kind, asked=parameters, form="json")
 
 
 class ReportDispatcher:
@@ -80,7 +80,7 @@ class ReportDispatcher:
         self._reactor = reactor
         self._clock = clock
         self._pool = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="report")
-        self._begun: set[tuple[str, int]] = set()
+        self._in_flight: set[tuple[str, int]] = set()
         self._ended: deque[AttemptResult] = deque()
 
     def target(self, request: Request) -> str:
@@ -92,29 +92,29 @@ class ReportDispatcher:
 
     def begin(self, request: Request) -> None:
         """Start generating the attempt's report in a thread."""
-        self._begun.add(_key(request))
-        self._pool.submit(self._carry, request, self._clock.now_us())
+        self._in_flight.add(_key(request))
+        self._pool.submit(self._run_attempt, request, self._clock.now_us())
 
     def collect(self) -> list[AttemptResult]:
         """Return the results of attempts that ended since the last call and were not aborted."""
         results = []
         while self._ended:
             result = self._ended.popleft()
-            if (result.execution_id, result.attempt) in self._begun:
-                self._begun.discard((result.execution_id, result.attempt))
+            if (result.execution_id, result.attempt) in self._in_flight:
+                self._in_flight.discard((result.execution_id, result.attempt))
                 results.append(result)
         return results
 
     def abort(self, request: Request) -> None:
         """Discard an attempt. Its process exits by itself within the job's timeout."""
-        self._begun.discard(_key(request))
+        self._in_flight.discard(_key(request))
 
     def close(self) -> None:
         """Shut down the thread pool. The reporter ends the report processes."""
-        self._begun.clear()
+        self._in_flight.clear()
         self._pool.shutdown(wait=False, cancel_futures=True)
 
-    def _carry(self, request: Request, started_us: Instant) -> None:
+    def _run_attempt(self, request: Request, started_us: Instant) -> None:
         outcome, error, response = AttemptOutcome.SUCCESS, "", ""
         try:
             response = self._write(request, started_us)
@@ -129,7 +129,7 @@ class ReportDispatcher:
         self._reactor.wake()
 
     def _write(self, request: Request, started_us: Instant) -> str:
-        report_request = wanted_of(request.job, request.execution.scheduled_us)
+        report_request = report_request_for(request.job, request.execution.scheduled_us)
         end_us = started_us + request.job.spec.timeout_us
         written = self._reporter.write(
             # Include runs that ended before the attempt began: the segments lag slightly.
@@ -181,7 +181,7 @@ def _result(
         finished_us=finished_us,
         error=error,
         response=response,
-        trace=steps_of(
+        trace=attempt_trace_json(
             execution, [("request", 0, request_details)], finished_us - started_us, error
         ),
         reached=False,  # nothing leaves the node, so a failed report is safe to retry

@@ -9,20 +9,21 @@ from typing import Final
 
 import msgspec
 
-from analytics.reports.asked import Asked
-from analytics.reports.forms import Rendered, render
+from analytics.reports.asked import ReportParameters
+from analytics.reports.forms import RenderedReport, render
 from analytics.reports.registry import report
-from app.operate.tasks import Drawing, Wanted, Written
+from app.operate.tasks import RenderedReport as Written
+from app.operate.tasks import RenderRequest, ReportRequest
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.extras import explain
 from engine.history.reader import SegmentReader
 
-BEHIND_S_MAX: Final = 30.0
+CATCH_UP_TIMEOUT_S: Final = 30.0
 """Seconds to wait for the segments, which lag the node, as a follower lags its leader."""
-LOOK_S: Final = 0.2
+POLL_INTERVAL_S: Final = 0.2
 
 
-def write(export_dir: Path, wanted: Wanted) -> Iterator[Written]:
+def write(export_dir: Path, wanted: ReportRequest) -> Iterator[Written]:
     """Generate and render a report, once the segments contain the requested data.
 
     Raises:
@@ -31,14 +32,14 @@ def write(export_dir: Path, wanted: Wanted) -> Iterator[Written]:
     """
     reader, parameters = SegmentReader(export_dir, wanted.rows), wanted.asked
     parameters = msgspec.structs.replace(
-        parameters, upto=caught_up(reader, parameters, wanted.shows_us)
+        parameters, upto=wait_for_segments(reader, parameters, wanted.shows_us)
     )
     yield from _rendered(
         lambda: render(report(reader, wanted.kind, parameters), wanted.form, wanted.table)
     )
 
 
-def draw(_: Path, wanted: Drawing) -> Iterator[Written]:
+def draw(_: Path, wanted: RenderRequest) -> Iterator[Written]:
     """Render an existing report in the requested format.
 
     Raises:
@@ -48,7 +49,7 @@ def draw(_: Path, wanted: Drawing) -> Iterator[Written]:
     yield from _rendered(lambda: render(wanted.report, wanted.form, only))
 
 
-def _rendered(make: Callable[[], Rendered]) -> Iterator[Written]:
+def _rendered(make: Callable[[], RenderedReport]) -> Iterator[Written]:
     try:
         yield Written(*make())
     except ModuleNotFoundError as error:
@@ -58,13 +59,13 @@ def _rendered(make: Callable[[], Rendered]) -> Iterator[Written]:
         raise InvalidDocument([problem]) from None
 
 
-def caught_up(reader: SegmentReader, parameters: Asked, shows_us: int) -> int:
+def wait_for_segments(reader: SegmentReader, parameters: ReportParameters, shows_us: int) -> int:
     """Wait until the segments cover a report's entry and time, and return its last entry.
 
     Raises:
-        InvalidDocument: they did not catch up within `BEHIND_S_MAX`.
+        InvalidDocument: they did not catch up within `CATCH_UP_TIMEOUT_S`.
     """
-    end = time.monotonic() + BEHIND_S_MAX
+    end = time.monotonic() + CATCH_UP_TIMEOUT_S
     while True:
         index, as_of_us = reader.reached()
         if index >= (parameters.upto or 0) and as_of_us >= shows_us:
@@ -72,4 +73,4 @@ def caught_up(reader: SegmentReader, parameters: Asked, shows_us: int) -> int:
         if time.monotonic() > end:
             reason = f"the history of this node has only reached entry {index}"
             raise InvalidDocument([Problem("upto", reason, "try again later, or use another node")])
-        time.sleep(LOOK_S)
+        time.sleep(POLL_INTERVAL_S)

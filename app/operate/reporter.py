@@ -9,15 +9,15 @@ from pathlib import Path
 from typing import Final
 
 from analytics.reports.document import Report
-from app.operate.tasks import Drawing, Wanted, Written
+from app.operate.tasks import RenderedReport, RenderRequest, ReportRequest
 from app.operate.worker_process import WorkerFailed, WorkerProcess
 from engine.core.errors import InvalidDocument, Problem
 
 WRITE: Final = "app.operate.report_worker:write"
 DRAW: Final = "app.operate.report_worker:draw"
-AT_ONCE_MAX: Final = 2
+CONCURRENT_REPORTS_MAX: Final = 2
 SECONDS_MAX: Final = 60.0
-ASK_LESS: Final = "choose a shorter period, or limit the report to a namespace or a job"
+TIMEOUT_HINT: Final = "choose a shorter period, or limit the report to a namespace or a job"
 
 
 class Reporter:
@@ -29,33 +29,35 @@ class Reporter:
 
     def __init__(self, export_dir: Path):
         self._export_dir = export_dir
-        self._places = threading.BoundedSemaphore(AT_ONCE_MAX)
-        self._running: set[WorkerProcess[Written]] = set()
+        self._slots = threading.BoundedSemaphore(CONCURRENT_REPORTS_MAX)
+        self._running: set[WorkerProcess[RenderedReport]] = set()
         self._closed = False
 
-    def write(self, wanted: Wanted, seconds_max: float = SECONDS_MAX) -> Written:
+    def write(self, wanted: ReportRequest, seconds_max: float = SECONDS_MAX) -> RenderedReport:
         """Generate a report within `seconds_max`, which includes waiting for a free slot.
 
         Raises:
             InvalidDocument: a parameter is invalid, or the report timed out.
             WorkerFailed: the subprocess failed.
         """
-        return self._done(WRITE, wanted, seconds_max)
+        return self._run_task(WRITE, wanted, seconds_max)
 
-    def draw(self, report: Report, form: str) -> Written:
+    def draw(self, report: Report, form: str) -> RenderedReport:
         """Render an existing report in a format. Raises the same errors as `write`."""
-        return self._done(DRAW, Drawing(report, form), SECONDS_MAX)
+        return self._run_task(DRAW, RenderRequest(report, form), SECONDS_MAX)
 
-    def _done(self, task: str, request: Wanted | Drawing, seconds_max: float) -> Written:
+    def _run_task(
+        self, task: str, request: ReportRequest | RenderRequest, seconds_max: float
+    ) -> RenderedReport:
         end = time.monotonic() + seconds_max
-        if not self._places.acquire(timeout=seconds_max):
-            raise _late(seconds_max)
+        if not self._slots.acquire(timeout=seconds_max):
+            raise _timeout_error(seconds_max)
         try:
             return asyncio.run(self._ask(task, request, end - time.monotonic()))
         except TimeoutError:
-            raise _late(seconds_max) from None
+            raise _timeout_error(seconds_max) from None
         finally:
-            self._places.release()
+            self._slots.release()
 
     def close(self) -> None:
         """Kill all running report processes, and refuse new ones."""
@@ -63,8 +65,10 @@ class Reporter:
         for worker in tuple(self._running):
             worker.kill()
 
-    async def _ask(self, task: str, request: Wanted | Drawing, seconds: float) -> Written:
-        process = WorkerProcess(task, Written, self._export_dir, nice=10)
+    async def _ask(
+        self, task: str, request: ReportRequest | RenderRequest, seconds: float
+    ) -> RenderedReport:
+        process = WorkerProcess(task, RenderedReport, self._export_dir, nice=10)
         async with asyncio.timeout(seconds), process as worker:
             self._running.add(worker)
             try:
@@ -76,6 +80,6 @@ class Reporter:
                 self._running.discard(worker)
 
 
-def _late(seconds: float) -> InvalidDocument:
+def _timeout_error(seconds: float) -> InvalidDocument:
     reason = f"made the report take longer than {seconds:g} s"
-    return InvalidDocument([Problem("from", reason, ASK_LESS)])
+    return InvalidDocument([Problem("from", reason, TIMEOUT_HINT)])

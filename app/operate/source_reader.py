@@ -24,8 +24,15 @@ from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.redactor import credentials_of, redact
-from engine.dispatch.replies import reason_of
-from engine.dispatch.source import BACK_US, Came, Source, Wanted, event_in, sources
+from engine.dispatch.replies import describe_error as reason_of
+from engine.dispatch.source import (
+    LOOKBACK_MAX_US,
+    Came,
+    Source,
+    Wanted,
+    event_from_message,
+    sources,
+)
 from engine.model.connection import Connection
 from engine.model.event import EVENT_BYTES_MAX, Event
 from engine.model.kinds.trigger import TriggerSpec
@@ -36,11 +43,11 @@ from engine.state.view import View
 log = structlog.get_logger(__name__)
 
 RETRY_S: Final = 5.0
-ANSWER_S: Final = 120.0
+READ_TIMEOUT_S: Final = 120.0
 """Seconds that a source's server may take to respond. Listing a large bucket is slow."""
 CLOSE_S: Final = 5.0
-LONG: Final = f"left out: it has more than {EVENT_BYTES_MAX:,} bytes"
-NAMES: Final = ("specversion", "id", "source", "type", "time")
+TOO_LARGE_REASON: Final = f"left out: it has more than {EVENT_BYTES_MAX:,} bytes"
+PLACEHOLDER_FIELDS: Final = ("specversion", "id", "source", "type", "time")
 """The CloudEvents attributes that are kept for an event that is too large."""
 
 
@@ -49,7 +56,7 @@ class EventStorageError(Exception):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reading:
+class SourceContext:
     """The dependencies shared by all source readers.
 
     Attributes:
@@ -72,7 +79,7 @@ class Reading:
 class SourceReader:
     """Consumes one trigger's source, such as a queue, topic or bucket."""
 
-    def __init__(self, trigger: Resource, reading: Reading):
+    def __init__(self, trigger: Resource, reading: SourceContext):
         self._trigger = trigger
         self._reading = reading
         self._spec = TriggerSpec.model_construct(None, **trigger.body)
@@ -103,14 +110,14 @@ class SourceReader:
             while True:
                 # The rules or the server's addresses may have changed.
                 await reading.egress.route(namespace, name).check_server(server)
-                async with asyncio.timeout(ANSWER_S):
+                async with asyncio.timeout(READ_TIMEOUT_S):
                     messages = await source.read()
                 if messages:
                     try:
                         await self._take(messages)
                     except Exception as error:
                         raise EventStorageError from error
-                async with asyncio.timeout(ANSWER_S):
+                async with asyncio.timeout(READ_TIMEOUT_S):
                     if messages:
                         await source.settle()
                     states.note(self._name, await source.lag())
@@ -122,9 +129,9 @@ class SourceReader:
     async def _opened(self, server: Connection) -> Source:
         reading = self._reading
         self._protocol = "s3" if server.scheme in WEB else protocol_of(server.scheme)
-        since_us = max(self._trigger.updated_us, reading.clock.now_us() - BACK_US)
+        since_us = max(self._trigger.updated_us, reading.clock.now_us() - LOOKBACK_MAX_US)
         subscription = Wanted(
-            server, self._spec.topic, self._reader, since_us, reading.limits, reading.clock
+            server, self._spec.topic, self._consumer_name, since_us, reading.limits, reading.clock
         )
         # In a thread, because the first call imports the protocol's library.
         connect = await asyncio.to_thread(sources.get, self._protocol or server.scheme)
@@ -132,7 +139,7 @@ class SourceReader:
             return await connect(subscription)
 
     @property
-    def _reader(self) -> str:
+    def _consumer_name(self) -> str:
         """The consumer name, which changes if the trigger is recreated or its source changes."""
         identity = f"{self._trigger.created_us} {self._spec.connection} {self._spec.topic}"
         mark = sha256(identity.encode()).hexdigest()[:8]
@@ -163,16 +170,18 @@ class SourceReader:
         skipped: list[tuple[Event, str]] = []
         for message in messages:
             try:
-                event = event_in(message, self._protocol, self._spec.topic, now)
+                event = event_from_message(message, self._protocol, self._spec.topic, now)
             except Exception as error:
                 report_item_failure("message", f"{self._name} {message.place}", error)
-                placeholder = event_in(Came("", b""), self._protocol, "", now)
+                placeholder = event_from_message(Came("", b""), self._protocol, "", now)
                 skipped.append((placeholder, f"left out: {describe_error(error)}"))
                 continue
             if len(orjson.dumps(event)) <= EVENT_BYTES_MAX:
                 events.append(event)
             else:
-                skipped.append(({name: event[name] for name in NAMES}, LONG))
+                skipped.append(
+                    ({name: event[name] for name in PLACEHOLDER_FIELDS}, TOO_LARGE_REASON)
+                )
                 log.error("message skipped: too large", trigger=self._name, id=event["id"])
         return events, skipped
 

@@ -8,8 +8,8 @@ from typing import Final
 
 import structlog
 
-from app.operate.source_reader import Reading, SourceReader
-from app.operate.tended import Tended
+from app.operate.source_reader import SourceContext, SourceReader
+from app.operate.tended import ResourceTasks
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
@@ -21,13 +21,13 @@ from engine.model.resource import Resource
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 """Seconds between checks for changed triggers or connections."""
-LISTEN_S: Final = 10.0
+SILENCE_CHECK_INTERVAL_S: Final = 10.0
 """Seconds between checks for triggers that have stopped receiving events."""
 
 
-class Sources:
+class SourceManager:
     """Runs a reader for each trigger's source, and detects triggers without events.
 
     Args:
@@ -35,26 +35,26 @@ class Sources:
         history: provides the time of each trigger's last event.
     """
 
-    def __init__(self, reading: Reading, history: Readable):
+    def __init__(self, reading: SourceContext, history: Readable):
         self._reading = reading
         self._history = history
-        self._readers = Tended(
+        self._readers = ResourceTasks(
             "source-reader", reading.view, lambda trigger: SourceReader(trigger, reading).run()
         )
 
     async def run(self) -> None:
         """Read the sources of all triggers, until cancelled."""
-        listening = spawn("silent-sources", self._listen)
+        listening = spawn("silent-sources", self._watch_for_silence)
         try:
             while True:
-                await self._follow()
-                await asyncio.sleep(LOOK_S)
+                await self._reconcile()
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
             listening.cancel()
             await self._readers.end()
             self._reading.states.forget()
 
-    async def _follow(self) -> None:
+    async def _reconcile(self) -> None:
         """Start readers for new triggers, and stop those of changed or deleted triggers."""
         desired = [
             (
@@ -73,15 +73,15 @@ class Sources:
             if self._reading.view.is_active(trigger):
                 yield trigger
 
-    async def _listen(self) -> None:
+    async def _watch_for_silence(self) -> None:
         while True:
             try:
-                await self.listen()
+                await self.check_silence()
             except ChronosError as error:
                 log.warning("silent trigger check failed", error=str(error))
-            await asyncio.sleep(LISTEN_S)
+            await asyncio.sleep(SILENCE_CHECK_INTERVAL_S)
 
-    async def listen(self) -> None:
+    async def check_silence(self) -> None:
         """Record the triggers that have received no event within their `silence` period."""
         silent = {}
         for trigger in self._triggers():

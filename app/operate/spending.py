@@ -9,10 +9,10 @@ from typing import Final
 import duckdb
 import structlog
 
-from app.notify.alerts import OF_COSTS, Alert, open_alerts
+from app.notify.alerts import COST_KEY_PREFIX, Alert, open_alerts
 from app.notify.rules import rules_of
-from app.workbench.budgets import BudgetEvaluator, Standing
-from app.workbench.costs import seen_by_node
+from app.workbench.budgets import BudgetEvaluator, BudgetStatus
+from app.workbench.costs import node_cost_source
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
@@ -22,13 +22,13 @@ from engine.model.incident import AlertKind
 from engine.state.view import View
 
 FIRST_AFTER_S: Final = 10.0
-LOOK_S: Final = 300.0
-REST: Final = 50
+EVALUATION_INTERVAL_S: Final = 300.0
+IDLE_FACTOR: Final = 50
 """The monitor sleeps at least this many times as long as an evaluation took."""
 log = structlog.get_logger(__name__)
 
 
-class Spending:
+class BudgetMonitor:
     """Periodically evaluates the cost budgets, and keeps their current alerts.
 
     Args:
@@ -57,7 +57,7 @@ class Spending:
             except (ChronosError, duckdb.Error) as error:
                 log.warning("budget evaluation failed", error=str(error))
             took_s = (self._clock.monotonic_us() - begun) / SECOND_US
-            await asyncio.sleep(max(LOOK_S, REST * took_s))
+            await asyncio.sleep(max(EVALUATION_INTERVAL_S, IDLE_FACTOR * took_s))
 
     def look(self) -> list[Alert]:
         """Return the current alerts for all cost budgets."""
@@ -69,13 +69,13 @@ class Spending:
             for rule in rules_of(self._view)
             if AlertKind.BUDGET in rule.spec.on and not (rule.spec.jobs or rule.spec.tags)
         ]
-        cost_data = seen_by_node(self._view, self._history)
+        cost_data = node_cost_source(self._view, self._history)
         budgets = self._view.resources("budget")
         if not (rules and budgets and cost_data.rates):
             return
         evaluator = BudgetEvaluator(cost_data, now)
         for budget in budgets:
-            keys = [f"budget:{rule.key}:{OF_COSTS}{budget.name}" for rule in rules]
+            keys = [f"budget:{rule.key}:{COST_KEY_PREFIX}{budget.name}" for rule in rules]
             with contained("budget", budget.name) as outcome:
                 yield from _budget_alerts(evaluator.evaluate(budget), keys, now)
             if outcome.error is not None:  # its state is unknown, so its incidents stay open
@@ -83,7 +83,7 @@ class Spending:
                 yield from (alert for alert in alerts if alert.key in keys)
 
 
-def _budget_alerts(standing: Standing, keys: Sequence[str], now: Instant) -> list[Alert]:
+def _budget_alerts(standing: BudgetStatus, keys: Sequence[str], now: Instant) -> list[Alert]:
     """Return one alert per key for a cost budget, unless it is within its limit."""
     if standing.state == "kept":
         return []

@@ -12,11 +12,11 @@ from engine.core.errors import ChronosError
 from engine.raft.store import Store
 from engine.state.messages.jobs import DeleteJob
 
-LOOK_S: Final = 2.0
+POLL_INTERVAL_S: Final = 2.0
 log = structlog.get_logger(__name__)
 
 
-class SpentJobs:
+class FinishedJobCleaner:
     """Deletes finished one-off jobs while this node is the leader.
 
     Args:
@@ -30,7 +30,7 @@ class SpentJobs:
     async def run(self) -> None:
         """Delete finished jobs periodically, until cancelled."""
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             try:
                 await self.look()
             except ChronosError as error:

@@ -12,7 +12,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 from app.gate.refused import Refused
-from app.operate.leader_calls import ask_node
+from app.operate.leader_calls import call_node
 from engine.core.supervisor import Supervisor, TaskStatus
 from engine.state.messages.cluster import NodeRegistered
 
@@ -85,7 +85,7 @@ class TaskMonitor(Collector):
 
     async def _poll(self, node: str, url: str) -> list[TaskStatus] | None:
         try:
-            report = await ask_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
+            report = await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
             tasks = msgspec.convert(report, list[TaskStatus])
         except (httpx.HTTPError, Refused, ValueError, msgspec.ValidationError):
             self._misses[node] = self._misses.get(node, 0) + 1

@@ -10,15 +10,15 @@ from typing import Final
 
 import msgspec
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Report
 from engine.core.ids import Instant, JobId
 
-KNOWN_FOR_US: Final = 14 * 86_400_000_000
+ESTABLISHED_AFTER_US: Final = 14 * 86_400_000_000
 """Age (two weeks) from which a job counts towards the cluster's load. Newer ones lack a pattern."""
 
 
-class Round(msgspec.Struct):
+class AnomalyRequest(msgspec.Struct):
     """A request for one round of anomaly detection.
 
     It has the current time, the time zones of jobs not in UTC, and the names and targets of all
@@ -31,7 +31,7 @@ class Round(msgspec.Struct):
     hosts: dict[JobId, str]
 
 
-class Training(msgspec.Struct):
+class TrainingRequest(msgspec.Struct):
     """A request to train models, with the time, the existing jobs and their non-UTC zones.
 
     `only` names the jobs to train. If it is empty, the cluster's models and all jobs' are trained.
@@ -43,7 +43,7 @@ class Training(msgspec.Struct):
     only: list[JobId]
 
 
-class Wanted(msgspec.Struct, frozen=True, kw_only=True):
+class ReportRequest(msgspec.Struct, frozen=True, kw_only=True):
     """A request to generate a report: its kind, parameters and format.
 
     For CSV and Parquet, `table` may select one table. The segments must cover at least `shows_us`
@@ -51,21 +51,21 @@ class Wanted(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     kind: str
-    asked: Asked
+    asked: ReportParameters
     form: str
     table: str | None = None
     shows_us: Instant = 0
     rows: str = "true"
 
 
-class Drawing(msgspec.Struct, frozen=True):
+class RenderRequest(msgspec.Struct, frozen=True):
     """A request to render an existing report in a format."""
 
     report: Report
     form: str
 
 
-class Written(msgspec.Struct, frozen=True):
+class RenderedReport(msgspec.Struct, frozen=True):
     """A rendered report as bytes, with its media type and file name suffix."""
 
     data: bytes
@@ -87,7 +87,7 @@ class BatchPart(msgspec.Struct, frozen=True):
     after: list[JobId]
 
 
-class Batch(msgspec.Struct, frozen=True):
+class BatchForecastRequest(msgspec.Struct, frozen=True):
     """A request to forecast when a batch of runs with a deadline will end."""
 
     key: str
@@ -110,12 +110,12 @@ class BatchEnd(msgspec.Struct, frozen=True):
     last: JobId
 
 
-def since_known_us(now_us: Instant) -> Instant:
+def established_before_us(now_us: Instant) -> Instant:
     """Return the time by which a job must have run to count towards the cluster's load."""
-    return now_us - KNOWN_FOR_US
+    return now_us - ESTABLISHED_AFTER_US
 
 
-class Texts(msgspec.Struct, frozen=True):
+class EmbeddingRequest(msgspec.Struct, frozen=True):
     """A request to embed texts with a model, given as a Hugging Face name or a directory."""
 
     model: str

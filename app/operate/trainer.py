@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 import structlog
 
-from app.operate.tasks import Training
+from app.operate.tasks import TrainingRequest
 from app.operate.worker_process import WorkerProcess
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
@@ -26,9 +26,9 @@ from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.models import RecordModels
 
 TRAIN: Final = "app.operate.trainer_worker:train"
-LOOK_S: Final = 2.0
+POLL_INTERVAL_S: Final = 2.0
 FIRST_AFTER_S: Final = 60.0
-IMPORT_RESTS_S: Final = 30.0
+IMPORT_QUIET_S: Final = 30.0
 """A history import arrives in parts, and counts as complete after this many idle seconds."""
 TRAINING_S_MAX: Final = 3_600.0
 RETRY_S: Final = 60.0
@@ -67,7 +67,7 @@ class Trainer:
         failures = 0
         rest_us = self._clock.monotonic_us() + int(FIRST_AFTER_S * 1e6)
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
             requested = sorted(self._store.view.trainings())
             is_rested = self._clock.monotonic_us() >= rest_us
             if not requested and not (is_rested and self.is_due()):
@@ -88,13 +88,13 @@ class Trainer:
     def is_due(self) -> bool:
         """Return whether the models are missing, outdated, or older than a history import."""
         if self._imported_us is not None:
-            return self._clock.monotonic_us() >= self._imported_us + IMPORT_RESTS_S * 1e6
+            return self._clock.monotonic_us() >= self._imported_us + IMPORT_QUIET_S * 1e6
         card = self._store.view.model(ModelKind.LOAD_RUNS.value)
         return card is None or card.trained_at <= self._clock.now_us() - self._interval_us
 
     async def _train(self, only: Sequence[JobId], requested: Sequence[JobId]) -> None:
         jobs = self._store.view.jobs()
-        request = Training(
+        request = TrainingRequest(
             now_us=self._clock.now_us(),
             jobs=[job.id for job in jobs],
             zones={job.id: job.spec.timezone for job in jobs if job.spec.timezone != "UTC"},

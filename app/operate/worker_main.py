@@ -23,7 +23,7 @@ from engine.core.errors import InvalidDocument, Problem
 
 def main() -> None:
     """Serve task requests until standard input closes."""
-    Thread(target=end_with_the_node, daemon=True).start()
+    Thread(target=exit_when_node_ends, daemon=True).start()
     name, folder, nice = sys.argv[1:]
     try:
         gc.disable()  # imported objects live as long as the process, so collecting only costs time
@@ -37,22 +37,22 @@ def main() -> None:
             problems: tuple[Problem, ...] = ()
             try:
                 for result in function(Path(folder), msgspec.json.decode(line, type=request_type)):
-                    say(result)
+                    write_message(result)
             except InvalidDocument as error:
                 problems = error.problems
-            say(problems)
+            write_message(problems)
     except Exception as error:
-        say(repr(error))
+        write_message(repr(error))
         raise
 
 
-def say(message: object) -> None:
+def write_message(message: object) -> None:
     """Write one message to standard output as a line of JSON."""
     sys.stdout.buffer.write(msgspec.json.encode(message) + b"\n")
     sys.stdout.buffer.flush()
 
 
-def end_with_the_node() -> None:
+def exit_when_node_ends() -> None:
     """Exit this subprocess immediately, even mid-task, when the node closes its pipe."""
     pipe = select.poll()
     pipe.register(sys.stdin.fileno(), 0)  # only wake up when the other end is closed

@@ -45,7 +45,7 @@ class WorkerProcess(Generic[Answer]):
     _stdout: asyncio.StreamReader
 
     def __init__(self, task: str, answer: type[Answer], folder: Path, *, nice: int = 19):
-        self._answer = answer
+        self._result_type = answer
         self._command = program("app.operate.worker_main", task, str(folder), str(nice))
         self._cleanup = contextlib.AsyncExitStack()
 
@@ -105,7 +105,7 @@ class WorkerProcess(Generic[Answer]):
             if results and size + len(line) > BATCH_BYTES_MAX:
                 yield results
                 results, size = [], 0
-            results.append(msgspec.json.decode(line, type=self._answer))
+            results.append(msgspec.json.decode(line, type=self._result_type))
             size += len(line)
         end = msgspec.json.decode(line or b'"without a word"', type=str | list[Problem])
         if isinstance(end, str):

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
-from app.plugins.terms import Terms
+from app.plugins.terms import CallLimits
 from engine.core.durations import parse_duration
 from engine.core.ids import JobId
-from engine.guard.policy.book import readable
+from engine.guard.policy.book import readable_specs
 from engine.model.job import Job, JobSpec
 from engine.model.kinds.plugin import PluginSpec
 from engine.model.resource import PLUGIN, Resource
 
-JOBS_KEPT: Final = 50_000
+JOB_CACHE_SIZE: Final = 50_000
 
 
 class Plugin(NamedTuple):
@@ -22,10 +22,10 @@ class Plugin(NamedTuple):
     name: str
     version: int
     spec: PluginSpec
-    terms: Terms
+    terms: CallLimits
 
 
-class Edition(NamedTuple):
+class CatalogSnapshot(NamedTuple):
     """The enabled plugins at one value of the change counter, with a per-job cache.
 
     A thread that still uses an old snapshot never writes to the cache of a newer one.
@@ -37,7 +37,7 @@ class Edition(NamedTuple):
     of: dict[tuple[str, int], tuple[Plugin, ...]]
 
 
-class Book:
+class PluginCatalog:
     """A thread-safe cache of the enabled plugins and the jobs that they apply to.
 
     Args:
@@ -48,7 +48,7 @@ class Book:
     def __init__(self, resources: Callable[[str], Iterable[Resource]], changes: Callable[[], int]):
         self._resources = resources
         self._changes = changes
-        self._edition = Edition(-1, (), (), {})
+        self._edition = CatalogSnapshot(-1, (), (), {})
 
     @property
     def plugins(self) -> tuple[Plugin, ...]:
@@ -63,16 +63,16 @@ class Book:
         key = job.id, job.version
         plugins = edition.of.get(key)
         if plugins is None:
-            if len(edition.of) >= JOBS_KEPT:
+            if len(edition.of) >= JOB_CACHE_SIZE:
                 edition.of.clear()
-            plugins = edition.of[key] = _about(edition.plugins, job.spec, job.id)
+            plugins = edition.of[key] = _matching(edition.plugins, job.spec, job.id)
         return plugins
 
     def about(self, spec: JobSpec) -> tuple[Plugin, ...]:
         """Return the plugins that would apply to a job with this spec."""
-        return _about(self.plugins, spec)
+        return _matching(self.plugins, spec)
 
-    def _latest(self) -> Edition:
+    def _latest(self) -> CatalogSnapshot:
         edition, changes = self._edition, self._changes()
         if changes == edition.changes:
             return edition
@@ -85,16 +85,16 @@ class Book:
             edition = edition._replace(changes=changes)
         else:
             plugins = tuple(
-                Plugin(resource.name, resource.version, spec, terms_of(spec))
-                for resource, spec in readable(PluginSpec, resources)
+                Plugin(resource.name, resource.version, spec, limits_of(spec))
+                for resource, spec in readable_specs(PluginSpec, resources)
                 if spec.enabled
             )
-            edition = Edition(changes, versions, plugins, {})
+            edition = CatalogSnapshot(changes, versions, plugins, {})
         self._edition = edition
         return edition
 
 
-def _about(plugins: Iterable[Plugin], spec: JobSpec, job_id: JobId = "") -> tuple[Plugin, ...]:
+def _matching(plugins: Iterable[Plugin], spec: JobSpec, job_id: JobId = "") -> tuple[Plugin, ...]:
     name = job_id, spec.namespace, spec.name, spec.tags
     return tuple(plugin for plugin in plugins if plugin.spec.covers(*name))
 
@@ -104,9 +104,9 @@ def modules_of(plugins: Iterable[Resource]) -> set[str]:
     return {plugin.body["module"] for plugin in plugins}
 
 
-def terms_of(spec: PluginSpec) -> Terms:
+def limits_of(spec: PluginSpec) -> CallLimits:
     """Return the time and memory limits, and the grants, of a plugin's calls."""
-    return Terms(
+    return CallLimits(
         timeout_ms=parse_duration(spec.timeout) // 1_000,
         memory_mib=spec.memory,
         grants=tuple(sorted(spec.grants)),

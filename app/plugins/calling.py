@@ -17,16 +17,16 @@ import structlog
 from msgspec import UNSET, structs
 
 from app.plugins import said
-from app.plugins.book import Book, Plugin
-from app.plugins.costs import Costs
+from app.plugins.book import Plugin, PluginCatalog
+from app.plugins.costs import PluginUsageTracker
 from app.plugins.files import ModuleFiles
-from app.plugins.lane import Lane
-from app.plugins.said import NOTHING, Told
-from app.plugins.terms import AFTER, ANSWER, BEFORE, REQUEST, VALIDATE, Call, Done
+from app.plugins.lane import PluginProcess
+from app.plugins.said import EMPTY_OUTPUT, HookOutput
+from app.plugins.terms import AFTER, ANSWER, BEFORE, REQUEST, VALIDATE, PluginCall, PluginCallResult
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import InvalidDocument, NotReady, Problem
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.execution import AttemptResult, Execution
@@ -40,7 +40,7 @@ log = structlog.get_logger(__name__)
 FAIL: Final = "fail"
 SLOW_US: Final = 10_000
 """A plugin that failed or took longer than this moves to a separate process for slow calls."""
-VALIDATED_S: Final = 60.0
+VALIDATION_TIMEOUT_S: Final = 60.0
 NOT_READY: Final = "its module is not ready on this node"
 BROKEN: Final = (
     "the results of its plugins could not be processed; see this node's log for the reason"
@@ -50,7 +50,7 @@ PROBLEMS_MAX: Final = 100
 T = TypeVar("T")
 
 
-class Asked(NamedTuple):
+class HookCall(NamedTuple):
     """A call of one plugin hook, with its input."""
 
     plugin: Plugin
@@ -58,14 +58,14 @@ class Asked(NamedTuple):
     given: Document
 
 
-class Answer(NamedTuple):
+class HookResult(NamedTuple):
     """The output of a plugin hook, or the error that prevented it."""
 
-    told: Told = NOTHING
+    told: HookOutput = EMPTY_OUTPUT
     fault: str = ""
 
 
-Steps = Generator[Asked, Answer, T]
+HookSequence = Generator[HookCall, HookResult, T]
 
 
 class Plugins:
@@ -80,15 +80,18 @@ class Plugins:
 
     def __init__(self, view: View, folder: Path, clock: Clock, epoch: Callable[[], int]):
         self.files = ModuleFiles(folder)
-        self.costs = Costs(clock)
-        self.book = Book(view.resources, lambda: view.resource_changes)
-        self.lacking = lacks("plugins") or ""
+        self.costs = PluginUsageTracker(clock)
+        self.book = PluginCatalog(view.resources, lambda: view.resource_changes)
+        self.lacking = missing_extra("plugins") or ""
         """Why plugins cannot run on this node, or "" if they can."""
         self._view = view
         self._epoch = epoch
         self._admissions: dict[ExecutionId, Future[Request | Unsendable]] = {}
         """The result of `before` for each open run. A new leader calls the hook again."""
-        self._lanes = Lane(folder, "plugin-calls"), Lane(folder, "slow-plugin-calls")
+        self._lanes = (
+            PluginProcess(folder, "plugin-calls"),
+            PluginProcess(folder, "slow-plugin-calls"),
+        )
         self._slow: set[str] = set()
         self._hooks: dict[str, tuple[str, ...]] = {}
         self._ready: set[str] = set()
@@ -115,15 +118,15 @@ class Plugins:
         """Return whether any plugin has to be called before a request is sent."""
         if not self.book.plugins or request.execution.lease is not None:
             return False
-        plugins = self._of(request.execution, request.job)
-        return any(self._wants(plugin, BEFORE, REQUEST) for plugin in plugins)
+        plugins = self._plugins_for(request.execution, request.job)
+        return any(self._has_hook(plugin, BEFORE, REQUEST) for plugin in plugins)
 
     def prepare(self, request: Request, then: Callable[[Request | Unsendable], None]) -> None:
         """Run the `before` and `request` hooks, and pass the resulting request to `then`."""
         runs = self._view.enclosing_runs(request.execution)
         self._admit([*runs, (request.execution, request.job)], request, then)
 
-    def _of(self, execution: Execution, job: Job) -> Sequence[Plugin]:
+    def _plugins_for(self, execution: Execution, job: Job) -> Sequence[Plugin]:
         """Return the plugins of a job and of the workflows that run it, sorted by name."""
         if execution.part is None:
             return self.book.of(job)
@@ -143,7 +146,7 @@ class Plugins:
         sent.
         """
         if not runs:
-            self._go(self._prepared(request, REQUEST), then, Unsendable(BROKEN))
+            self._advance(self._run_request_hooks(request, REQUEST), then, Unsendable(BROKEN))
             return
         (run, job), *inner = runs
 
@@ -161,16 +164,16 @@ class Plugins:
         if admission is new:
             if self._view.execution(run.id) is None:  # it has ended, so `take` will not remove it
                 self._admissions.pop(run.id, None)
-            hook = self._prepared(Request(execution=run, job=job), BEFORE)
-            self._go(hook, new.set_result, Unsendable(BROKEN))
+            hook = self._run_request_hooks(Request(execution=run, job=job), BEFORE)
+            self._advance(hook, new.set_result, Unsendable(BROKEN))
 
-    def _prepared(self, request: Request, hook: str) -> Steps[Request | Unsendable]:
-        for plugin in self._of(request.execution, request.job):
-            if not self._wants(plugin, hook):
+    def _run_request_hooks(self, request: Request, hook: str) -> HookSequence[Request | Unsendable]:
+        for plugin in self._plugins_for(request.execution, request.job):
+            if not self._has_hook(plugin, hook):
                 continue
             hook_input = said.of_run(request.execution, request.job)
             hook_input[REQUEST] = said.of_request(request.job)
-            reply, failure = yield Asked(plugin, hook, hook_input)
+            reply, failure = yield HookCall(plugin, hook, hook_input)
             if reply.refuse:
                 return Unsendable(f"the plugin {plugin.name}: {reply.refuse}", is_final=True)
             if reply.request and hook == REQUEST:
@@ -178,7 +181,9 @@ class Plugins:
                     request = said.with_request(request, reply.request)
                 except (InvalidDocument, TypeError, AttributeError) as error:
                     failure = f"the request that it returned is invalid: {said.reason_of(error)}"
-                    self.costs.add(plugin.name, plugin.version, hook, Done(fault=failure))
+                    self.costs.add(
+                        plugin.name, plugin.version, hook, PluginCallResult(fault=failure)
+                    )
             if failure and plugin.spec.on_error == FAIL:
                 return Unsendable(f"the plugin {plugin.name} failed: {failure}")
         return request
@@ -187,8 +192,8 @@ class Plugins:
         """Return whether any plugin has to evaluate the response to a request."""
         if not self.book.plugins:
             return False
-        plugins = self._of(request.execution, request.job)
-        return any(self._wants(plugin, ANSWER) for plugin in plugins)
+        plugins = self._plugins_for(request.execution, request.job)
+        return any(self._has_hook(plugin, ANSWER) for plugin in plugins)
 
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
@@ -198,18 +203,20 @@ class Plugins:
         if result.lease is not UNSET:
             then(result)
         else:
-            self._go(self._judged(request, result), then, result)
+            self._advance(self._run_response_hooks(request, result), then, result)
 
-    def _judged(self, request: Request, result: AttemptResult) -> Steps[AttemptResult]:
-        for plugin in self._of(request.execution, request.job):
-            if not self._wants(plugin, ANSWER):
+    def _run_response_hooks(
+        self, request: Request, result: AttemptResult
+    ) -> HookSequence[AttemptResult]:
+        for plugin in self._plugins_for(request.execution, request.job):
+            if not self._has_hook(plugin, ANSWER):
                 continue
             hook_input = said.of_run(request.execution, request.job) | said.of_answer(result)
-            reply, failure = yield Asked(plugin, ANSWER, hook_input)
+            reply, failure = yield HookCall(plugin, ANSWER, hook_input)
             if reply.answer:
                 result = said.with_answer(request.job, result, reply.answer, plugin.name)
             elif failure and plugin.spec.on_error == FAIL:
-                failed = said.Judged(error=f"it failed: {failure}")
+                failed = said.ResponseVerdict(error=f"it failed: {failure}")
                 result = said.with_answer(request.job, result, failed, plugin.name)
         return result
 
@@ -225,16 +232,18 @@ class Plugins:
             if type(event) is ExecutionEnded:
                 self._admissions.pop(event.execution.id, None)
                 try:
-                    plugins = self._of(event.execution, event.job)
-                    hooked = [plugin for plugin in plugins if self._wants(plugin, AFTER)]
+                    plugins = self._plugins_for(event.execution, event.job)
+                    hooked = [plugin for plugin in plugins if self._has_hook(plugin, AFTER)]
                     if hooked:
-                        self._go(self._ended(event, hooked), lambda _: None, None)
+                        self._advance(self._run_after_hooks(event, hooked), lambda _: None, None)
                 except Exception as error:
                     report_item_failure("job", event.job.id, error)
 
-    def _ended(self, event: ExecutionEnded, plugins: Sequence[Plugin]) -> Steps[None]:
+    def _run_after_hooks(
+        self, event: ExecutionEnded, plugins: Sequence[Plugin]
+    ) -> HookSequence[None]:
         for plugin in plugins:
-            yield Asked(plugin, AFTER, said.of_end(event))
+            yield HookCall(plugin, AFTER, said.of_end(event))
 
     # ---- job validation ----
 
@@ -251,22 +260,24 @@ class Plugins:
         if not self.book.plugins:
             return
         future: Future[list[Problem]] = Future()
-        self._go(self._checked(jobs), future.set_result, [Problem("name", BROKEN)])
+        self._advance(self._run_validate_hooks(jobs), future.set_result, [Problem("name", BROKEN)])
         try:
-            problems = future.result(VALIDATED_S)
+            problems = future.result(VALIDATION_TIMEOUT_S)
         except TimeoutError:
             raise NotReady("validation by plugins timed out; save fewer jobs at once") from None
         if problems:
             raise InvalidDocument(problems[:PROBLEMS_MAX])
 
-    def _checked(self, jobs: Sequence[tuple[JobSpec, bool]]) -> Steps[list[Problem]]:
+    def _run_validate_hooks(
+        self, jobs: Sequence[tuple[JobSpec, bool]]
+    ) -> HookSequence[list[Problem]]:
         problems = []
         for index, (spec, enabled) in enumerate(jobs):
             prefix = f"jobs[{index}]." if len(jobs) > 1 else ""
             for plugin in self.book.about(spec):
-                if not self._wants(plugin, VALIDATE):
+                if not self._has_hook(plugin, VALIDATE):
                     continue
-                reply, failure = yield Asked(
+                reply, failure = yield HookCall(
                     plugin, VALIDATE, said.of_document(spec, enabled=enabled)
                 )
                 if failure and plugin.spec.on_error == FAIL:
@@ -284,7 +295,7 @@ class Plugins:
 
     # ---- calls -----------------------------------------------------------------------------------
 
-    def _wants(self, plugin: Plugin, *hooks: str) -> bool:
+    def _has_hook(self, plugin: Plugin, *hooks: str) -> bool:
         """Return whether a plugin has one of these hooks, assuming so if its module is missing."""
         digest = plugin.spec.module
         exported = self._hooks.get(digest)
@@ -300,13 +311,13 @@ class Plugins:
             self._ready.add(digest)
         return digest in self._ready
 
-    def _go(
+    def _advance(
         self,
-        steps: Steps[T],
+        steps: HookSequence[T],
         then: Callable[[T], None],
         instead: T,
-        result: Answer | None = None,
-        again: Asked | None = None,
+        result: HookResult | None = None,
+        again: HookCall | None = None,
     ) -> None:
         """Advance a sequence of hooks until it has to wait for a plugin or has finished.
 
@@ -315,15 +326,15 @@ class Plugins:
         try:
             while True:
                 hook_call = again or (next(steps) if result is None else steps.send(result))
-                reason = self._barred(hook_call.plugin)
+                reason = self._unavailable_reason(hook_call.plugin)
                 if not reason:
                     break
                 if reason == NOT_READY and hook_call.plugin.spec.on_error == FAIL and not again:
-                    put_off = partial(self._go, steps, then, instead, again=hook_call)
+                    put_off = partial(self._advance, steps, then, instead, again=hook_call)
                     self._put_off.append(put_off)
                     return
-                result, again = Answer(fault=reason), None
-            call = _call(hook_call)
+                result, again = HookResult(fault=reason), None
+            call = _encode_call(hook_call)
         except StopIteration as done:
             then(done.value)
         except Exception:
@@ -331,9 +342,14 @@ class Plugins:
             then(instead)
         else:
             lane = self._lanes[hook_call.plugin.name in self._slow]
-            lane.ask(call, lambda done: self._go(steps, then, instead, self._read(hook_call, done)))
+            lane.ask(
+                call,
+                lambda done: self._advance(
+                    steps, then, instead, self._parse_result(hook_call, done)
+                ),
+            )
 
-    def _barred(self, plugin: Plugin) -> str:
+    def _unavailable_reason(self, plugin: Plugin) -> str:
         """Return why a plugin cannot be called now, or "" if it can."""
         if self.lacking:
             return self.lacking
@@ -343,7 +359,7 @@ class Plugins:
             return "it failed repeatedly and is temporarily paused"
         return ""
 
-    def _read(self, hook_call: Asked, done: Done) -> Answer:
+    def _parse_result(self, hook_call: HookCall, done: PluginCallResult) -> HookResult:
         plugin, hook, _ = hook_call
         if done.fault or done.took_us > SLOW_US:
             self._slow.add(plugin.name)
@@ -352,8 +368,8 @@ class Plugins:
         if done.is_stale:
             self.files.forget(plugin.spec.module)
             self._ready.discard(plugin.spec.module)
-            return Answer(fault=done.fault)
-        failure, reply = done.fault, NOTHING
+            return HookResult(fault=done.fault)
+        failure, reply = done.fault, EMPTY_OUTPUT
         if not failure:
             try:
                 reply = said.read(done.answer)
@@ -362,12 +378,12 @@ class Plugins:
         if not failure and (reply.count or reply.gauge):
             failure = self.costs.note(plugin.name, reply.count, reply.gauge)
         self.costs.add(plugin.name, plugin.version, hook, structs.replace(done, fault=failure))
-        return Answer(reply, failure)
+        return HookResult(reply, failure)
 
 
-def _call(hook_call: Asked) -> Call:
+def _encode_call(hook_call: HookCall) -> PluginCall:
     plugin, hook, hook_input = hook_call
-    return Call(
+    return PluginCall(
         digest=plugin.spec.module,
         hook=hook,
         given=said.encode({"hook": hook, "settings": plugin.spec.settings, **hook_input}),

@@ -10,15 +10,15 @@ from typing import Final
 
 import msgspec
 
-from app.plugins.engine import compiled, new_engine
-from app.plugins.files import ModuleFiles, write_whole
-from app.plugins.terms import Found
+from app.plugins.engine import compile_and_inspect, new_engine
+from app.plugins.files import ModuleFiles, write_atomically
+from app.plugins.terms import ModuleDescription
 
 MEMORY_MAX: Final = 2 << 30
 SECONDS_MAX: Final = 120
 
 
-def compile_module(folder: Path, digest: str) -> Iterator[Found]:
+def compile_module(folder: Path, digest: str) -> Iterator[ModuleDescription]:
     """Compile a stored plugin module under CPU and memory limits, and yield its description."""
     resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
     used_s = int(process_time())  # CPU time used by earlier modules
@@ -28,12 +28,12 @@ def compile_module(folder: Path, digest: str) -> Iterator[Found]:
         yield compile_into(files, data)
 
 
-def compile_into(files: ModuleFiles, data: bytes) -> Found:
+def compile_into(files: ModuleFiles, data: bytes) -> ModuleDescription:
     """Compile a module, and store its description and, if valid, its machine code."""
-    description, module = compiled(new_engine(parallel=True), data)
+    description, module = compile_and_inspect(new_engine(parallel=True), data)
     path = files.compiled(description.digest)
     path.parent.mkdir(mode=0o700, exist_ok=True)
     if module is not None:
-        write_whole(path, bytes(module.serialize()))
-    write_whole(path.with_suffix(".json"), msgspec.json.encode(description))
+        write_atomically(path, bytes(module.serialize()))
+    write_atomically(path.with_suffix(".json"), msgspec.json.encode(description))
     return description

@@ -14,27 +14,27 @@ from typing import Any, Final
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.plugins.terms import Done
+from app.plugins.terms import PluginCallResult
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 from engine.model.job import Document
 
-FAULTS_MAX: Final = 5
+CONSECUTIVE_ERRORS_MAX: Final = 5
 """Number of consecutive errors after which a plugin is paused."""
-REST_US: Final = 10 * SECOND_US
-REST_US_MAX: Final = 600 * SECOND_US
-LATEST: Final = 1_000
+PAUSE_US: Final = 10 * SECOND_US
+PAUSE_US_MAX: Final = 600 * SECOND_US
+DURATION_SAMPLES: Final = 1_000
 """Number of recent calls whose durations are kept for percentiles."""
 NAMES_MAX: Final = 50
 NAME: Final = re.compile(r"[a-z][a-z0-9_]{0,62}")
 
 
-class Cost:
+class HookUsage:
     """The totals for the calls of one plugin hook on this node."""
 
     def __init__(self) -> None:
         self.calls = self.faults = self.took_us = self.fuel = 0
-        self.latest: deque[int] = deque(maxlen=LATEST)
+        self.latest: deque[int] = deque(maxlen=DURATION_SAMPLES)
 
     def document(self) -> Document:
         """Return the hook's totals in the form that is sent to other nodes."""
@@ -47,11 +47,11 @@ class Cost:
         }
 
 
-class Account:
+class PluginUsage:
     """One plugin's usage, custom metrics and pause state on this node."""
 
     def __init__(self) -> None:
-        self.hooks: dict[str, Cost] = {}
+        self.hooks: dict[str, HookUsage] = {}
         self.counts: dict[str, float] = {}
         self.gauges: dict[str, float] = {}
         self.memory = 0
@@ -60,7 +60,7 @@ class Account:
         self.rests_until_us: Instant = 0
 
 
-class Costs(Collector):
+class PluginUsageTracker(Collector):
     """Records plugin usage and exports it to Prometheus. Thread-safe.
 
     Args:
@@ -70,7 +70,7 @@ class Costs(Collector):
     def __init__(self, clock: Clock):
         self._clock = clock
         self._lock = threading.Lock()
-        self._accounts: dict[str, Account] = {}
+        self._accounts: dict[str, PluginUsage] = {}
 
     def rests(self, name: str, version: int) -> bool:
         """Return whether a plugin version is currently paused. A new version starts unpaused."""
@@ -81,14 +81,14 @@ class Costs(Collector):
             and self._clock.now_us() < account.rests_until_us
         )
 
-    def add(self, name: str, version: int, hook: str, done: Done) -> None:
+    def add(self, name: str, version: int, hook: str, done: PluginCallResult) -> None:
         """Record a plugin call, and pause the plugin after too many consecutive errors."""
         with self._lock:
-            account = self._accounts.setdefault(name, Account())
+            account = self._accounts.setdefault(name, PluginUsage())
             if account.version != version:
                 account.version = version
                 account.in_a_row = account.rests = account.rests_until_us = 0
-            cost = account.hooks.setdefault(hook, Cost())
+            cost = account.hooks.setdefault(hook, HookUsage())
             cost.calls += 1
             cost.took_us += done.took_us
             cost.fuel += done.fuel
@@ -101,15 +101,15 @@ class Costs(Collector):
             now = self._clock.now_us()
             account.fault, account.fault_us = done.fault, now
             account.in_a_row += 1
-            if account.in_a_row >= FAULTS_MAX:
-                rest_us = min(REST_US << min(account.rests, 10), REST_US_MAX)
+            if account.in_a_row >= CONSECUTIVE_ERRORS_MAX:
+                rest_us = min(PAUSE_US << min(account.rests, 10), PAUSE_US_MAX)
                 account.rests_until_us = now + rest_us
                 account.rests += 1
 
     def note(self, name: str, counts: Mapping[str, float], gauges: Mapping[str, float]) -> str:
         """Record a plugin's custom counters and gauges. Return the error, or "" if valid."""
         with self._lock:
-            account = self._accounts.setdefault(name, Account())
+            account = self._accounts.setdefault(name, PluginUsage())
             for stored, reported in ((account.counts, counts), (account.gauges, gauges)):
                 for metric, value in reported.items():
                     if not NAME.fullmatch(metric):
@@ -185,7 +185,7 @@ class Costs(Collector):
         yield from (calls, errors, seconds, counts, gauges)
 
 
-def together(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
+def merge_usage(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
     """Merge the usage data of all nodes for each plugin. Times are in microseconds."""
     merged: dict[str, Document] = {}
     for node, node_usage in nodes.items():
@@ -204,13 +204,13 @@ def together(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
                 total["counts"][key] = total["counts"].get(key, 0) + value
             total["gauges"] |= usage["gauges"]
             for hook, cost in usage["hooks"].items():
-                hook_total = total["hooks"].setdefault(hook, Cost().document())
+                hook_total = total["hooks"].setdefault(hook, HookUsage().document())
                 for key, value in cost.items():
                     hook_total[key] += value
     return merged
 
 
-def shown(cost: Mapping[str, Any]) -> Document:
+def summarize_hook_usage(cost: Mapping[str, Any]) -> Document:
     """Summarize the calls of a plugin hook for display: counts, durations and instructions."""
     latest = sorted(cost["latest"])
 

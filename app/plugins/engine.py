@@ -8,9 +8,9 @@ from typing import Any, Final
 
 import wasmtime
 
-from app.plugins.given import missing
+from app.plugins.given import unsupported_imports
 from app.plugins.instance import ALLOC, INITIALIZE, MEMORY
-from app.plugins.terms import ENGINE, HOOKS, MODULE_BYTES_MAX, Found
+from app.plugins.terms import ENGINE, HOOKS, MODULE_BYTES_MAX, ModuleDescription
 
 MAGIC: Final = b"\x00asm"
 
@@ -27,24 +27,28 @@ def new_engine(*, parallel: bool = False) -> wasmtime.Engine:
     return wasmtime.Engine(config)
 
 
-def compiled(engine: wasmtime.Engine, data: bytes) -> tuple[Found, wasmtime.Module | None]:
+def compile_and_inspect(
+    engine: wasmtime.Engine, data: bytes
+) -> tuple[ModuleDescription, wasmtime.Module | None]:
     """Compile a module, and return its description and, if it is valid, the module."""
     digest = sha256(data).hexdigest()
-    description = Found(digest=digest, size=len(data))
+    description = ModuleDescription(digest=digest, size=len(data))
     if len(data) > MODULE_BYTES_MAX:
         reason = f"has {len(data):,} bytes, but the maximum is {MODULE_BYTES_MAX:,}"
-        return Found(digest=digest, size=len(data), problems=(reason,)), None
+        return ModuleDescription(digest=digest, size=len(data), problems=(reason,)), None
     if not data.startswith(MAGIC):
         reason = "is not a WebAssembly module: compile it to a .wasm file first"
-        return Found(digest=digest, size=len(data), problems=(reason,)), None
+        return ModuleDescription(digest=digest, size=len(data), problems=(reason,)), None
     try:
         module = wasmtime.Module(engine, data)
     except wasmtime.WasmtimeError as error:
         reason = " ".join(str(error).split())
-        return Found(digest=digest, size=len(data), problems=(f"cannot be read: {reason}",)), None
-    problems = tuple(faults(module))
+        return ModuleDescription(
+            digest=digest, size=len(data), problems=(f"cannot be read: {reason}",)
+        ), None
+    problems = tuple(module_problems(module))
     exports = {export.name for export in module.exports}
-    description = Found(
+    description = ModuleDescription(
         digest=digest,
         size=len(data),
         hooks=tuple(hook for hook in HOOKS if hook in exports),
@@ -54,9 +58,9 @@ def compiled(engine: wasmtime.Engine, data: bytes) -> tuple[Found, wasmtime.Modu
     return description, None if problems else module
 
 
-def faults(module: wasmtime.Module) -> Iterator[str]:
+def module_problems(module: wasmtime.Module) -> Iterator[str]:
     """Yield the reasons why a WebAssembly module cannot be used as a plugin."""
-    yield from missing(module)
+    yield from unsupported_imports(module)
     exports = {export.name: export.type for export in module.exports}
     if not isinstance(exports.get(MEMORY), wasmtime.MemoryType):
         yield f"exports no memory named {MEMORY}"
@@ -69,16 +73,20 @@ def faults(module: wasmtime.Module) -> Iterator[str]:
     for name, shape in required.items():
         kind = exports.get(name)
         if kind is None:
-            yield f"exports no function {name}{_shown(shape)}"
-        elif not isinstance(kind, wasmtime.FuncType) or _shape(kind) != shape:
-            actual = _shown(_shape(kind)) if isinstance(kind, wasmtime.FuncType) else " no function"
-            yield f"exports {name} as{actual}, but Chronos calls {name}{_shown(shape)}"
+            yield f"exports no function {name}{_format_signature(shape)}"
+        elif not isinstance(kind, wasmtime.FuncType) or _signature(kind) != shape:
+            actual = (
+                _format_signature(_signature(kind))
+                if isinstance(kind, wasmtime.FuncType)
+                else " no function"
+            )
+            yield f"exports {name} as{actual}, but Chronos calls {name}{_format_signature(shape)}"
 
 
-def _shape(kind: Any) -> tuple[list[str], list[str]]:
+def _signature(kind: Any) -> tuple[list[str], list[str]]:
     return [str(param) for param in kind.params], [str(result) for result in kind.results]
 
 
-def _shown(shape: tuple[list[str], list[str]]) -> str:
+def _format_signature(shape: tuple[list[str], list[str]]) -> str:
     params, results = shape
     return f"({', '.join(params)})" + (f" -> {results[0]}" if results else "")

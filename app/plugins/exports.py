@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-_HEAD: Final = 8
-_EXPORTS: Final = 7
-_MORE: Final = 0x80
+_HEADER_BYTES: Final = 8
+_EXPORT_SECTION: Final = 7
+_CONTINUATION_BIT: Final = 0x80
 _SHIFT_MAX: Final = 28
 
 
@@ -24,28 +24,30 @@ def exports_of(data: bytes) -> tuple[str, ...]:
 
 
 def _exports(data: bytes) -> Iterator[str]:
-    offset = _HEAD
+    offset = _HEADER_BYTES
     while offset < len(data):
         section = data[offset]
-        size, offset = _number(data, offset + 1)
-        if section == _EXPORTS:
-            count, offset = _number(data, offset)
+        size, offset = _read_leb128(data, offset + 1)
+        if section == _EXPORT_SECTION:
+            count, offset = _read_leb128(data, offset)
             for _ in range(count):
-                length, offset = _number(data, offset)
+                length, offset = _read_leb128(data, offset)
                 yield data[offset : offset + length].decode()
-                _, offset = _number(data, offset + length + 1)  # skip the kind byte and the index
+                _, offset = _read_leb128(
+                    data, offset + length + 1
+                )  # skip the kind byte and the index
             return
         offset += size
 
 
-def _number(data: bytes, offset: int) -> tuple[int, int]:
+def _read_leb128(data: bytes, offset: int) -> tuple[int, int]:
     """Decode an unsigned LEB128 number, and return it with the offset after it."""
     value = shift = 0
     while True:
         if shift > _SHIFT_MAX:
             raise IndexError("LEB128 number is too long")
         byte = data[offset]
-        value |= (byte & (_MORE - 1)) << shift
+        value |= (byte & (_CONTINUATION_BIT - 1)) << shift
         shift, offset = shift + 7, offset + 1
-        if byte < _MORE:
+        if byte < _CONTINUATION_BIT:
             return value, offset

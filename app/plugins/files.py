@@ -13,12 +13,12 @@ from typing import Final
 import msgspec
 
 from app.plugins.exports import exports_of
-from app.plugins.terms import ENGINE, HOOKS, Found
+from app.plugins.terms import ENGINE, HOOKS, ModuleDescription
 
 SUFFIX: Final = ".wasm"
-UNNAMED_S: Final = 30 * 86_400
+UNUSED_RETENTION_S: Final = 30 * 86_400
 """Seconds to keep a module that no plugin uses, so that a plugin can be rolled back."""
-_EDITION: Final = sha256(repr(ENGINE).encode()).hexdigest()[:8]
+_ENGINE_HASH: Final = sha256(repr(ENGINE).encode()).hexdigest()[:8]
 
 
 class ModuleFiles:
@@ -37,7 +37,7 @@ class ModuleFiles:
 
     def compiled(self, digest: str) -> Path:
         """Return the path of a module's machine code for the installed Wasmtime version."""
-        return self.folder / "compiled" / f"{digest}-{version('wasmtime')}-{_EDITION}.code"
+        return self.folder / "compiled" / f"{digest}-{version('wasmtime')}-{_ENGINE_HASH}.code"
 
     def has(self, digest: str) -> bool:
         """Return whether a module's `.wasm` file is on this node."""
@@ -48,7 +48,7 @@ class ModuleFiles:
         digest = sha256(data).hexdigest()
         if not self.has(digest):
             self.folder.mkdir(mode=0o700, exist_ok=True)
-            write_whole(self.path(digest), data)
+            write_atomically(self.path(digest), data)
         return digest
 
     def read(self, digest: str) -> bytes | None:
@@ -63,11 +63,11 @@ class ModuleFiles:
         self.path(digest).unlink(missing_ok=True)
         return None
 
-    def found(self, digest: str) -> Found | None:
+    def found(self, digest: str) -> ModuleDescription | None:
         """Return a module's description from compilation, or None if it is not compiled yet."""
         try:
             content = self.compiled(digest).with_suffix(".json").read_bytes()
-            return msgspec.json.decode(content, type=Found)
+            return msgspec.json.decode(content, type=ModuleDescription)
         except (FileNotFoundError, msgspec.MsgspecError):
             return None
 
@@ -96,7 +96,7 @@ class ModuleFiles:
         for path in self.folder.glob(f"*{SUFFIX}"):
             if path.stem in named:
                 os.utime(path)
-            elif now - path.stat().st_mtime > UNNAMED_S:
+            elif now - path.stat().st_mtime > UNUSED_RETENTION_S:
                 path.unlink(missing_ok=True)
         for path in self.folder.glob("compiled/*"):
             digest = path.name.partition("-")[0]
@@ -106,7 +106,7 @@ class ModuleFiles:
                 path.unlink(missing_ok=True)
 
 
-def write_whole(path: Path, data: bytes) -> None:
+def write_atomically(path: Path, data: bytes) -> None:
     """Write a file atomically, so that it is complete or absent even after a power failure."""
     part = path.with_name(f".{path.name}.{os.getpid()}")
     with part.open("wb") as file:

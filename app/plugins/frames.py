@@ -9,8 +9,8 @@ _SIZE: Final = 4
 
 def read_frame(source: IO[bytes]) -> bytes | None:
     """Read the next length-prefixed message, or return None at the end of the stream."""
-    head = _read(source, _SIZE)
-    return None if head is None else _read(source, int.from_bytes(head, "big"))
+    head = _read_exactly(source, _SIZE)
+    return None if head is None else _read_exactly(source, int.from_bytes(head, "big"))
 
 
 def write_frame(sink: IO[bytes], body: bytes) -> None:
@@ -21,7 +21,7 @@ def write_frame(sink: IO[bytes], body: bytes) -> None:
     sink.flush()
 
 
-def _read(source: IO[bytes], size: int) -> bytes | None:
+def _read_exactly(source: IO[bytes], size: int) -> bytes | None:
     """Read exactly `size` bytes, even from a pipe, or return None if the stream ends."""
     data = source.read(size) if size else b""
     while data and len(data) < size:

@@ -9,19 +9,19 @@ from typing import Any, Final
 import httpx
 
 from app.gate.refused import Refused
-from app.operate.leader_calls import ask_node
+from app.operate.leader_calls import call_node
 from app.plugins.calling import Plugins
-from app.plugins.costs import shown, together
+from app.plugins.costs import merge_usage, summarize_hook_usage
 from engine.core.additions import installed
 from engine.model.job import Document
 from engine.model.kinds.plugin import PluginSpec
 from engine.model.resource import Resource
 
 PATH: Final = "/internal/plugins"
-WITHIN_S: Final = 2.0
+TIMEOUT_S: Final = 2.0
 
 
-class Gathering:
+class PluginStatusCollector:
     """Queries all nodes for the status of their plugins.
 
     Args:
@@ -59,13 +59,13 @@ class Gathering:
 
     async def _ask(self, url: str) -> Any:
         try:
-            return await ask_node(url, self._tokens, "GET", PATH, within_s=WITHIN_S)
+            return await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
         except (httpx.HTTPError, Refused, ValueError):  # the node is down, or runs an older release
             return None
 
     def states(self, plugins: Sequence[Resource], nodes: Sequence[Document]) -> list[Document]:
         """Return the cluster-wide state and usage of each plugin."""
-        costs = together({node["node"]: node["costs"] for node in nodes})
+        costs = merge_usage({node["node"]: node["costs"] for node in nodes})
         return [self._state(plugin, costs.get(plugin.name, {}), nodes) for plugin in plugins]
 
     def _state(self, plugin: Resource, cost: Document, nodes: Sequence[Document]) -> Document:
@@ -87,7 +87,9 @@ class Gathering:
             "module": spec.module,
             "size": description.size if description else 0,
             "ready_on": ready,
-            "calls": {hook: shown(usage) for hook, usage in cost.get("hooks", {}).items()},
+            "calls": {
+                hook: summarize_hook_usage(usage) for hook, usage in cost.get("hooks", {}).items()
+            },
             "counts": cost.get("counts", {}),
             "gauges": cost.get("gauges", {}),
             "memory": cost.get("memory", 0),
@@ -97,7 +99,7 @@ class Gathering:
         }
 
 
-def together_installed(nodes: Sequence[Document]) -> list[Document]:
+def merge_installed(nodes: Sequence[Document]) -> list[Document]:
     """List the installed Python extensions, with the nodes that can use each and any error."""
     merged: dict[tuple[str, ...], Document] = {}
     for node in nodes:

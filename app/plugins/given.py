@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import wasmtime
 
-from app.plugins.terms import SAID_BYTES_MAX, Terms
+from app.plugins.terms import PRINTED_BYTES_MAX, CallLimits
 
 WASI: Final = "wasi_snapshot_preview1"
 CLOCK: Final = "clock"
@@ -23,17 +23,17 @@ RANDOM: Final = "random"
 
 _OK: Final = 0
 _BAD_DESCRIPTOR: Final = 8
-_NOT_THERE: Final = 52
+_NOT_SUPPORTED: Final = 52
 _OUTPUTS: Final = (1, 2)
 _CHARACTER_DEVICE: Final = 2
-_STOOD_STILL_NS: Final = 946_684_800 * 10**9
+_FAKE_CLOCK_START_NS: Final = 946_684_800 * 10**9
 """Start of the fake clock for plugins without the `clock` grant: the year 2000."""
 _TICK_NS: Final = 1_000
 _EVENTS_MAX: Final = 64
 _OUTSIDE: Final = "it passed a pointer outside of its memory"
 _RANDOM_BYTES_MAX: Final = 1 << 16
 
-_FILES: Final = (
+_DESCRIPTOR_FUNCTIONS: Final = (
     *("fd_advise", "fd_allocate", "fd_close", "fd_datasync", "fd_fdstat_set_flags"),
     *("fd_fdstat_set_rights", "fd_filestat_get", "fd_filestat_set_size", "fd_filestat_set_times"),
     *("fd_pread", "fd_prestat_get", "fd_prestat_dir_name", "fd_pwrite", "fd_read", "fd_readdir"),
@@ -43,7 +43,7 @@ _FILES: Final = (
     *("sock_accept", "sock_recv", "sock_send", "sock_shutdown"),
 )
 """The WASI functions for file descriptors. They all fail, because a module has none."""
-_ANSWERED: Final = {
+_IMPLEMENTED: Final = {
     WASI: (
         *("args_get", "args_sizes_get", "environ_get", "environ_sizes_get", "sched_yield"),
         *("clock_res_get", "clock_time_get", "random_get", "fd_fdstat_get", "fd_write"),
@@ -51,14 +51,14 @@ _ANSWERED: Final = {
     ),
     "env": ("abort", "seed"),
 }
-"""The imports that `Given` implements, by import module."""
+"""The imports that `HostFunctions` implements, by import module."""
 
 
-class Ended(Exception):
+class ModuleExit(Exception):
     """A plugin module exited or aborted. The message says how."""
 
 
-class Given:
+class HostFunctions:
     """The host functions of one plugin instance.
 
     Args:
@@ -69,7 +69,7 @@ class Given:
         ended: how the plugin exited, if it did.
     """
 
-    def __init__(self, terms: Terms):
+    def __init__(self, terms: CallLimits):
         self._waited_ns = 0
         self._knows_time = CLOCK in terms.grants
         # deterministic on purpose
@@ -78,7 +78,7 @@ class Given:
         self.ended = ""
 
     def imports(self, store: wasmtime.Store, module: wasmtime.Module) -> list[wasmtime.Func]:
-        """Return a host function for each import of a module that has passed `missing`."""
+        """Return a host function for each import of a module that has passed `unsupported_imports`."""
         functions = []
         for imported in module.imports:
             function = self._function(imported.module, str(imported.name))
@@ -87,15 +87,15 @@ class Given:
         return functions
 
     def _function(self, module: str, name: str) -> Callable[..., Any]:
-        if name in _FILES:
+        if name in _DESCRIPTOR_FUNCTIONS:
             return _no_descriptor
-        assert name in _ANSWERED[module]
+        assert name in _IMPLEMENTED[module]
         method: Callable[..., Any] = getattr(self, f"_{name}")
 
         def call(caller: wasmtime.Caller, *given: int) -> Any:
             try:
                 return method(caller, *given)
-            except Ended as error:
+            except ModuleExit as error:
                 self.ended = str(error)
                 raise
 
@@ -122,13 +122,13 @@ class Given:
             now = time.time_ns() + self._waited_ns
         else:
             self._waited_ns += _TICK_NS
-            now = _STOOD_STILL_NS + self._waited_ns
+            now = _FAKE_CLOCK_START_NS + self._waited_ns
         return _write(caller, out, now.to_bytes(8, "little"))
 
     def _random_get(self, caller: wasmtime.Caller, out: int, size: int) -> int:
         size &= 0xFFFFFFFF
         if size > _RANDOM_BYTES_MAX:
-            return _NOT_THERE
+            return _NOT_SUPPORTED
         return _write(caller, out, self._random.randbytes(size))
 
     def _fd_fdstat_get(self, caller: wasmtime.Caller, descriptor: int, out: int) -> int:
@@ -145,7 +145,7 @@ class Given:
         for index in range(min(count & 0xFFFFFFFF, _EVENTS_MAX)):
             part = _read(caller, parts + 8 * index, 8)
             address, size = int.from_bytes(part[:4], "little"), int.from_bytes(part[4:], "little")
-            capacity = max(0, SAID_BYTES_MAX - len(self.said))
+            capacity = max(0, PRINTED_BYTES_MAX - len(self.said))
             self.said += _read(caller, address, min(size, capacity))
             written += size
         return _write(caller, out, (written & 0xFFFFFFFF).to_bytes(4, "little"))
@@ -156,7 +156,7 @@ class Given:
         """Emulate WASI's `poll_oneoff` without waiting: all events are ready immediately."""
         count &= 0xFFFFFFFF
         if count > _EVENTS_MAX:
-            return _NOT_THERE
+            return _NOT_SUPPORTED
         for index in range(count):
             subscription = _read(caller, subscriptions + 48 * index, 48)
             if subscription[8] == 0:  # a clock subscription, not a descriptor
@@ -168,7 +168,7 @@ class Given:
         return _write(caller, out, count.to_bytes(4, "little"))
 
     def _proc_exit(self, caller: wasmtime.Caller, code: int) -> None:
-        raise Ended(f"it exited with code {code}")
+        raise ModuleExit(f"it exited with code {code}")
 
     def _proc_raise(self, caller: wasmtime.Caller, signal: int) -> None:
         self._proc_exit(caller, 128 + signal)
@@ -179,13 +179,13 @@ class Given:
         self, caller: wasmtime.Caller, message: int, file: int, line: int, column: int
     ) -> None:
         location = f"{_text(caller, file)}:{line}:{column}"
-        raise Ended(f"it aborted: {_text(caller, message) or 'no message'} ({location})")
+        raise ModuleExit(f"it aborted: {_text(caller, message) or 'no message'} ({location})")
 
     def _seed(self, caller: wasmtime.Caller) -> float:
         return self._random.random()
 
 
-def missing(module: wasmtime.Module) -> Iterator[str]:
+def unsupported_imports(module: wasmtime.Module) -> Iterator[str]:
     """Yield a message for each import of a module that Chronos does not provide."""
     for imported in module.imports:
         name, kind = str(imported.name), imported.type
@@ -193,8 +193,8 @@ def missing(module: wasmtime.Module) -> Iterator[str]:
             kind_name = type(kind).__name__.removesuffix("Type").lower()
             yield f"imports the {kind_name} {imported.module}.{name}; a module must define its own"
         elif name not in (
-            *_ANSWERED.get(imported.module, ()),
-            *(_FILES if imported.module == WASI else ()),
+            *_IMPLEMENTED.get(imported.module, ()),
+            *(_DESCRIPTOR_FUNCTIONS if imported.module == WASI else ()),
         ):
             yield (
                 f"imports {imported.module}.{name}, which Chronos does not provide; link it into "
@@ -209,7 +209,7 @@ def _no_descriptor(caller: wasmtime.Caller, *_: int) -> int:
 def _memory(caller: wasmtime.Caller) -> wasmtime.Memory:
     memory = caller.get("memory")
     if not isinstance(memory, wasmtime.Memory):
-        raise Ended("it has no memory to write into")
+        raise ModuleExit("it has no memory to write into")
     return memory
 
 
@@ -217,7 +217,7 @@ def _read(caller: wasmtime.Caller, address: int, size: int) -> bytes:
     address &= 0xFFFFFFFF
     memory = _memory(caller)
     if address + size > memory.data_len(caller):
-        raise Ended(_OUTSIDE)
+        raise ModuleExit(_OUTSIDE)
     return bytes(memory.read(caller, address, address + size))
 
 
@@ -225,7 +225,7 @@ def _write(caller: wasmtime.Caller, address: int, data: bytes) -> int:
     address &= 0xFFFFFFFF
     memory = _memory(caller)
     if address + len(data) > memory.data_len(caller):
-        raise Ended(_OUTSIDE)
+        raise ModuleExit(_OUTSIDE)
     memory.write(caller, data, address)
     return _OK
 
@@ -236,4 +236,4 @@ def _text(caller: wasmtime.Caller, address: int) -> str:
     if address < 4:  # a null pointer
         return ""
     size = int.from_bytes(_read(caller, address - 4, 4), "little")
-    return _read(caller, address, min(size, SAID_BYTES_MAX)).decode("utf-16-le", "replace")
+    return _read(caller, address, min(size, PRINTED_BYTES_MAX)).decode("utf-16-le", "replace")

@@ -15,22 +15,22 @@ import wasmtime
 from wasmtime import _ffi as ffi
 from wasmtime import _func as func
 
-from app.plugins.given import Given
-from app.plugins.terms import HOOKS, INPUT_BYTES_MAX, OUTPUT_BYTES_MAX, START_MS, Terms
+from app.plugins.given import HostFunctions
+from app.plugins.terms import HOOKS, INPUT_BYTES_MAX, OUTPUT_BYTES_MAX, START_MS, CallLimits
 
-FUEL_A_MS: Final = 5_000_000
+FUEL_PER_MS: Final = 5_000_000
 """Fuel per millisecond of timeout, set above what a fast core executes.
 
 On an overloaded machine that gives a plugin little time, the fuel runs out first.
 """
 TICK_MS: Final = 5
 TABLE_MAX: Final = 100_000
-ROOM_MIN: Final = 16 << 10
+INPUT_BUFFER_MIN: Final = 16 << 10
 MEMORY: Final = "memory"
 ALLOC: Final = "alloc"
 INITIALIZE: Final = "_initialize"
 _U32: Final = 0xFFFFFFFF
-_FULL: Final = 0.9
+_MEMORY_FULL_RATIO: Final = 0.9
 
 _REASONS: Final = {
     wasmtime.TrapCode.OUT_OF_FUEL: "it was stopped because it did not finish within {timeout} ms",
@@ -49,11 +49,11 @@ _REASONS: Final = {
 }
 
 
-class Broken(Exception):
+class PluginCallError(Exception):
     """A plugin call failed, and its instance cannot be reused. The message says why."""
 
 
-class Stale(Broken):
+class StaleModuleError(PluginCallError):
     """The compiled machine code of a plugin module cannot be loaded."""
 
 
@@ -108,12 +108,12 @@ class Instance:
         size: the size of its memory in bytes, which never shrinks.
 
     Raises:
-        Broken: the module fails to initialize.
+        PluginCallError: the module fails to initialize.
     """
 
-    def __init__(self, engine: wasmtime.Engine, module: wasmtime.Module, terms: Terms):
+    def __init__(self, engine: wasmtime.Engine, module: wasmtime.Module, terms: CallLimits):
         self.terms = terms
-        self.given = Given(terms)
+        self.given = HostFunctions(terms)
         self._store = store = wasmtime.Store(engine)
         store.set_limits(
             memory_size=terms.memory_mib << 20,
@@ -122,7 +122,7 @@ class Instance:
             tables=10,
             memories=1,
         )
-        self._grant(START_MS)
+        self._set_time_limit(START_MS)
         try:
             instance = wasmtime.Instance(store, module, self.given.imports(store, module))
             exports = instance.exports(store)
@@ -137,10 +137,10 @@ class Instance:
             if INITIALIZE in exports:
                 self._function(exports[INITIALIZE], 0)()
         except (wasmtime.WasmtimeError, wasmtime.Trap) as error:
-            raise self._broken(error, START_MS) from None
+            raise self._call_error(error, START_MS) from None
         self._alloc = self._function(exports[ALLOC], 1)
         self._hooks = {hook: self._function(exports[hook], 2) for hook in HOOKS if hook in exports}
-        self._at = self._room = 0
+        self._buffer_address = self._buffer_size = 0
 
     def _function(self, export: Any, takes: int) -> _Function:
         return _Function(self._store, export, takes)
@@ -152,62 +152,66 @@ class Instance:
         """Call a plugin hook, and return its output and the number of instructions executed.
 
         Raises:
-            Broken: the call failed, or its output cannot be read.
+            PluginCallError: the call failed, or its output cannot be read.
         """
         if hook not in self._hooks:
-            raise Broken(f"it has no function {hook}")
+            raise PluginCallError(f"it has no function {hook}")
         if len(given) > INPUT_BYTES_MAX:
             most = f"the maximum is {INPUT_BYTES_MAX:,}"
-            raise Broken(f"its input would have {len(given):,} bytes, but {most}")
+            raise PluginCallError(f"its input would have {len(given):,} bytes, but {most}")
         self.given.said.clear()
-        fuel = self._grant(self.terms.timeout_ms)
+        fuel = self._set_time_limit(self.terms.timeout_ms)
         try:
-            if len(given) > self._room:
-                self._find_room(len(given))
-            ctypes.memmove(self._base + self._at, given, len(given))
-            packed = self._hooks[hook](self._at, len(given))
+            if len(given) > self._buffer_size:
+                self._allocate_input_buffer(len(given))
+            ctypes.memmove(self._base + self._buffer_address, given, len(given))
+            packed = self._hooks[hook](self._buffer_address, len(given))
         except (wasmtime.WasmtimeError, wasmtime.Trap) as error:
-            raise self._broken(error, self.terms.timeout_ms) from None
+            raise self._call_error(error, self.terms.timeout_ms) from None
         spent = fuel - self._store.get_fuel()
         size = self.size = self._size()
         address, length = packed >> 32 & _U32, packed & _U32
         if not length:
             return b"", spent
         if length > OUTPUT_BYTES_MAX:
-            raise Broken(
+            raise PluginCallError(
                 f"its response has {length:,} bytes, but the maximum is {OUTPUT_BYTES_MAX:,}"
             )
         if address + length > size:
-            raise Broken("its response is not in its memory")
+            raise PluginCallError("its response is not in its memory")
         return ctypes.string_at(self._base + address, length), spent
 
-    def _find_room(self, size: int) -> None:
+    def _allocate_input_buffer(self, size: int) -> None:
         """Have the module allocate an input buffer, which later calls reuse."""
-        capacity = max(ROOM_MIN, size)
-        self._at = self._alloc(capacity) & _U32
-        if not self._at:
-            raise Broken(f"alloc could not allocate {capacity:,} bytes")
-        if self._at + capacity > self._size():
-            raise Broken("alloc returned a buffer that is not in its memory")
-        self._room = capacity
+        capacity = max(INPUT_BUFFER_MIN, size)
+        self._buffer_address = self._alloc(capacity) & _U32
+        if not self._buffer_address:
+            raise PluginCallError(f"alloc could not allocate {capacity:,} bytes")
+        if self._buffer_address + capacity > self._size():
+            raise PluginCallError("alloc returned a buffer that is not in its memory")
+        self._buffer_size = capacity
 
-    def _grant(self, timeout_ms: int) -> int:
+    def _set_time_limit(self, timeout_ms: int) -> int:
         """Set the deadline and the matching amount of fuel for the next call."""
-        fuel = timeout_ms * FUEL_A_MS
+        fuel = timeout_ms * FUEL_PER_MS
         self._store.set_fuel(fuel)
         self._store.set_epoch_deadline(timeout_ms // TICK_MS + 1)
         return fuel
 
-    def _broken(self, error: wasmtime.WasmtimeError | wasmtime.Trap, timeout_ms: int) -> Broken:
+    def _call_error(
+        self, error: wasmtime.WasmtimeError | wasmtime.Trap, timeout_ms: int
+    ) -> PluginCallError:
         func.LAST_EXCEPTION = None  # otherwise Wasmtime would raise it on the next failure
         if self.given.ended:
-            return Broken(self.given.ended)
+            return PluginCallError(self.given.ended)
         if isinstance(error, wasmtime.Trap):
             code = error.trap_code
             template = _REASONS.get(code, "") if code else ""
             reason = template.format(timeout=timeout_ms) or str(error).split("\n")[-1].strip()
         else:
             reason = " ".join(str(error).split())
-        if hasattr(self, "_context") and self._size() > _FULL * (self.terms.memory_mib << 20):
+        if hasattr(self, "_context") and self._size() > _MEMORY_FULL_RATIO * (
+            self.terms.memory_mib << 20
+        ):
             reason += f"; its {self.terms.memory_mib} MiB of memory are full"
-        return Broken(reason)
+        return PluginCallError(reason)

@@ -9,13 +9,23 @@ from typing import Any, Final, NamedTuple
 
 import wasmtime
 
-from app.plugins.engine import compiled, new_engine
+from app.plugins.engine import compile_and_inspect, new_engine
 from app.plugins.said import encode, read
 from app.plugins.sandbox import Sandbox
-from app.plugins.terms import AFTER, ANSWER, BEFORE, REQUEST, VALIDATE, Call, Done, Found, Terms
+from app.plugins.terms import (
+    AFTER,
+    ANSWER,
+    BEFORE,
+    REQUEST,
+    VALIDATE,
+    CallLimits,
+    ModuleDescription,
+    PluginCall,
+    PluginCallResult,
+)
 from engine.model.job import Document
 
-CALLS: Final = 1_000
+BENCHMARK_CALLS: Final = 1_000
 BUDGET_NS: Final = 2 * 10**9
 
 _JOB: Final = {"name": "orders", "namespace": "default", "tags": {"team": "data"}}
@@ -59,7 +69,7 @@ EXAMPLES: Final[dict[str, Document]] = {
 """Example input for each hook. On a node, the input has the same shape with more fields."""
 
 
-class Tried(NamedTuple):
+class HookBenchmark(NamedTuple):
     """The result of calling a plugin hook with an example, with timings in microseconds."""
 
     hook: str
@@ -76,12 +86,12 @@ class Tried(NamedTuple):
 
 def check(
     data: bytes,
-    terms: Terms,
+    terms: CallLimits,
     settings: Mapping[str, Any],
     examples: Mapping[str, Document] = EXAMPLES,
-) -> tuple[Found, list[Tried]]:
+) -> tuple[ModuleDescription, list[HookBenchmark]]:
     """Load a plugin module as a node would, and call each of its hooks with an example."""
-    description, module = compiled(new_engine(), data)
+    description, module = compile_and_inspect(new_engine(), data)
     if module is None:
         return description, []
     machine_code = bytes(module.serialize())
@@ -93,12 +103,14 @@ def check(
     tried = []
     for hook in description.hooks:
         hook_input = {"hook": hook, "settings": dict(settings), **examples.get(hook, {})}
-        call = Call(digest=description.digest, hook=hook, given=encode(hook_input), terms=terms)
-        tried.append(_try(sandbox, call, hook_input))
+        call = PluginCall(
+            digest=description.digest, hook=hook, given=encode(hook_input), terms=terms
+        )
+        tried.append(_benchmark_hook(sandbox, call, hook_input))
     return description, tried
 
 
-def _try(sandbox: Sandbox, call: Call, hook_input: Document) -> Tried:
+def _benchmark_hook(sandbox: Sandbox, call: PluginCall, hook_input: Document) -> HookBenchmark:
     first = sandbox.call(call)
     output: Document = {}
     failure = first.fault
@@ -108,10 +120,10 @@ def _try(sandbox: Sandbox, call: Call, hook_input: Document) -> Tried:
             output = json.loads(first.answer)
         except ValueError as error:
             failure = f"its response cannot be parsed: {error}"
-    calls = [first] if failure else [first, *_again(sandbox, call)]
+    calls = [first] if failure else [first, *_repeat_call(sandbox, call)]
     failure = failure or next((result.fault for result in calls if result.fault), "")
     times = sorted(result.took_us for result in calls[1:] or calls)
-    return Tried(
+    return HookBenchmark(
         hook=call.hook,
         given=hook_input,
         answer=output,
@@ -125,10 +137,10 @@ def _try(sandbox: Sandbox, call: Call, hook_input: Document) -> Tried:
     )
 
 
-def _again(sandbox: Sandbox, call: Call) -> Iterator[Done]:
+def _repeat_call(sandbox: Sandbox, call: PluginCall) -> Iterator[PluginCallResult]:
     """Repeat a plugin call many times, until the time budget is used up."""
     until = perf_counter_ns() + BUDGET_NS
-    for _ in range(CALLS):
+    for _ in range(BENCHMARK_CALLS):
         yield sandbox.call(call)
         if perf_counter_ns() > until:
             return

@@ -17,12 +17,12 @@ from typing import Final
 import msgspec
 import wasmtime
 
-from app.operate.worker_main import end_with_the_node
+from app.operate.worker_main import exit_when_node_ends
 from app.plugins.files import ModuleFiles
 from app.plugins.frames import read_frame, write_frame
-from app.plugins.instance import Stale
-from app.plugins.sandbox import Load, Sandbox
-from app.plugins.terms import Call
+from app.plugins.instance import StaleModuleError
+from app.plugins.sandbox import ModuleLoader, Sandbox
+from app.plugins.terms import PluginCall
 
 MEMORY_MAX: Final = 1 << 30
 
@@ -31,7 +31,7 @@ def main() -> None:
     """Serve plugin calls until standard input closes."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # ignore Ctrl-C; the node stops this process
     sandbox = Sandbox(load_from(ModuleFiles(Path(sys.argv[1]))))
-    Thread(target=end_with_the_node, daemon=True).start()
+    Thread(target=exit_when_node_ends, daemon=True).start()
     bounds = (
         (resource.RLIMIT_DATA, MEMORY_MAX),
         (resource.RLIMIT_FSIZE, 0),
@@ -41,20 +41,22 @@ def main() -> None:
     for limit, bound in bounds:
         resource.setrlimit(limit, (bound, bound))
     source, sink = sys.stdin.buffer, sys.stdout.buffer
-    decoder, encoder = msgspec.msgpack.Decoder(Call), msgspec.msgpack.Encoder()
+    decoder, encoder = msgspec.msgpack.Decoder(PluginCall), msgspec.msgpack.Encoder()
     write_frame(sink, b"")  # signal readiness: the imports take most of a second
     while (frame := read_frame(source)) is not None:
         write_frame(sink, encoder.encode(sandbox.call(decoder.decode(frame))))
 
 
-def load_from(files: ModuleFiles) -> Load:
+def load_from(files: ModuleFiles) -> ModuleLoader:
     """Return a loader that memory-maps compiled modules, which cost little until they run."""
 
     def load(engine: wasmtime.Engine, digest: str) -> wasmtime.Module:
         try:
             return wasmtime.Module.deserialize_file(engine, str(files.compiled(digest)))
         except wasmtime.WasmtimeError as error:
-            raise Stale(f"its module has to be recompiled: {error}".partition("\n")[0]) from None
+            raise StaleModuleError(
+                f"its module has to be recompiled: {error}".partition("\n")[0]
+            ) from None
 
     return load
 

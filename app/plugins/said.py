@@ -11,21 +11,21 @@ from msgspec import UNSET, structs
 from app.plugins.terms import ANSWER
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
-from engine.dispatch.dispatcher import Answered, Request
+from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.recording import succeeded
 from engine.dispatch.step_outputs import replaced_output
-from engine.model.asked import APART, PLACE
-from engine.model.change import changed
+from engine.model.asked import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
+from engine.model.change import job_with_change
 from engine.model.change_document import parse_change
 from engine.model.document import READ_ONLY, job_document
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution
-from engine.model.job import Document, Job, JobSpec, unsaved
+from engine.model.job import Document, Job, JobSpec, unsaved_job
 from engine.state.messages.executions import ExecutionEnded
 
 encode = msgspec.json.Encoder().encode
 
 
-class Wrong(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class ValidationProblem(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A problem that a plugin's `validate` hook found in a job definition."""
 
     field: str
@@ -33,7 +33,7 @@ class Wrong(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     hint: str = ""
 
 
-class Judged(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class ResponseVerdict(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A plugin's verdict on a target's response, which overrides the attempt's result.
 
     A non-empty `error` fails the attempt, and "" makes it succeed. If `retry` is false, a failed
@@ -46,36 +46,36 @@ class Judged(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     retry: bool = True
 
 
-class Told(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class HookOutput(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """All fields that a plugin can return. Each hook uses only those that apply to it."""
 
-    problems: tuple[Wrong, ...] = ()
+    problems: tuple[ValidationProblem, ...] = ()
     refuse: str = ""
     request: dict[str, Any] | None = None
-    answer: Judged | None = None
+    answer: ResponseVerdict | None = None
     count: dict[str, float] = {}  # msgspec copies this default for each instance
     gauge: dict[str, float] = {}
 
 
-_told = msgspec.json.Decoder(Told)
-NOTHING = Told()
+_output_decoder = msgspec.json.Decoder(HookOutput)
+EMPTY_OUTPUT = HookOutput()
 
 
-def read(answer: bytes) -> Told:
+def read(answer: bytes) -> HookOutput:
     """Parse the output of a plugin hook. Empty output is valid.
 
     Raises:
         ValueError: the output is not in the expected format.
     """
     try:
-        return _told.decode(answer) if answer else NOTHING
+        return _output_decoder.decode(answer) if answer else EMPTY_OUTPUT
     except RecursionError:
         raise ValueError("it is nested too deeply") from None
 
 
 def of_document(spec: JobSpec, *, enabled: bool) -> Document:
     """Return the input of the `validate` hook for a job that is being saved."""
-    document = job_document(unsaved(spec, enabled=enabled))
+    document = job_document(unsaved_job(spec, enabled=enabled))
     return {"job": {name: value for name, value in document.items() if name not in READ_ONLY}}
 
 
@@ -104,8 +104,8 @@ def of_request(job: Job) -> Document:
             "headers": webhook.headers,
             "body": webhook.body,
         }
-    options = {name: value for name, value in target.options.items() if name not in PLACE}
-    top_level: Document = {name: options.pop(name) for name in APART if name in options}
+    options = {name: value for name, value in target.options.items() if name not in SERVER_OPTIONS}
+    top_level: Document = {name: options.pop(name) for name in HTTP_LIKE_OPTIONS if name in options}
     return {"url": target.address, "method": target.method, **top_level, "options": options}
 
 
@@ -127,7 +127,7 @@ def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
                 merged[name] = value
         changes = {**changes, "headers": merged}
     change = parse_change(changes, job)
-    return structs.replace(request, job=changed(job, change))
+    return structs.replace(request, job=job_with_change(job, change))
 
 
 def of_answer(result: AttemptResult) -> Document:
@@ -142,7 +142,9 @@ def of_answer(result: AttemptResult) -> Document:
     }
 
 
-def with_answer(job: Job, result: AttemptResult, verdict: Judged, plugin: str) -> AttemptResult:
+def with_answer(
+    job: Job, result: AttemptResult, verdict: ResponseVerdict, plugin: str
+) -> AttemptResult:
     """Apply a plugin's verdict to an attempt's result.
 
     A changed status is checked against the job's success codes. A failure that the plugin reports
@@ -166,7 +168,7 @@ def with_answer(job: Job, result: AttemptResult, verdict: Judged, plugin: str) -
         "error": (f"{error} (reported by the plugin {plugin})"),
     }
     again_us = (result.retry_after_us or 0) if verdict.retry else None
-    return Answered(**fields | {"retry_after_us": again_us})
+    return TargetRejection(**fields | {"retry_after_us": again_us})
 
 
 def of_end(event: ExecutionEnded) -> Document:

@@ -16,15 +16,15 @@ from typing import Final
 import wasmtime
 
 from app.plugins.engine import new_engine
-from app.plugins.instance import TICK_MS, Broken, Instance, Stale
-from app.plugins.terms import Call, Done, Terms
+from app.plugins.instance import TICK_MS, Instance, PluginCallError, StaleModuleError
+from app.plugins.terms import CallLimits, PluginCall, PluginCallResult
 
-KEPT_BYTES: Final = 256 << 20
-KEPT_MAX: Final = 200
+CACHE_BYTES_MAX: Final = 256 << 20
+CACHED_INSTANCES_MAX: Final = 200
 IDLE_S: Final = 1.0
 
-Load = Callable[[wasmtime.Engine, str], wasmtime.Module]
-"""Returns a compiled plugin module by its digest, or raises `Broken`."""
+ModuleLoader = Callable[[wasmtime.Engine, str], wasmtime.Module]
+"""Returns a compiled plugin module by its digest, or raises `PluginCallError`."""
 
 
 class Sandbox:
@@ -34,11 +34,11 @@ class Sandbox:
         load: loads a compiled module.
     """
 
-    def __init__(self, load: Load):
+    def __init__(self, load: ModuleLoader):
         self._engine = new_engine()
         self._load = load
         self._modules: dict[str, wasmtime.Module] = {}
-        self._kept: OrderedDict[tuple[str, Terms], Instance] = OrderedDict()
+        self._kept: OrderedDict[tuple[str, CallLimits], Instance] = OrderedDict()
         self._bytes = 0
         self._called = threading.Event()
         self._clock = time.pthread_getcpuclockid(threading.get_ident())
@@ -55,7 +55,7 @@ class Sandbox:
         """The number of cached plugin instances."""
         return len(self._kept)
 
-    def call(self, call: Call) -> Done:
+    def call(self, call: PluginCall) -> PluginCallResult:
         """Execute a plugin call. Any error is reported in the result."""
         began = time.perf_counter_ns()
         key = call.digest, call.terms
@@ -70,18 +70,18 @@ class Sandbox:
             if instance is None:
                 instance = Instance(self._engine, self.module(call.digest), call.terms)
             output, fuel = instance.call(call.hook, call.given)
-        except Broken as error:
-            failure, is_stale = str(error), isinstance(error, Stale)
+        except PluginCallError as error:
+            failure, is_stale = str(error), isinstance(error, StaleModuleError)
         size, printed = 0, ""
         if instance is not None:
             size = instance.size
             if instance.given.said:
                 printed = instance.given.said.decode("utf-8", "replace")
             if not failure:
-                self._keep(key, instance)
+                self._cache_instance(key, instance)
         ended = time.perf_counter_ns()
         self._ended_at, took_us = ended / 1e9, (ended - began) // 1000
-        return Done(
+        return PluginCallResult(
             answer=output,
             fault=failure,
             took_us=took_us,
@@ -91,18 +91,18 @@ class Sandbox:
             is_stale=is_stale,
         )
 
-    def _keep(self, key: tuple[str, Terms], instance: Instance) -> None:
+    def _cache_instance(self, key: tuple[str, CallLimits], instance: Instance) -> None:
         """Cache an instance for the next call, evicting the least recently used ones."""
         self._kept[key] = instance
         self._bytes += instance.size
-        while len(self._kept) > KEPT_MAX or self._bytes > KEPT_BYTES:
+        while len(self._kept) > CACHED_INSTANCES_MAX or self._bytes > CACHE_BYTES_MAX:
             self._bytes -= self._kept.popitem(last=False)[1].size
 
     def module(self, digest: str) -> wasmtime.Module:
         """Return a compiled plugin module, loading it on first use.
 
         Raises:
-            Broken: the module cannot be loaded.
+            PluginCallError: the module cannot be loaded.
         """
         module = self._modules.get(digest)
         if module is None:

@@ -14,12 +14,12 @@ import httpx
 import structlog
 
 from app.operate.worker_process import WorkerFailed, WorkerProcess
-from app.peers import asking
+from app.peers import peer_client_options
 from app.plugins.files import ModuleFiles
-from app.plugins.terms import Found
+from app.plugins.terms import ModuleDescription
 from engine.core.containment import contained
 from engine.core.errors import InvalidDocument, NotReady, Problem
-from engine.model.kinds import Written
+from engine.model.kinds import ValidatedResource
 from engine.model.resource import PLUGIN
 
 log = structlog.get_logger(__name__)
@@ -27,15 +27,15 @@ log = structlog.get_logger(__name__)
 COMPILE: Final = "app.plugins.compiling:compile_module"
 DIGEST: Final = re.compile("[0-9a-f]{64}")
 PATH: Final = "/internal/plugins/modules"
-LOOK_S: Final = 1.0
-TIDY_S: Final = 3_600.0
-ANSWER_S: Final = 10.0
+POLL_INTERVAL_S: Final = 1.0
+PRUNE_INTERVAL_S: Final = 3_600.0
+PEER_TIMEOUT_S: Final = 10.0
 WAIT_S: Final = 0.05
-COMPILED_S: Final = 20.0
+COMPILE_WAIT_S: Final = 20.0
 """Seconds that an upload waits for compilation, which can take a minute for a large module."""
 
 
-class Spreading:
+class ModuleDistributor:
     """Replicates plugin modules between nodes, and compiles them on this node.
 
     Args:
@@ -60,11 +60,11 @@ class Spreading:
         warm: Callable[[], None] = lambda: None,
     ):
         self._files = files
-        self._named = named
+        self._used_digests = named
         self._peers = peers
         self._tokens = tokens
         self._others = others
-        self._lacking = lacking
+        self._unavailable_reason = lacking
         self._warm = warm
         self._shared: set[str] = set()
         """The digests of the modules that a majority of the nodes has."""
@@ -79,12 +79,12 @@ class Spreading:
         tidied_s = 0.0
         while True:
             try:
-                named = {*self._named()}
+                named = {*self._used_digests()}
                 for digest in named:
                     if not self._files.has(digest):
                         with contained("plugin module", digest):
                             await self._fetch(digest)
-                if not self._lacking:
+                if not self._unavailable_reason:
                     waiting = await asyncio.to_thread(self._files.waiting)
                     await self._compile(
                         [candidate for candidate in waiting if candidate not in self._refused]
@@ -92,11 +92,11 @@ class Spreading:
                 self._warm()
                 if tidied_s <= 0:
                     await asyncio.to_thread(self._files.keep_to, named)
-                    tidied_s = TIDY_S
+                    tidied_s = PRUNE_INTERVAL_S
             except OSError as error:
                 log.warning("plugin module not ready", error=str(error))
-            await asyncio.sleep(LOOK_S)
-            tidied_s -= LOOK_S
+            await asyncio.sleep(POLL_INTERVAL_S)
+            tidied_s -= POLL_INTERVAL_S
 
     def read(self, digest: str) -> bytes | None:
         """Return the bytes of a plugin module, or None if it is not on this node."""
@@ -106,21 +106,21 @@ class Spreading:
         """Store a plugin module that another node sent, and return its digest."""
         return self._files.keep(data)
 
-    async def take(self, data: bytes) -> Found:
+    async def take(self, data: bytes) -> ModuleDescription:
         """Store and compile an uploaded module, and copy it to a majority of the nodes.
 
         Raises:
             InvalidDocument: the module exceeds the compiler's limits.
             NotReady: too few nodes respond, this node lacks the library, or it is still compiling.
         """
-        if self._lacking:
-            raise NotReady(self._lacking)
+        if self._unavailable_reason:
+            raise NotReady(self._unavailable_reason)
         digest = await asyncio.to_thread(self._files.keep, data)
         waited_s = 0.0
         while (description := self._files.found(digest)) is None:
             if digest in self._refused:
                 raise InvalidDocument([Problem("module", self._refused[digest])])
-            if waited_s >= COMPILED_S:
+            if waited_s >= COMPILE_WAIT_S:
                 raise NotReady("the module is still being compiled; upload it again after a moment")
             await asyncio.sleep(WAIT_S)
             waited_s += WAIT_S
@@ -128,7 +128,7 @@ class Spreading:
             await self._share(digest)
         return description
 
-    async def confirm(self, documents: Iterable[Written]) -> None:
+    async def confirm(self, documents: Iterable[ValidatedResource]) -> None:
         """Make sure that a majority of the nodes has the module of each plugin being saved.
 
         Raises:
@@ -168,7 +168,7 @@ class Spreading:
     async def _compile(self, digests: list[str]) -> None:
         """Compile modules one at a time, restarting the subprocess if one of them kills it."""
         while digests:
-            async with WorkerProcess(COMPILE, Found, self._files.folder) as process:
+            async with WorkerProcess(COMPILE, ModuleDescription, self._files.folder) as process:
                 try:
                     while digests:
                         async for _ in process.ask(digests[-1]):
@@ -181,7 +181,7 @@ class Spreading:
 
     async def _ask(self, method: str, url: str, digest: str, data: bytes = b"") -> bytes | None:
         """Send a module request to a peer. Return the body, or None if the request fails."""
-        async with httpx.AsyncClient(timeout=ANSWER_S, **asking(url)) as client:
+        async with httpx.AsyncClient(timeout=PEER_TIMEOUT_S, **peer_client_options(url)) as client:
             for token in self._tokens:
                 headers = {"X-Chronos-Peer": token}
                 endpoint = f"{url}{PATH}?digest={digest}"

@@ -26,7 +26,7 @@ ENGINE: Final = {
 MODULE_BYTES_MAX: Final = 8 << 20
 INPUT_BYTES_MAX: Final = 4 << 20
 OUTPUT_BYTES_MAX: Final = 4 << 20
-SAID_BYTES_MAX: Final = 4 << 10
+PRINTED_BYTES_MAX: Final = 4 << 10
 START_MS: Final = 1_000
 """Milliseconds that a module may take to initialize. Go has to set up its heap."""
 
@@ -45,7 +45,7 @@ HOOKS: Final = {
 """The hooks that a plugin module can export, and when each is called."""
 
 
-class Terms(Record, frozen=True, kw_only=True):
+class CallLimits(Record, frozen=True, kw_only=True):
     """The limits of a plugin call: time, memory, and the granted system capabilities."""
 
     timeout_ms: int = 100
@@ -53,16 +53,16 @@ class Terms(Record, frozen=True, kw_only=True):
     grants: tuple[str, ...] = ()
 
 
-class Call(Record, frozen=True, kw_only=True):
+class PluginCall(Record, frozen=True, kw_only=True):
     """A request to call a hook of a module, identified by its digest, with JSON input."""
 
     digest: str
     hook: str
     given: bytes
-    terms: Terms = Terms()
+    terms: CallLimits = CallLimits()
 
 
-class Done(Record, frozen=True, kw_only=True):
+class PluginCallResult(Record, frozen=True, kw_only=True):
     """The result of a plugin call: its JSON output, or an error message.
 
     `took_us` is the duration of the whole call, `fuel` the number of instructions executed, `said`
@@ -79,7 +79,7 @@ class Done(Record, frozen=True, kw_only=True):
     is_stale: bool = False
 
 
-class Found(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class ModuleDescription(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Describes a compiled module: the hooks that it exports, or why it is not valid."""
 
     digest: str = ""

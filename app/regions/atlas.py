@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from engine.core.ids import JobId
-from engine.federation.placing import Choice
+from engine.federation.placing import RegionChoice
 from engine.model.job import Document, Job, JobSpec
 from engine.state.view import View
 
@@ -15,12 +15,12 @@ NOWHERE: Final = "-"
 """The region filter for jobs that no region may run at the moment."""
 
 
-class Placed(NamedTuple):
+class JobLocation(NamedTuple):
     """The regions in which a shared job runs while it is enabled."""
 
     job: Job
     placement: str
-    choice: Choice
+    choice: RegionChoice
 
     def document(self) -> Document:
         """Return the job's location in the form that the API returns."""
@@ -34,7 +34,7 @@ class Placed(NamedTuple):
         }
 
 
-class Counts(NamedTuple):
+class RegionJobCounts(NamedTuple):
     """Counts of enabled shared jobs: in total, with no region to run in, and by region.
 
     `elsewhere` gives, for each region, how many of its own jobs run in each other region.
@@ -46,23 +46,23 @@ class Counts(NamedTuple):
     elsewhere: Mapping[str, Counter[str]]
 
 
-_Found = tuple[str, Choice]
+_PlacementChoice = tuple[str, RegionChoice]
 
 
-class _Known:
+class _LocationCache:
     """Cached job locations, valid until the regions, placements or handoffs change."""
 
     def __init__(self, view: View):
         self.changes = view.resource_changes
         self.regions = view.register.value
         self.handoffs = view.replicated.handoffs_entry
-        self.jobs: dict[JobId, tuple[JobSpec, _Found | None]] = {}
-        self.equals: dict[_Found, _Found] = {}
+        self.jobs: dict[JobId, tuple[JobSpec, _PlacementChoice | None]] = {}
+        self.equals: dict[_PlacementChoice, _PlacementChoice] = {}
         """Interned results, because many jobs run in the same regions for the same reason."""
-        self.counted: tuple[Sequence[Job], Counts] | None = None
+        self.counted: tuple[Sequence[Job], RegionJobCounts] | None = None
 
 
-class Atlas:
+class JobLocator:
     """Computes and caches where jobs run, because users list many jobs every few seconds.
 
     Args:
@@ -71,9 +71,9 @@ class Atlas:
 
     def __init__(self, view: View):
         self._view = view
-        self._known = _Known(view)
+        self._known = _LocationCache(view)
 
-    def _current(self) -> _Known:
+    def _current(self) -> _LocationCache:
         view, cache = self._view, self._known
         is_same = (
             cache.changes == view.resource_changes
@@ -81,10 +81,10 @@ class Atlas:
             and cache.handoffs == view.replicated.handoffs_entry
         )
         if not is_same:
-            self._known = cache = _Known(view)
+            self._known = cache = _LocationCache(view)
         return cache
 
-    def placed(self, jobs: Iterable[Job]) -> Iterator[Placed]:
+    def placed(self, jobs: Iterable[Job]) -> Iterator[JobLocation]:
         """Yield the location of each of these jobs that regions share. Thread-safe."""
         view, cache = self._view, self._current()
         for job in jobs:
@@ -97,9 +97,9 @@ class Atlas:
                     location = cache.equals.setdefault(location, location)
                 cache.jobs[job.id] = (job.spec, location)
             if location is not None:
-                yield Placed(job, *location)
+                yield JobLocation(job, *location)
 
-    def counts(self, jobs: Sequence[Job]) -> Counts:
+    def counts(self, jobs: Sequence[Job]) -> RegionJobCounts:
         """Count the shared jobs by region. The result is cached for the same sequence of jobs."""
         cache = self._current()
         if cache.counted is not None and cache.counted[0] is jobs:
@@ -113,13 +113,13 @@ class Atlas:
             if choice.owner not in choice.regions:
                 elsewhere[choice.owner].update(per_region)
         nowhere = sum(count for choice, count in choices.items() if not choice.regions)
-        result = Counts(choices.total(), nowhere, runs, elsewhere)
+        result = RegionJobCounts(choices.total(), nowhere, runs, elsewhere)
         cache.counted = jobs, result
         return result
 
     def search(
         self, view: View, ref: str = "", *, words: str = "", region: str = "", owner: str = ""
-    ) -> list[Placed]:
+    ) -> list[JobLocation]:
         """Return the locations of one job or of all matching jobs, sorted by name.
 
         Args:

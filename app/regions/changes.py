@@ -6,15 +6,21 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from app.regions.editions import Present, replica_of
-from app.regions.sharing import SETTINGS, Sharing, generation_of, public, tags_of
+from app.regions.editions import LocalVersion, replica_of
+from app.regions.sharing import (
+    DEFAULT_PLACING,
+    Sharing,
+    generation_of,
+    tags_of,
+    without_internal_fields,
+)
 from engine.core.ids import Instant
-from engine.federation.merging import Edition, Overruled, edited, joined
-from engine.federation.placing import Placing
-from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, Notes
+from engine.federation.merging import Edition, Overruled, apply_edit, merge_editions
+from engine.federation.placing import EffectivePlacement
+from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, ReplicationUpdate
 
 
-class Told(NamedTuple):
+class RemoteDocument(NamedTuple):
     """Another region's version of a job or resource."""
 
     key: str
@@ -23,19 +29,19 @@ class Told(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class IncomingChange:
     """A local job or resource, the remote version `told`, and the result of merging them.
 
     `generation` is a job's generation in all regions. `notes` are stored together with the write.
     """
 
     key: str
-    present: Present
+    present: LocalVersion
     told: Edition
     edition: Edition
     generation: int
-    rule: Placing
-    notes: Notes
+    rule: EffectivePlacement
+    notes: ReplicationUpdate
 
     @property
     def is_new(self) -> bool:
@@ -54,12 +60,12 @@ class Change:
         """Whether the change is to a job, which includes workflows."""
         return self.key.startswith(f"{JOB}/")
 
-    def made(self, edition: Edition, *lost: Overruled) -> Change:
+    def made(self, edition: Edition, *lost: Overruled) -> IncomingChange:
         """Return this change with a locally created version, and the edits that it overrules."""
         notes = _notes(self.key, self.present, edition, self.rule, lost)
         return replace(self, edition=edition, notes=notes)
 
-    def apart(self, now_us: Instant, region: str) -> Change | None:
+    def resolve_by_latest(self, now_us: Instant, region: str) -> IncomingChange | None:
         """Resolve a merge that gives an invalid document by letting the later version win.
 
         The winner is recorded as an edit of all fields. Return None if there is only one version.
@@ -68,11 +74,13 @@ class Change:
         if local is None or self.edition.body in (local.body, self.told.body):
             return None
         lost, winner = sorted((local, self.told), key=lambda candidate: max(candidate.stamp.ranks))
-        edition = edited(Edition(self.edition.stamp, None), winner.body, now_us, region)
+        edition = apply_edit(Edition(self.edition.stamp, None), winner.body, now_us, region)
         return self.made(edition, Overruled(max(lost.stamp.ranks), lost.body))
 
 
-def change_of(remote: Told, present: Present, sharing: Sharing) -> Change | None:
+def change_of(
+    remote: RemoteDocument, present: LocalVersion, sharing: Sharing
+) -> IncomingChange | None:
     """Merge a remote version with the local one, and return the resulting change.
 
     Return None if the remote version is already known, or if this region does not share it.
@@ -87,33 +95,37 @@ def change_of(remote: Told, present: Present, sharing: Sharing) -> Change | None
         is_known = present.is_noted and present.edition.stamp.knows(edition.stamp)
         if is_known and generation <= local_generation:
             return None
-        edition, lost = joined(present.edition, edition)
-    rule = rule or SETTINGS
+        edition, lost = merge_editions(present.edition, edition)
+    rule = rule or DEFAULT_PLACING
     notes = _notes(key, present, edition, rule, lost)
-    return Change(
+    return IncomingChange(
         key, present, remote.edition, edition, max(generation, local_generation), rule, notes
     )
 
 
 def _notes(
-    key: str, present: Present, edition: Edition, rule: Placing, lost: Iterable[Overruled]
-) -> Notes:
+    key: str,
+    present: LocalVersion,
+    edition: Edition,
+    rule: EffectivePlacement,
+    lost: Iterable[Overruled],
+) -> ReplicationUpdate:
     state = OPEN if rule.conflicts == "manual" else SETTLED
-    return Notes(
+    return ReplicationUpdate(
         things={key: replica_of(edition.stamp)},
         before={key: present.mark},
         conflicts=tuple(
             Conflict(thing=key, region=rank.region, at=rank.at, body=body, state=state)
             for rank, body in lost
-            if public(body) != public(edition.body)
+            if without_internal_fields(body) != without_internal_fields(edition.body)
         ),
     )
 
 
-def together(parts: Iterable[Notes]) -> Notes:
+def merge_notes(parts: Iterable[ReplicationUpdate]) -> ReplicationUpdate:
     """Combine several sets of replication notes into one."""
     notes = [*parts]
-    return Notes(
+    return ReplicationUpdate(
         things={key: replica for note in notes for key, replica in note.things.items()},
         before={key: mark for note in notes for key, mark in note.before.items()},
         conflicts=tuple(conflict for note in notes for conflict in note.conflicts),

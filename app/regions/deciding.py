@@ -7,10 +7,10 @@ from typing import Any
 
 from app.gate.gate import Gate
 from app.gate.refused import Refused
-from app.regions.sharing import HoldsSecret, body_of, calendar_in, job_in, public
+from app.regions.sharing import HoldsSecret, body_of, calendar_in, job_in, without_internal_fields
 from engine.core.clock import rfc3339
-from engine.core.ids import part_of
-from engine.federation.merging import leaves
+from engine.core.ids import sub_request_id
+from engine.federation.merging import leaf_fields
 from engine.model.job import Document, Job
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
@@ -23,16 +23,16 @@ def conflicts_of(view: View) -> list[Document]:
     conflicts = sorted(
         view.replicated.conflicts(), key=lambda conflict: (conflict.state != OPEN, -conflict.at)
     )
-    return [_shown(view, conflict) for conflict in conflicts]
+    return [_conflict_document(view, conflict) for conflict in conflicts]
 
 
-def _shown(view: View, conflict: Conflict) -> Document:
+def _conflict_document(view: View, conflict: Conflict) -> Document:
     resource = view.replicated.thing(conflict.thing)
     try:
-        now = public(body_of(resource)) if resource is not None else None
+        now = without_internal_fields(body_of(resource)) if resource is not None else None
     except HoldsSecret:
         now = {}
-    edit = public(conflict.body)
+    edit = without_internal_fields(conflict.body)
     return {
         "conflict": conflict.id,
         "thing": conflict.thing,
@@ -47,14 +47,14 @@ def _shown(view: View, conflict: Conflict) -> Document:
 
 def _differences(now: Document, edit: Document) -> Iterator[Document]:
     """Yield the fields in which the current document and an overruled edit differ."""
-    current, edited = dict(leaves(now)), dict(leaves(edit))
+    current, edited = dict(leaf_fields(now)), dict(leaf_fields(edit))
     for path in sorted({*current, *edited}):
         if current.get(path) != edited.get(path):
             field = path.strip("/").replace("/", ".").replace("~1", "/").replace("~0", "~")
             yield {"field": field, "present": current.get(path), "edit": edited.get(path)}
 
 
-async def decide(
+async def resolve_conflict(
     view: View, gate: Gate, conflict: Conflict, *, takes_edit: bool, actor: str, request_id: str
 ) -> None:
     """Resolve a conflict in all regions, by keeping the document or applying the lost edit.
@@ -63,7 +63,7 @@ async def decide(
         ChronosError: the caller may not write the document, or the edit is no longer valid.
     """
     if takes_edit:
-        context = {"actor": actor, "request_id": part_of(request_id, "edit")}
+        context = {"actor": actor, "request_id": sub_request_id(request_id, "edit")}
         await _write(view, gate, conflict, context)
     await gate.conflicts.decide(conflict.id, actor=actor, request_id=request_id)
 

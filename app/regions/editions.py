@@ -6,30 +6,37 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from app.regions.sharing import SETTINGS, Sharing, body_of, tags_of
+from app.regions.sharing import DEFAULT_PLACING, Sharing, body_of, tags_of
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.federation.merging import Document, Edition, Stamp, edited
+from engine.federation.merging import Document, Edition, Stamp, apply_edit
 from engine.model.job import Job
 from engine.model.resource import Resource
 from engine.state.messages import Committed, Event
 from engine.state.messages.calendars import CalendarDeleted, CalendarSaved
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
-from engine.state.replicas import CALENDAR, JOB, Replica, Thing, mark_of, version_in
+from engine.state.replicas import (
+    CALENDAR,
+    JOB,
+    Replica,
+    ReplicatedDocument,
+    edit_fingerprint,
+    fingerprint_version,
+)
 from engine.state.view import View
 
-FindBefore = Callable[[Thing, Replica], Document | None]
+FindBefore = Callable[[ReplicatedDocument, Replica], Document | None]
 """Returns a resource's document as of its last replication record, or None if unknown."""
 
 
-class Present(NamedTuple):
+class LocalVersion(NamedTuple):
     """A job or resource in this region, with its change mark and its edition.
 
     The edition is None if the resource has never existed here.
     """
 
-    thing: Thing | None
+    thing: ReplicatedDocument | None
     mark: int
     edition: Edition | None
     is_noted: bool = True
@@ -61,43 +68,43 @@ class Editions:
         """Return a job by its ID, or None if it does not exist."""
         return self._view.job(identity)
 
-    def present(self, key: str, sharing: Sharing) -> Present:
+    def present(self, key: str, sharing: Sharing) -> LocalVersion:
         """Return the local version of a resource, including any edit that is not recorded yet.
 
         Raises:
             HoldsSecret: it contains a secret, and so is not replicated.
         """
         resource, replica = self._known.thing(key), self._known.replica(key)
-        mark = mark_of(resource)
+        mark = edit_fingerprint(resource)
         if resource is None and (replica is None or not replica.mark):
-            return Present(None, 0, Edition(replica, None) if replica else None)
+            return LocalVersion(None, 0, Edition(replica, None) if replica else None)
         body = body_of(resource) if resource is not None else None
         if replica is not None and replica.mark == mark:
-            return Present(resource, mark, Edition(replica, body))
-        rule = sharing.rule(key, tags_of(resource)) or SETTINGS
+            return LocalVersion(resource, mark, Edition(replica, body))
+        rule = sharing.rule(key, tags_of(resource)) or DEFAULT_PLACING
         before = None
         if replica is not None:
             old = None
             if rule.conflicts == "merge" and resource is not None and replica.mark:
                 old = self._find_before(resource, replica)
             before = Edition(replica, old)
-        edition = edited(
+        edition = apply_edit(
             before,
             body,
-            self._at(resource, replica),
+            self._edited_at(resource, replica),
             sharing.here,
             latest=self._known.latest_edit,
             conflicts=rule.conflicts,
             is_owner=sharing.is_owner(key, resource, rule),
         )
-        return Present(resource, mark, edition, is_noted=False)
+        return LocalVersion(resource, mark, edition, is_noted=False)
 
-    def _at(self, resource: Thing | None, replica: Replica | None) -> Instant:
+    def _edited_at(self, resource: ReplicatedDocument | None, replica: Replica | None) -> Instant:
         """Return when a resource was last edited, on the regions' common clock.
 
         Enabling, disabling and deleting leave no timestamp, so the current time is used for them.
         """
-        if resource is None or (replica and version_in(replica.mark) == resource.version):
+        if resource is None or (replica and fingerprint_version(replica.mark) == resource.version):
             return self.now_us
         updated_us = resource.updated_us if isinstance(resource, Resource) else resource.updated_at
         return updated_us - self.ahead_us
@@ -112,7 +119,7 @@ _EDIT_EVENTS: Final = frozenset(
 """The events that `keys_of` handles. Filtering by type avoids a call for every run event."""
 
 
-class Edits:
+class EditTracker:
     """A Raft log subscriber that collects the keys of locally edited jobs and resources."""
 
     MOST: Final = 100_000

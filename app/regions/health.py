@@ -8,7 +8,7 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from app.regions.atlas import Atlas
+from app.regions.atlas import JobLocator
 from engine.core.clock import SECOND_US
 from engine.federation.members import AWAY, Member
 from engine.federation.peer import LOST_US, Peer
@@ -54,7 +54,11 @@ class RegionMetrics(Collector):
     """
 
     def __init__(
-        self, view: View, atlas: Atlas, leads: Callable[[], bool], peer: Callable[[], Peer | None]
+        self,
+        view: View,
+        atlas: JobLocator,
+        leads: Callable[[], bool],
+        peer: Callable[[], Peer | None],
     ):
         self._peer = peer
         self._view = view

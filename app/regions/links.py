@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
-from app.fleet.calls import Calls, Dialer, Unread
+from app.fleet.calls import ClusterClient, ClusterConnector, ClusterRequestError
 from engine.federation.members import Membership
 from engine.federation.peer import Beat, Promise, Reply
 from engine.federation.register import Ballot
@@ -17,26 +17,26 @@ from engine.state.view import View
 if TYPE_CHECKING:
     from engine.federation.reports import Cursor, ReportPage
 
-BEAT_S: Final = 2.0
+HEARTBEAT_TIMEOUT_S: Final = 2.0
 """Seconds that another region may take to respond to a heartbeat."""
-AGREE_S: Final = 4.0
+CONSENSUS_TIMEOUT_S: Final = 4.0
 """Seconds that another region may take for a request that writes to its Raft log."""
 
 T = TypeVar("T")
 
 
-class Links:
-    """Implements `Others`, the calls of the membership protocol, over the regions' REST APIs.
+class RegionClient:
+    """Implements `RegionTransport`, the calls of the membership protocol, over the regions' REST APIs.
 
     Args:
         view: the cluster state, with the regions and their connections.
         dialer: opens connections to their APIs.
     """
 
-    def __init__(self, view: View, dialer: Dialer):
+    def __init__(self, view: View, dialer: ClusterConnector):
         self._view = view
         self._dialer = dialer
-        self._open: dict[str, tuple[int, Calls]] = {}
+        self._open: dict[str, tuple[int, ClusterClient]] = {}
 
     async def close(self) -> None:
         """Close the connections to all other regions."""
@@ -46,21 +46,21 @@ class Links:
 
     async def beat(self, region: str, beat: Beat) -> Reply:
         """Send a heartbeat to a region, and return its reply."""
-        return await self._ask(region, "beat", beat, Reply, BEAT_S)
+        return await self._ask(region, "beat", beat, Reply, HEARTBEAT_TIMEOUT_S)
 
     async def prepare(self, region: str, ballot: Ballot) -> Promise:
         """Ask a region to promise a ballot, the first phase of agreeing on the membership."""
-        return await self._ask(region, "prepare", ballot, Promise, AGREE_S)
+        return await self._ask(region, "prepare", ballot, Promise, CONSENSUS_TIMEOUT_S)
 
     async def accept(self, region: str, ballot: Ballot, value: Membership) -> bool:
         """Ask a region to accept a membership under a ballot, and return whether it did."""
-        return await self._ask(region, "accept", (ballot, value), bool, AGREE_S)
+        return await self._ask(region, "accept", (ballot, value), bool, CONSENSUS_TIMEOUT_S)
 
     async def reports(self, region: str, after: Cursor) -> ReportPage:
         """Request the next page of a region's reports on shared jobs."""
         from engine.federation.reports import ReportPage
 
-        return await self._ask(region, "reports", after, ReportPage, AGREE_S)
+        return await self._ask(region, "reports", after, ReportPage, CONSENSUS_TIMEOUT_S)
 
     async def _ask(
         self, region: str, operation: str, document: Any, response_type: type[T], most_s: float
@@ -72,15 +72,15 @@ class Links:
                 response = await calls.ask("POST", path, {"said": payload}, silent_s=most_s)
             return msgspec.convert(response, response_type)
         except TimeoutError:
-            raise Unread(f"no response within {most_s:g} s") from None
+            raise ClusterRequestError(f"no response within {most_s:g} s") from None
         except (ValueError, msgspec.ValidationError) as error:
-            raise Unread(f"its response cannot be parsed: {error}") from None
+            raise ClusterRequestError(f"its response cannot be parsed: {error}") from None
 
-    async def _calls(self, region: str) -> Calls:
+    async def _calls(self, region: str) -> ClusterClient:
         """Return the API client for a region, reopening it after any resource has changed."""
         resource = self._view.resource(key_of(REGION, "", region))
         if resource is None or not resource.body.get("connection"):
-            raise Unread("this cluster has no connection configured for it")
+            raise ClusterRequestError("this cluster has no connection configured for it")
         changes = self._view.resource_changes
         cached = self._open.get(region)
         if cached is None or cached[0] != changes:

@@ -9,7 +9,7 @@ from app.settings.sections import DispatcherSettings
 from engine.core.errors import ChronosError
 from engine.model.execution import Status
 from engine.model.job import Job, JobSpec
-from engine.model.references import in_vault, is_local
+from engine.model.references import is_local, parse_vault_reference
 from engine.model.resource import CONNECTION, SECRET, VAULT, key_of
 from engine.model.targets import options_of
 from engine.model.targets.command import Command
@@ -61,7 +61,7 @@ class Readiness:
         if spec.connection and resource(f"{CONNECTION}/{spec.connection}") is None:
             yield f"there is no connection {spec.connection}"
         for name in spec.secrets:
-            if vaulted := in_vault(name):
+            if vaulted := parse_vault_reference(name):
                 if resource(key_of(VAULT, "", vaulted.vault)) is None:
                     yield f"there is no vault {vaulted.vault}"
             elif is_local(name):

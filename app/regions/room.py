@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 import structlog
 
-from app.fleet.calls import Dialer
+from app.fleet.calls import ClusterConnector
 from app.gate.refused import Refused
-from app.operate.leader_calls import LeaderCalls
-from app.regions.atlas import Atlas
-from app.regions.links import Links
+from app.operate.leader_calls import LeaderClient
+from app.regions.atlas import JobLocator
+from app.regions.links import RegionClient
 from app.settings.sections import DispatcherSettings
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError, NotReady
@@ -25,7 +25,7 @@ from engine.federation.peer import Beat, Peer
 from engine.federation.register import Ballot, Register
 from engine.model.resource import REGION, key_of
 from engine.raft.store import Store, accepted
-from engine.scheduler.regions import RegionTurns
+from engine.scheduler.regions import RegionRouter
 from engine.state.messages.regions import ChangeHandoffs, ClearHandoffs, NoteRegister
 
 if TYPE_CHECKING:
@@ -33,10 +33,10 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 START_S: Final = 0.2
 CLAIM_S: Final = 0.002
-ABSENT: Final = (
+NO_LEADER_MESSAGE: Final = (
     "this region has no leader that takes part in region membership; retry after a moment"
 )
 
@@ -62,9 +62,9 @@ class Regions:
         self,
         node: str,
         store: Store,
-        turns: RegionTurns,
-        dialer: Dialer,
-        leader: LeaderCalls,
+        turns: RegionRouter,
+        dialer: ClusterConnector,
+        leader: LeaderClient,
         *,
         leads: Callable[[], bool],
         epoch: Callable[[], int],
@@ -76,8 +76,8 @@ class Regions:
         self._node = node
         self._store = store
         self._turns = turns
-        self.atlas = Atlas(store.view)
-        self._links = Links(store.view, dialer)
+        self.atlas = JobLocator(store.view)
+        self._links = RegionClient(store.view, dialer)
         self._leader = leader
         self._leads = leads
         self._epoch = epoch
@@ -97,13 +97,13 @@ class Regions:
                 name = view.whereabouts.region
                 if not name:
                     await self._clear_handoffs()
-                    await asyncio.sleep(LOOK_S)
+                    await asyncio.sleep(POLL_INTERVAL_S)
                     continue
                 task = spawn("region-peer", partial(self._run_peer, name), is_urgent=True)
                 try:
                     while view.whereabouts.region == name:
                         await self._clear_handoffs()
-                        await asyncio.sleep(LOOK_S)
+                        await asyncio.sleep(POLL_INTERVAL_S)
                 finally:
                     task.cancel()
                     await asyncio.gather(task, return_exceptions=True)
@@ -152,15 +152,15 @@ class Regions:
         return Peer(
             name,
             self._store.view.register,
-            keep=self._keep,
+            keep=self._save_register,
             others=self._links,
             about=self._about,
-            knows=self._knows,
+            knows=self._known_regions,
             clock_us=self._clock.monotonic_us,
             on_change=self._turns.on_change,
         )
 
-    async def _keep(self, register: Register) -> None:
+    async def _save_register(self, register: Register) -> None:
         command = NoteRegister(epoch=self._epoch(), register=register)
         before = self._store.view.register.value
         if not accepted(await self._store.propose(command, actor=self._node)):
@@ -172,7 +172,7 @@ class Regions:
             states = {member.name: member.state for member in register.value.members}
             log.info("region membership changed", regions=states)
 
-    def _knows(self) -> list[str]:
+    def _known_regions(self) -> list[str]:
         regions = self._store.view.resources(REGION)
         return [region.name for region in regions if region.body.get("connection")]
 
@@ -207,22 +207,24 @@ class Regions:
             request = {"what": operation, "said": payload}
             return await self._leader.ask("POST", "/internal/regions", request)
         if self._loop is None:
-            raise NotReady(ABSENT)
-        future = asyncio.run_coroutine_threadsafe(self._answer(operation, payload), self._loop)
+            raise NotReady(NO_LEADER_MESSAGE)
+        future = asyncio.run_coroutine_threadsafe(
+            self._handle_request(operation, payload), self._loop
+        )
         return await asyncio.wrap_future(future)
 
-    async def _answer(self, operation: str, payload: Any) -> Any:
+    async def _handle_request(self, operation: str, payload: Any) -> Any:
         peer = self._turns.peer
         if peer is None or not self._leads():
-            raise NotReady(ABSENT)
+            raise NotReady(NO_LEADER_MESSAGE)
         response: Any
         if operation == "beat":
             beat = msgspec.convert(payload, Beat)
-            self._check(peer, beat.about.name)
+            self._require_known_region(peer, beat.about.name)
             response = peer.answer(beat)
         elif operation == "prepare":
             ballot = msgspec.convert(payload, Ballot)
-            self._check(peer, ballot.region)
+            self._require_known_region(peer, ballot.region)
             response = await peer.promise(ballot)
         elif operation == "reports":
             response = self._turns.handoffs and self._turns.handoffs.page(payload)
@@ -234,9 +236,9 @@ class Regions:
             raise NotReady("this node is no longer the leader")
         return msgspec.to_builtins(response)
 
-    def _check(self, peer: Peer, name: str) -> None:
+    def _require_known_region(self, peer: Peer, name: str) -> None:
         """Refuse a request from a region that has not been declared in this one."""
-        if name not in self._knows():
+        if name not in self._known_regions():
             message = f"{peer.name} does not know the region {name}; declare it there too"
             raise Refused("NOT_FOUND", message)
 
@@ -255,9 +257,10 @@ class Regions:
         peer = self._turns.peer
         if peer is None:
             return {"holds": True, "silent_us": {}, "said": {}, "faults": {}}
-        names = {*self._knows(), *(member.name for member in peer.register.value.members)} - {
-            peer.name
-        }
+        names = {
+            *self._known_regions(),
+            *(member.name for member in peer.register.value.members),
+        } - {peer.name}
         heartbeats = {name: peer.said(name) for name in names}
         return {
             "holds": peer.holds,

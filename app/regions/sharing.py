@@ -11,32 +11,32 @@ import msgspec
 from msgspec import structs
 
 from engine.core.errors import ChronosError, InvalidDocument
-from engine.federation.placing import Placements, Placing, choose
-from engine.model.asked import shown_options
+from engine.federation.placing import EffectivePlacement, Placements, choose_regions
+from engine.model.asked import redacted_options
 from engine.model.calendar import Calendar
 from engine.model.document import job_document, parse_job
 from engine.model.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.redaction import redacted_body
 from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
-from engine.state.replicas import CALENDAR, JOB, SHARED, Thing
+from engine.state.replicas import CALENDAR, JOB, SHARED, ReplicatedDocument
 from engine.state.view import View
 
-OF_ITS_OWN: Final = (CONNECTION, SECRET, "exception")
+REGION_LOCAL_KINDS: Final = (CONNECTION, SECRET, "exception")
 """Resource kinds that are never shared: each region has its own access and permissions."""
-TIMES: Final = (
+SCHEDULE_FIELDS: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),
 )
 """The fields that determine when a job fires."""
-HERE: Final = frozenset(
+REGION_LOCAL_FIELDS: Final = frozenset(
     {"version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
 )
 """The fields of a job document that differ between regions."""
-UNSHOWN: Final = ("id", "written", "ping")
+INTERNAL_FIELDS: Final = ("id", "written", "ping")
 """The fields of a replicated job document that users neither read nor write."""
-SETTINGS: Final = Placing()
+DEFAULT_PLACING: Final = EffectivePlacement()
 """The sharing rule for everything other than jobs."""
-EACH: Final = "all_clusters"
+ALL_CLUSTERS: Final = "all_clusters"
 _PARTS: Final = 1 << 20
 
 
@@ -52,8 +52,8 @@ class Sharing:
     """
 
     def __init__(self, view: View):
-        self._where = view.whereabouts
-        self.here = self._where.region
+        self._whereabouts = view.whereabouts
+        self.here = self._whereabouts.region
         self._members = view.register.value.members
         placements = view.resources(PLACEMENT)
         self._placements = Placements(placements)
@@ -62,7 +62,7 @@ class Sharing:
         self.scope = self.here, {placement.name: placement.body for placement in placements}
         """A value that changes whenever other resources may have become shared."""
 
-    def rule(self, key: str, tags: Mapping[str, str] | None = None) -> Placing | None:
+    def rule(self, key: str, tags: Mapping[str, str] | None = None) -> EffectivePlacement | None:
         """Return the sharing rule for a resource, or None if it is not shared.
 
         `tags` are the tags of a job.
@@ -74,49 +74,51 @@ class Sharing:
             spec = JobSpec(name="-", schedule="-", namespace=namespace, tags=dict(tags or {}))
             return self._placements.placing_of(spec)
         if kind == PLACEMENT or (kind == CALENDAR and self.is_any):
-            return SETTINGS
+            return DEFAULT_PLACING
         resource_kind = KINDS.get(kind)
         if (
             resource_kind is None
             or resource_kind.is_global
             or resource_kind.guard
-            or kind in OF_ITS_OWN
+            or kind in REGION_LOCAL_KINDS
         ):
             return None
         is_shared = any(
             fnmatchcase(namespace, pattern) for patterns in self._namespaces for pattern in patterns
         )
-        return SETTINGS if is_shared else None
+        return DEFAULT_PLACING if is_shared else None
 
-    def wants_copy(self, rule: Placing) -> bool:
+    def wants_copy(self, rule: EffectivePlacement) -> bool:
         """Return whether this region takes a copy of a shared job that it does not have yet."""
         return not rule.regions or any(fnmatchcase(self.here, name) for name in rule.regions)
 
-    def part(self, rule: Placing) -> int:
+    def part(self, rule: EffectivePlacement) -> int:
         """Return this region's offset to the generation of a job that runs in every region.
 
         The offset gives the run of a fire time a different ID in each region.
         """
-        return (crc32(self.here.encode()) % _PARTS + 1) * SHARED if rule.runs == EACH else 0
+        return (crc32(self.here.encode()) % _PARTS + 1) * SHARED if rule.runs == ALL_CLUSTERS else 0
 
-    def is_owner(self, key: str, resource: Thing | None, rule: Placing) -> bool:
+    def is_owner(
+        self, key: str, resource: ReplicatedDocument | None, rule: EffectivePlacement
+    ) -> bool:
         """Return whether this region owns a job. For a deleted job, go by its placement."""
-        choice = self._where.choice(resource) if isinstance(resource, Job) else None
-        choice = choice or choose(rule, key.partition("/")[2], self._members)
+        choice = self._whereabouts.choice(resource) if isinstance(resource, Job) else None
+        choice = choice or choose_regions(rule, key.partition("/")[2], self._members)
         return choice.owner == self.here
 
 
-def tags_of(resource: Thing | None) -> Mapping[str, str]:
+def tags_of(resource: ReplicatedDocument | None) -> Mapping[str, str]:
     """Return a job's tags, or an empty mapping for any other resource."""
     return resource.spec.tags if isinstance(resource, Job) else {}
 
 
-def generation_of(resource: Thing | None) -> int:
+def generation_of(resource: ReplicatedDocument | None) -> int:
     """Return the part of a job's generation that all regions share; 0 for other resources."""
     return resource.generation % SHARED if isinstance(resource, Job) else 0
 
 
-def body_of(resource: Thing) -> Document:
+def body_of(resource: ReplicatedDocument) -> Document:
     """Return a resource's document as JSON values, without its region-specific fields.
 
     Raises:
@@ -125,7 +127,7 @@ def body_of(resource: Thing) -> Document:
     if isinstance(resource, Job):
         body = job_document(resource)
         _check_secrets(resource, body)
-        body = {name: value for name, value in body.items() if name not in HERE}
+        body = {name: value for name, value in body.items() if name not in REGION_LOCAL_FIELDS}
         if resource.spec.written:
             body["written"] = resource.spec.written
         if resource.ping_key:  # under the name of a read-only field, which earlier releases ignore
@@ -158,13 +160,13 @@ def _check_secrets(job: Job, document: Document) -> None:
         if redacted_body(part.webhook.body) != part.webhook.body:
             raise HoldsSecret("holds a secret in its body")
         options = part.target.options if part.target else {}
-        if shown_options(options) != options:
+        if redacted_options(options) != options:
             raise HoldsSecret(f"holds a secret in its {part.protocol}")
 
 
-def public(body: Document | None) -> Document | None:
+def without_internal_fields(body: Document | None) -> Document | None:
     """Return a document without the fields that are only used for replication."""
-    return body and {name: value for name, value in body.items() if name not in UNSHOWN}
+    return body and {name: value for name, value in body.items() if name not in INTERNAL_FIELDS}
 
 
 def calendar_in(body: Document) -> Calendar:
@@ -178,7 +180,7 @@ def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:
     return document, tuple(body.get("written", ()))
 
 
-def is_named(key: str, body: Document | None) -> bool:
+def matches_key(key: str, body: Document | None) -> bool:
     """Return whether a document's name and namespace match the key that it was sent under.
 
     Only the key has been checked against the sharing rules.
@@ -189,6 +191,6 @@ def is_named(key: str, body: Document | None) -> bool:
     return key == f"{kind}/{body.get('namespace') or ''}/{body.get('name')}"
 
 
-def differs_in_time(first: Document, second: Document) -> bool:
+def has_different_schedule(first: Document, second: Document) -> bool:
     """Return whether two job documents differ in any field that affects their fire times."""
-    return any(first.get(name) != second.get(name) for name in TIMES)
+    return any(first.get(name) != second.get(name) for name in SCHEDULE_FIELDS)

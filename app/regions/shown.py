@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from app.regions.atlas import Atlas
+from app.regions.atlas import JobLocator
 from engine.core.clock import Clock, rfc3339
 from engine.federation.members import AWAY, Member
 from engine.federation.peer import LOST_US
@@ -17,7 +17,9 @@ NEW: Final = "new"
 """The state of a region that is not part of the agreed membership yet."""
 
 
-def status_of(view: View, atlas: Atlas, peer_status: Mapping[str, Any], clock: Clock) -> Document:
+def status_of(
+    view: View, atlas: JobLocator, peer_status: Mapping[str, Any], clock: Clock
+) -> Document:
     """Return the status of all known regions, counting only the jobs that `view` shows."""
     own_name, members = view.whereabouts.region, view.register.value.members
     members_by_name = {member.name: member for member in members}

@@ -14,21 +14,21 @@ from typing import Any, Final
 import msgspec
 import structlog
 
-from app.fleet.calls import Calls, Dialer
+from app.fleet.calls import ClusterClient, ClusterConnector
 from app.gate.gate import Gate
-from app.gate.jobs import Shared
-from app.operate.tended import Tended
-from app.regions.changes import Told
+from app.gate.jobs import ReplicatedJobData
+from app.operate.tended import ResourceTasks
+from app.regions.changes import RemoteDocument
 from app.regions.editions import (
     Editions,
-    Edits,
+    EditTracker,
     FindBefore,
     all_keys,
     job_key,
     replica_of,
 )
 from app.regions.sharing import (
-    SETTINGS,
+    DEFAULT_PLACING,
     HoldsSecret,
     Sharing,
     body_of,
@@ -36,8 +36,8 @@ from app.regions.sharing import (
     job_in,
     tags_of,
 )
-from app.regions.taking import Taking
-from app.regions.telling import ASKED_AT_ONCE
+from app.regions.taking import RemoteEditApplier
+from app.regions.telling import DOCUMENTS_PER_REQUEST_MAX
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError, NotReady
@@ -48,24 +48,24 @@ from engine.model.resource import REGION, Resource
 from engine.raft.store import Store
 from engine.state.messages.replicas import NoteReplicas
 from engine.state.origin import Region
-from engine.state.replicas import Conflict, Notes, mark_of
+from engine.state.replicas import Conflict, ReplicationUpdate, edit_fingerprint
 
 log = structlog.get_logger(__name__)
 
-NOTE_S: Final = 0.25
+RECORD_INTERVAL_S: Final = 0.25
 """Seconds between writes of local edits to the replication records."""
-ASK_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 """Seconds between polls of another region for its edits."""
-AGAIN_S: Final = 5.0
+RETRY_DELAY_S: Final = 5.0
 """Seconds to wait after a failure, and before retrying a change that was refused here."""
-WHOLE_US: Final = 600 * SECOND_US
+FULL_SCAN_INTERVAL_US: Final = 600 * SECOND_US
 """Interval between full comparisons of all documents, regardless of recorded edits."""
-NOTED_AT_ONCE: Final = 2_000
-FORGOTTEN_US: Final = 90 * 86_400 * SECOND_US
+RECORD_BATCH_SIZE: Final = 2_000
+TOMBSTONE_RETENTION_US: Final = 90 * 86_400 * SECOND_US
 """How long the record of a deleted job or resource is kept."""
 
 
-class Syncing:
+class RegionReplicator:
     """Records local edits, and pulls and applies the edits of other regions.
 
     Args:
@@ -83,7 +83,7 @@ class Syncing:
         node: str,
         store: Store,
         gate: Gate,
-        dialer: Dialer,
+        dialer: ClusterConnector,
         *,
         epoch: Callable[[], int],
         clock: Clock,
@@ -96,13 +96,13 @@ class Syncing:
         self._epoch = epoch
         self._clock = clock
         self._editions = Editions(store.view, clock, find_before)
-        self._edits = Edits()
+        self._edits = EditTracker()
         self._cached = (store.view.resource_changes, store.view.register), Sharing(store.view)
         self._known = store.view.replicated
         self._ahead: dict[str, int] = {}
-        self._whole_us = clock.monotonic_us()
+        self._last_full_scan_us = clock.monotonic_us()
         self._writing = asyncio.Lock()
-        self._watched = Tended("region-reader", store.view, self._watch)
+        self._readers = ResourceTasks("region-reader", store.view, self._watch)
         store.subscribe(self._edits.take)
 
     @property
@@ -123,7 +123,7 @@ class Syncing:
                     remote_regions = (
                         region for region in view.resources(REGION) if region.body.get("connection")
                     )
-                    await self._watched.follow(
+                    await self._readers.follow(
                         (region, region.body["connection"]) for region in remote_regions
                     )
                 try:
@@ -131,10 +131,10 @@ class Syncing:
                 except Exception as error:  # one bad document must not stop replication for all
                     self._edits.is_over = True
                     log.warning("local edits not recorded yet", reason=str(error))
-                    await asyncio.sleep(AGAIN_S)
-                await asyncio.sleep(NOTE_S)
+                    await asyncio.sleep(RETRY_DELAY_S)
+                await asyncio.sleep(RECORD_INTERVAL_S)
         finally:
-            await self._watched.end()
+            await self._readers.end()
 
     # ---- local edits ----
 
@@ -144,26 +144,26 @@ class Syncing:
         if not self._sharing.here:
             return
         now = self._clock.monotonic_us()
-        if self._edits.is_over or now - self._whole_us > WHOLE_US:
-            self._edits.is_over, self._whole_us = False, now
+        if self._edits.is_over or now - self._last_full_scan_us > FULL_SCAN_INTERVAL_US:
+            self._edits.is_over, self._last_full_scan_us = False, now
             keys = await asyncio.to_thread(all_keys, self._store.view)
         remaining = iter(keys)
-        while part := list(islice(remaining, NOTED_AT_ONCE)):
+        while part := list(islice(remaining, RECORD_BATCH_SIZE)):
             async with self._writing:
-                notes = await asyncio.to_thread(self._found, part)
+                notes = await asyncio.to_thread(self._collect_notes, part)
                 if notes.things or notes.faults:
                     await self._propose(notes)
                 for job in await asyncio.to_thread(self._misnumbered, part):
                     with contained("job", job.id):
-                        await self._number(job)
+                        await self._fix_generation(job)
 
-    def _found(self, keys: Sequence[str]) -> Notes:
+    def _collect_notes(self, keys: Sequence[str]) -> ReplicationUpdate:
         """Return notes for the keys with unrecorded local edits, and for expired deletions."""
-        notes, errors = Notes(), self._known.faults()
-        forgotten_us = self._clock.now_us() - FORGOTTEN_US
+        notes, errors = ReplicationUpdate(), self._known.faults()
+        forgotten_us = self._clock.now_us() - TOMBSTONE_RETENTION_US
         for key in keys:
             resource, replica = self._known.thing(key), self._known.replica(key)
-            if replica is not None and replica.mark == mark_of(resource):
+            if replica is not None and replica.mark == edit_fingerprint(resource):
                 if resource is None and replica.at < forgotten_us:
                     notes.things[key] = None
                 continue
@@ -193,34 +193,36 @@ class Syncing:
     def _misnumbered(self, keys: Sequence[str]) -> list[Job]:
         """Return the jobs whose generation lacks this region's offset, or has it needlessly."""
         jobs = (self._known.thing(key) for key in keys)
-        return [job for job in jobs if isinstance(job, Job) and self._part(job) is not None]
+        return [
+            job for job in jobs if isinstance(job, Job) and self._missing_offset(job) is not None
+        ]
 
-    def _part(self, job: Job) -> int | None:
+    def _missing_offset(self, job: Job) -> int | None:
         """Return the offset that a job's generation should have here, or None if it has it."""
         rule = self._sharing.rule(job_key(job), job.spec.tags)
-        part = self._sharing.part(rule or SETTINGS)
+        part = self._sharing.part(rule or DEFAULT_PLACING)
         return None if job.generation - generation_of(job) == part else part
 
-    async def _number(self, job: Job) -> None:
+    async def _fix_generation(self, job: Job) -> None:
         """Update a job so that its generation has the correct offset for this region."""
-        key, part = job_key(job), self._part(job)
+        key, part = job_key(job), self._missing_offset(job)
         replica = self._known.replica(key)
-        if replica is None or part is None or replica.mark != mark_of(job):
+        if replica is None or part is None or replica.mark != edit_fingerprint(job):
             return  # leave an edit that was not replicated, such as one with a secret, unchanged
         document, written = job_in(body_of(job))
-        notes = Notes(things={key: replica}, before={key: replica.mark})
+        notes = ReplicationUpdate(things={key: replica}, before={key: replica.mark})
         try:
             await self._gate.jobs.update(
                 job.id,
                 document,
-                shared=Shared(job.id, part + generation_of(job), written),
+                shared=ReplicatedJobData(job.id, part + generation_of(job), written),
                 actor=Region.of(self._sharing.here, notes),
                 request_id=new_request_id(),
             )
         except ChronosError as error:
             log.info("job generation not updated for region yet", job=key, reason=str(error))
 
-    async def _propose(self, notes: Notes) -> None:
+    async def _propose(self, notes: ReplicationUpdate) -> None:
         command = NoteReplicas(epoch=self._epoch(), notes=notes)
         await self._store.propose(command, actor=self._node)
 
@@ -237,9 +239,9 @@ class Syncing:
                 if reason != (reason := str(error) or type(error).__name__):
                     log.info("replication from region failed", region=region.name, reason=reason)
             self._ahead.pop(region.name, None)
-            await asyncio.sleep(AGAIN_S)
+            await asyncio.sleep(RETRY_DELAY_S)
 
-    async def _follow(self, region: str, calls: Calls) -> None:
+    async def _follow(self, region: str, calls: ClusterClient) -> None:
         after, whole_us, refused = -1, self._clock.monotonic_us(), dict[str, str]()
         tried_us, scope = whole_us, self._sharing.scope
         while True:
@@ -251,17 +253,17 @@ class Syncing:
             self._editions.ahead_us = common_clock(self._ahead.values())
             now = self._clock.monotonic_us()
             missing_keys = [key for key, *stamp in response["edits"] if self._lacks(key, stamp)]
-            if refused and now - tried_us > AGAIN_S * SECOND_US:
+            if refused and now - tried_us > RETRY_DELAY_S * SECOND_US:
                 missing_keys += refused.keys() - {*missing_keys}
                 tried_us = now
             await self._fetch(region, calls, missing_keys, refused)
-            await self._keep(response["conflicts"])
+            await self._record_conflicts(response["conflicts"])
             after = response["upto"]
             # Edits that were ignored because no placement selected them may be shared now.
-            if scope != (scope := self._sharing.scope) or now - whole_us > WHOLE_US:
+            if scope != (scope := self._sharing.scope) or now - whole_us > FULL_SCAN_INTERVAL_US:
                 after, whole_us = -1, now
             elif not response["more"]:
-                await asyncio.sleep(ASK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
 
     def _lacks(self, key: str, remote_stamp: Sequence[Any]) -> bool:
         """Return whether a remote stamp has edits unknown here, or a later generation."""
@@ -271,40 +273,42 @@ class Syncing:
         return bool(generation > generation_of(self._known.thing(key)))
 
     async def _fetch(
-        self, region: str, calls: Calls, keys: Sequence[str], refused: dict[str, str]
+        self, region: str, calls: ClusterClient, keys: Sequence[str], refused: dict[str, str]
     ) -> None:
         """Fetch documents from a region and apply them, recording refused ones for a retry."""
         remaining = list(keys)
         while remaining:
-            part = remaining[:ASKED_AT_ONCE]
+            part = remaining[:DOCUMENTS_PER_REQUEST_MAX]
             response = await calls.ask("POST", "/api/v1/regions/-/documents", {"things": part})
-            documents = [msgspec.convert(raw, Told) for raw in response["documents"]]
+            documents = [msgspec.convert(raw, RemoteDocument) for raw in response["documents"]]
             handled = {*response["unknown"], *(document.key for document in documents)}
             remaining = [key for key in remaining if key not in handled]
             async with self._writing:
-                taking = Taking(region, self._sharing, self._gate, self._editions, self._propose)
+                taking = RemoteEditApplier(
+                    region, self._sharing, self._gate, self._editions, self._propose
+                )
                 await taking.take(documents)
             for document in documents:
                 refused.pop(document.key, None)
             refused |= taking.faults
-            await self._tell(
+            await self._record_errors(
                 {document.key: taking.faults.get(document.key, "") for document in documents}
             )
             if not handled:
                 break
 
-    async def _tell(self, errors: Mapping[str, str]) -> None:
+    async def _record_errors(self, errors: Mapping[str, str]) -> None:
         """Record the replication errors of resources, if they have changed."""
         recorded = self._known.faults()
         news = {key: error for key, error in errors.items() if recorded.get(key, "") != error}
         if news:
-            await self._propose(Notes(faults=news))
+            await self._propose(ReplicationUpdate(faults=news))
 
-    async def _keep(self, conflicts: Sequence[Any]) -> None:
+    async def _record_conflicts(self, conflicts: Sequence[Any]) -> None:
         """Record the new or updated conflicts that another region reported."""
         find_conflict = self._known.conflict
         received = (msgspec.convert(raw, Conflict) for raw in conflicts)
         if news := tuple(
-            conflict for conflict in received if conflict.is_news(find_conflict(conflict.id))
+            conflict for conflict in received if conflict.supersedes(find_conflict(conflict.id))
         ):
-            await self._propose(Notes(conflicts=news))
+            await self._propose(ReplicationUpdate(conflicts=news))

@@ -11,10 +11,10 @@ import msgspec
 
 from app.regions.sharing import HoldsSecret, body_of, generation_of
 from engine.model.job import Document
-from engine.state.replicas import mark_of
+from engine.state.replicas import edit_fingerprint
 from engine.state.view import View
 
-ASKED_AT_ONCE: Final = 500
+DOCUMENTS_PER_REQUEST_MAX: Final = 500
 """Maximum number of documents that another region may fetch in one request."""
 BYTES_MAX: Final = 3 << 20
 """Soft limit on a response's size. It ends with the entry or document that exceeds it."""
@@ -63,7 +63,7 @@ def documents_of(view: View, keys: Iterable[str]) -> Document:
             break
         resource, replica = replicated.thing(key), replicated.replica(key)
         try:
-            if replica is None or mark_of(resource) != replica.mark:
+            if replica is None or edit_fingerprint(resource) != replica.mark:
                 unknown.append(key)
                 continue
             body = body_of(resource) if resource is not None else None

@@ -16,17 +16,23 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from analytics.advice.capacity.backtest import LEARNED_DAYS, known_demand, learned_before
-from analytics.advice.capacity.demand import BEFORE, MINUTE_S, Floats, Places
-from analytics.advice.capacity.habits import Habits, Past
-from analytics.advice.capacity.planning import Bounds, Plan, Strategy, planned, worth_it
-from analytics.advice.capacity.pool import STEPS, looked_back
+from analytics.advice.capacity.backtest import TRAINING_DAYS, known_demand, learn_habits_before
+from analytics.advice.capacity.demand import LOOKBACK_MINUTES, MINUTE_S, Floats, IntArray
+from analytics.advice.capacity.habits import DurationProfiles, PastRuns
+from analytics.advice.capacity.planning import (
+    Bounds,
+    Plan,
+    Strategy,
+    break_even_probability,
+    plan_workers,
+)
+from analytics.advice.capacity.pool import STEPS_PER_MINUTE, lookback_steps
 from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
-from engine.dispatch.reached import reached_by, target_named
+from engine.dispatch.reached import job_target_name, normalize_target_name
 from engine.history.readable import Readable
-from engine.history.workload import habits as latest_runs
+from engine.history.workload import recent_runs_per_job as latest_runs
 from engine.model.job import Concurrency, Job
 from engine.model.kinds.scaler import ScalerSpec
 from engine.state.view import View
@@ -34,16 +40,16 @@ from engine.timing.schedule import Schedule
 
 HOUR_US: Final = 60 * MINUTE_US
 DAY_US: Final = 24 * HOUR_US
-AHEAD: Final = 25 * 60
+HORIZON_MINUTES: Final = 25 * 60
 """Minutes that a plan covers from the start of its hour, plus start-up and cooldown time."""
 ROWS_MAX: Final = 1_000_000
-RUNS_MAX: Final = 24 * LEARNED_DAYS
+RUNS_MAX: Final = 24 * TRAINING_DAYS
 RUNS_MIN: Final = 8
 """Lower bound of the past runs read per job, which are chosen to total about `ROWS_MAX`."""
 BUSIEST: Final = 5
 
 
-class Scope(NamedTuple):
+class AutoscalerScope(NamedTuple):
     """An autoscaler's spec, and the namespace that it is in."""
 
     spec: ScalerSpec
@@ -71,21 +77,25 @@ class Scope(NamedTuple):
             most=spec.max_workers,
             startup_min=_minutes(spec.startup),
             cooldown_min=_minutes(spec.cooldown),
-            **({"enough": worth_it(spec.price, spec.wait_price, size)} if is_priced else {}),
+            **(
+                {"enough": break_even_probability(spec.price, spec.wait_price, size)}
+                if is_priced
+                else {}
+            ),
         )
 
     def jobs(self, view: View) -> list[Job]:
         """Return the jobs whose runs the autoscaler's workers execute, by namespace and name."""
-        target = target_named(self.spec.target) if self.spec.target else ""
+        target = normalize_target_name(self.spec.target) if self.spec.target else ""
         return [
             job
             for job in view.jobs()
             if self.spec.covers(job, self.namespace)
-            and (not target or reached_by(job.spec) == target)
+            and (not target or job_target_name(job.spec) == target)
         ]
 
 
-class Begin(NamedTuple):
+class JobHourLoad(NamedTuple):
     """The number of a job's runs that are due in an hour, and their total minutes."""
 
     job_id: JobId
@@ -93,11 +103,11 @@ class Begin(NamedTuple):
     busy_min: float
 
 
-class Hour(NamedTuple):
+class HourLoad(NamedTuple):
     """The number of runs that are due in an hour, and the jobs with the most work in it."""
 
     runs: int
-    busiest: tuple[Begin, ...]
+    busiest: tuple[JobHourLoad, ...]
 
 
 class _Fires(NamedTuple):
@@ -107,12 +117,12 @@ class _Fires(NamedTuple):
     """
 
     schedule: Schedule
-    due_us: Places
+    due_us: IntArray
     apart_s: float
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Foreseen:
+class CapacityForecast:
     """The capacity forecast of one autoscaler for the coming day.
 
     Attributes:
@@ -128,7 +138,7 @@ class Foreseen:
     plan: Plan
     jobs: dict[JobId, int]
     places: Floats
-    hours: dict[int, Hour]
+    hours: dict[int, HourLoad]
     unlearned: tuple[JobId, ...]
 
     def minute(self, at_us: Instant) -> int:
@@ -140,23 +150,27 @@ def _minutes(text: str) -> int:
     return -(-parse_duration(text or "0s") // MINUTE_US)
 
 
-def foresee(view: View, history: Readable, scope: Scope, now_us: Instant) -> Foreseen:
+def forecast_capacity(
+    view: View, history: Readable, scope: AutoscalerScope, now_us: Instant
+) -> CapacityForecast:
     """Compute an autoscaler's capacity forecast for the current hour and the next day."""
     jobs = scope.jobs(view)
     numbers = {job.id: number for number, job in enumerate(jobs)}
     hour_us = now_us // HOUR_US * HOUR_US
-    behind = -(-looked_back(scope.bounds) // STEPS)  # so that the first decision can look back too
+    behind = -(
+        -lookback_steps(scope.bounds) // STEPS_PER_MINUTE
+    )  # so that the first decision can look back too
     begin_us = hour_us - behind * MINUTE_US
-    minutes = behind + AHEAD + scope.bounds.startup_min + scope.bounds.cooldown_min
-    habits, learned_jobs = _learned(history, [*numbers], hour_us, scope.wait_s)
+    minutes = behind + HORIZON_MINUTES + scope.bounds.startup_min + scope.bounds.cooldown_min
+    habits, learned_jobs = _learn_durations(history, [*numbers], hour_us, scope.wait_s)
     everybody = np.arange(len(jobs))
     lasts_s = habits.took_s.mean(axis=1)[habits.of(everybody)]
     # Runs that were due earlier may still be running when the plan begins.
-    before = min(BEFORE, int(habits.took_s.max() // MINUTE_S) + 1)
+    before = min(LOOKBACK_MINUTES, int(habits.took_s.max() // MINUTE_S) + 1)
     since_us, until_us = begin_us - before * MINUTE_US, begin_us + minutes * MINUTE_US
-    number, due_us = coming(view, jobs, lasts_s, since_us, until_us)
+    number, due_us = upcoming_fires(view, jobs, lasts_s, since_us, until_us)
     due_s = due_us / SECOND_US
-    ahead = Past(
+    ahead = PastRuns(
         job=number,
         due_s=due_s,
         took_s=np.zeros(len(number)),
@@ -165,9 +179,9 @@ def foresee(view: View, history: Readable, scope: Scope, now_us: Instant) -> For
     needs = known_demand(habits, ahead, begin_us / SECOND_US, minutes, scope.wait_s)
     is_upcoming = due_us >= hour_us
     unlearned = np.setdiff1d(np.unique(number[is_upcoming]), learned_jobs)
-    return Foreseen(
+    return CapacityForecast(
         begin_us=begin_us,
-        plan=planned(needs, scope.bounds),
+        plan=plan_workers(needs, scope.bounds),
         jobs=numbers,
         places=habits.places(scope.wait_s)[habits.of(everybody)],
         hours=_by_hour(jobs, habits, number[is_upcoming], due_s[is_upcoming]),
@@ -175,45 +189,47 @@ def foresee(view: View, history: Readable, scope: Scope, now_us: Instant) -> For
     )
 
 
-def _learned(
+def _learn_durations(
     history: Readable, jobs: Sequence[JobId], hour_us: Instant, wait_s: float
-) -> tuple[Habits, Places]:
+) -> tuple[DurationProfiles, IntArray]:
     """Learn run durations from runs that ended before today, and return which jobs had any.
 
     Jobs that had none by then are learned from the runs that ended before the current hour.
     """
     day_us = hour_us // DAY_US * DAY_US
-    since = day_us - LEARNED_DAYS * DAY_US
+    since = day_us - TRAINING_DAYS * DAY_US
     most = min(RUNS_MAX, max(RUNS_MIN, ROWS_MAX // max(1, len(jobs))))
     past = past_of(latest_runs(history, jobs, since, day_us, most), jobs)
     young = np.setdiff1d(np.arange(len(jobs)), past.job)
     if len(young) and hour_us > day_us:
         names = [jobs[number] for number in young]
-        past = Past.joined(past, past_of(latest_runs(history, names, day_us, hour_us, most), jobs))
+        past = PastRuns.joined(
+            past, past_of(latest_runs(history, names, day_us, hour_us, most), jobs)
+        )
     end_s = float(past.due_s[-1] + past.took_s.max()) + 1 if len(past.due_s) else 0.0
-    return learned_before(past, max(end_s, day_us / SECOND_US), wait_s), np.unique(past.job)
+    return learn_habits_before(past, max(end_s, day_us / SECOND_US), wait_s), np.unique(past.job)
 
 
-def numbers_of(table: pa.Table, jobs: Sequence[JobId]) -> Places:
+def job_indexes(table: pa.Table, jobs: Sequence[JobId]) -> IntArray:
     """Return, for each row of a table, the index of its job in `jobs`."""
     column = table.column("job_id").combine_chunks()
     indexes = pc.index_in(column, value_set=pa.array(jobs, type=column.type))
     return np.asarray(indexes.to_numpy(zero_copy_only=False), dtype=np.int64)
 
 
-def past_of(table: pa.Table, jobs: Sequence[JobId]) -> Past:
+def past_of(table: pa.Table, jobs: Sequence[JobId]) -> PastRuns:
     """Convert a table of runs to the arrays that the capacity planner uses."""
-    return Past(
-        job=numbers_of(table, jobs),
+    return PastRuns(
+        job=job_indexes(table, jobs),
         due_s=table.column("due_us").to_numpy() / SECOND_US,
         took_s=np.maximum(0.0, table.column("duration_ms").to_numpy() / 1000),
         is_known=np.asarray(table.column("is_known").to_numpy(), dtype=np.bool_),
     )
 
 
-def coming(
+def upcoming_fires(
     view: View, jobs: Sequence[Job], lasts_s: Floats, since_us: Instant, until_us: Instant
-) -> tuple[Places, Places]:
+) -> tuple[IntArray, IntArray]:
     """Return the job indexes and fire times of the runs due in a period.
 
     Disabled and paused jobs are left out.
@@ -254,7 +270,9 @@ def coming(
     return np.concatenate([nothing, *numbers]), np.concatenate([nothing, *times])
 
 
-def _by_hour(jobs: Sequence[Job], habits: Habits, number: Places, due_s: Floats) -> dict[int, Hour]:
+def _by_hour(
+    jobs: Sequence[Job], habits: DurationProfiles, number: IntArray, due_s: Floats
+) -> dict[int, HourLoad]:
     """Return the number of runs and the busiest jobs for each hour."""
     size = max(1, len(jobs))
     took_min = habits.took_s.mean(axis=1)[habits.of(number, due_s)] / MINUTE_S
@@ -265,10 +283,10 @@ def _by_hour(jobs: Sequence[Job], habits: Habits, number: Places, due_s: Floats)
     loads = {}
     for hour, (low, high) in zip(hours.tolist(), pairwise([*first, len(keys)]), strict=True):
         most = low + np.argsort(-busy[low:high], kind="stable")[:BUSIEST]
-        loads[hour] = Hour(
+        loads[hour] = HourLoad(
             runs=int(count[low:high].sum()),
             busiest=tuple(
-                Begin(jobs[int(keys[index] % size)].id, int(count[index]), float(busy[index]))
+                JobHourLoad(jobs[int(keys[index] % size)].id, int(count[index]), float(busy[index]))
                 for index in most
             ),
         )

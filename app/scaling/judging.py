@@ -9,15 +9,15 @@ from typing import Final
 import msgspec
 import numpy as np
 
-from analytics.advice.capacity.backtest import backtest, summed
-from analytics.advice.capacity.habits import Past
+from analytics.advice.capacity.backtest import backtest, combine_simulations
+from analytics.advice.capacity.habits import PastRuns
 from analytics.advice.capacity.planning import Bounds, Strategy
-from analytics.advice.capacity.pool import Played
+from analytics.advice.capacity.pool import SimulationResult
 
-JUDGE: Final = "app.scaling.judging:judge"
+BACKTEST_TASK: Final = "app.scaling.judging:judge"
 
 
-class Question(msgspec.Struct, frozen=True, kw_only=True):
+class BacktestRequest(msgspec.Struct, frozen=True, kw_only=True):
     """A request to backtest an autoscaler: past runs as arrays, and the rules to apply.
 
     `job` holds the bytes of an int64 array, `due_s` and `took_s` of float64, and `is_known` of
@@ -34,7 +34,7 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     days: int
 
 
-class Answer(msgspec.Struct, frozen=True):
+class BacktestResult(msgspec.Struct, frozen=True):
     """One day's backtest result for the reactive and the planned strategy.
 
     The last result, with `begin_s` 0, is the total of all days.
@@ -42,15 +42,15 @@ class Answer(msgspec.Struct, frozen=True):
 
     begin_s: int
     runs: int
-    reactive: Played
-    planned: Played
+    reactive: SimulationResult
+    planned: SimulationResult
 
 
-def question_of(
-    past: Past, strategy: Strategy, bounds: Bounds, wait_s: float, days: int
-) -> Question:
+def backtest_request(
+    past: PastRuns, strategy: Strategy, bounds: Bounds, wait_s: float, days: int
+) -> BacktestRequest:
     """Build the backtest request that is sent to the subprocess."""
-    return Question(
+    return BacktestRequest(
         job=past.job.tobytes(),
         due_s=past.due_s.tobytes(),
         took_s=past.took_s.tobytes(),
@@ -62,9 +62,9 @@ def question_of(
     )
 
 
-def judge(_folder: Path, asked: Question) -> Iterator[Answer]:
+def judge(_folder: Path, asked: BacktestRequest) -> Iterator[BacktestResult]:
     """Yield the backtest result for each day, followed by the total."""
-    past = Past(
+    past = PastRuns(
         job=np.frombuffer(asked.job, np.int64),
         due_s=np.frombuffer(asked.due_s, np.float64),
         took_s=np.frombuffer(asked.took_s, np.float64),
@@ -74,11 +74,11 @@ def judge(_folder: Path, asked: Question) -> Iterator[Answer]:
     bounds = dict.fromkeys((usual, asked.strategy), asked.bounds)
     days = [*backtest(past, asked.days, bounds, asked.wait_s)]
     for day in days:
-        yield Answer(day.begin_s, day.runs, day.by[usual], day.by[asked.strategy])
+        yield BacktestResult(day.begin_s, day.runs, day.by[usual], day.by[asked.strategy])
     if days:
         runs = sum(day.runs for day in days)
         reactive, planned = (
-            summed([(day.runs, day.by[strategy]) for day in days])
+            combine_simulations([(day.runs, day.by[strategy]) for day in days])
             for strategy in (usual, asked.strategy)
         )
-        yield Answer(0, runs, reactive, planned)
+        yield BacktestResult(0, runs, reactive, planned)

@@ -15,23 +15,23 @@ from typing import Any, Final
 import grpc
 
 from app.config import split_address
-from app.scaling.deciding import Decider
+from app.scaling.deciding import ScaleDecider
 from app.scaling.keda_messages import MESSAGES, METHODS, SERVICE
-from engine.core.certificates import Files
+from engine.core.certificates import TlsFiles
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import critical_thread, spawn
-from engine.guard.access import FULL, Access
+from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.need import Need
 from engine.model.resource import SCALER, Resource, key_of
 from engine.state.view import View
 
 METRIC: Final = "workers"
-LOOK_S: Final = 5.0
+STREAM_INTERVAL_S: Final = 5.0
 GRACE_S: Final = 1.0
 CALLS_MAX: Final = 1_000
 MESSAGE_MAX: Final = 64 << 10
-KEYS: Final = ("key", "keyFromEnv")
+API_KEY_FIELDS: Final = ("key", "keyFromEnv")
 """The KEDA trigger metadata fields that may hold the API key.
 
 KEDA puts the value of an environment variable into the second.
@@ -41,7 +41,7 @@ AccessOf = Callable[[str], Access | None]
 """Returns the permissions of an API key, or None if the key is not valid."""
 
 
-class Refusal(ChronosError):
+class GrpcRefusal(ChronosError):
     """A KEDA call is refused, with the gRPC status code to return."""
 
     def __init__(self, code: grpc.StatusCode, reason: str):
@@ -65,11 +65,11 @@ class KedaServer:
         self,
         address: str,
         view: View,
-        decider: Decider,
+        decider: ScaleDecider,
         clock: Clock,
         *,
         access_of: AccessOf | None,
-        files: Files | None,
+        files: TlsFiles | None,
     ):
         split_address(address)
         self._address = address
@@ -79,7 +79,7 @@ class KedaServer:
         self._access_of = access_of
         self._files = files
         self._loop = asyncio.new_event_loop()
-        self._ends = asyncio.Event()
+        self._stopping = asyncio.Event()
         self._thread = critical_thread("keda", self._run)
 
     def start(self) -> None:
@@ -89,7 +89,7 @@ class KedaServer:
     def stop(self) -> None:
         """Stop the KEDA server after a short grace period for calls in progress."""
         if self._thread.is_alive():
-            self._loop.call_soon_threadsafe(self._ends.set)
+            self._loop.call_soon_threadsafe(self._stopping.set)
             self._thread.join(GRACE_S + 1)
 
     def _run(self) -> None:
@@ -98,7 +98,7 @@ class KedaServer:
 
     async def _serve_until_stopped(self) -> None:
         serving = spawn("keda-server", self._serve)
-        await self._ends.wait()
+        await self._stopping.wait()
         serving.cancel()
         await asyncio.wait([serving])
 
@@ -130,18 +130,18 @@ class KedaServer:
         for name, (takes, returns) in METHODS.items():
             forms = MESSAGES[takes].FromString, MESSAGES[returns].SerializeToString
             if name in acts:
-                act = partial(self._answered, acts[name])
+                act = partial(self._handle_call, acts[name])
                 handlers[name] = grpc.unary_unary_rpc_method_handler(act, *forms)
             else:
                 handlers[name] = grpc.unary_stream_rpc_method_handler(self._stream, *forms)
         return handlers
 
-    async def _answered(
+    async def _handle_call(
         self, act: Callable[[Any], Any], request: Any, context: grpc.aio.ServicerContext[Any, Any]
     ) -> Any:
         try:
             return await asyncio.to_thread(act, request)
-        except Refusal as refusal:
+        except GrpcRefusal as refusal:
             await context.abort(refusal.code, str(refusal))
 
     async def _stream(
@@ -149,15 +149,15 @@ class KedaServer:
     ) -> AsyncIterator[Any]:
         """Stream to KEDA whether any workers are needed, each time that this changes."""
         last_sent: bool | None = None
-        while not self._ends.is_set():
-            now = await self._answered(self._is_active, request, context)
+        while not self._stopping.is_set():
+            now = await self._handle_call(self._is_active, request, context)
             if now.result != last_sent:
                 last_sent = now.result
                 yield now
-            await asyncio.sleep(LOOK_S / 2)
+            await asyncio.sleep(STREAM_INTERVAL_S / 2)
             # ends the stream if the key was revoked
-            await self._answered(self._scaler, request, context)
-            await asyncio.sleep(LOOK_S / 2)
+            await self._handle_call(self._scaler, request, context)
+            await asyncio.sleep(STREAM_INTERVAL_S / 2)
 
     # ---- in other threads ---------------------------------------------------------------------
 
@@ -188,24 +188,28 @@ class KedaServer:
         name = metadata.get("scaler", "")
         if not name:
             reason = "the trigger's metadata must include `scaler`, such as etl/workers"
-            raise Refusal(grpc.StatusCode.INVALID_ARGUMENT, reason)
+            raise GrpcRefusal(grpc.StatusCode.INVALID_ARGUMENT, reason)
         namespace, _, short = name.rpartition("/")
         namespace = namespace or "default"
-        access: Access | None = FULL
+        access: Access | None = FULL_ACCESS
         if self._access_of is not None:
-            access = self._access_of(next((metadata[key] for key in KEYS if metadata.get(key)), ""))
+            access = self._access_of(
+                next((metadata[key] for key in API_KEY_FIELDS if metadata.get(key)), "")
+            )
         if access is None:
-            reason = f"the trigger's metadata has no valid API key in {' or '.join(KEYS)}"
-            raise Refusal(grpc.StatusCode.UNAUTHENTICATED, reason)
+            reason = f"the trigger's metadata has no valid API key in {' or '.join(API_KEY_FIELDS)}"
+            raise GrpcRefusal(grpc.StatusCode.UNAUTHENTICATED, reason)
         scaler = self._view.resource(key_of(SCALER, namespace, short))
         if scaler is None or not access.permits(Need(f"{SCALER}:read", namespace)):
-            raise Refusal(grpc.StatusCode.NOT_FOUND, f"there is no scaler {namespace}/{short}")
+            raise GrpcRefusal(grpc.StatusCode.NOT_FOUND, f"there is no scaler {namespace}/{short}")
         if reason := self._view.suspension(scaler.key):
-            raise Refusal(grpc.StatusCode.FAILED_PRECONDITION, f"{namespace}/{short} is {reason}")
+            raise GrpcRefusal(
+                grpc.StatusCode.FAILED_PRECONDITION, f"{namespace}/{short} is {reason}"
+            )
         return scaler
 
 
-def _credentials(files: Files) -> grpc.ServerCredentials:
+def _credentials(files: TlsFiles) -> grpc.ServerCredentials:
     pair = files.key.read_bytes(), files.cert.read_bytes()
     authority = files.client_ca.read_bytes() if files.client_ca else None
     is_asked = files.asks is ssl.CERT_REQUIRED

@@ -8,9 +8,9 @@ import structlog
 
 from app.auth.callers import Callers
 from app.config import Config
-from app.scaling.deciding import Decider
+from app.scaling.deciding import ScaleDecider
 from engine.core.clock import Clock
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.guard.access import Access
 from engine.state.view import View
 
@@ -21,13 +21,13 @@ log = structlog.get_logger(__name__)
 
 
 def keda_server(
-    config: Config, callers: Callers, view: View, decider: Decider, clock: Clock
+    config: Config, callers: Callers, view: View, decider: ScaleDecider, clock: Clock
 ) -> KedaServer | None:
     """Return the KEDA server, or None if it is not configured or gRPC is not installed."""
     address = config.server.keda.address
     if address is None:
         return None
-    if (reason := lacks("grpc")) is not None:
+    if (reason := missing_extra("grpc")) is not None:
         log.error("KEDA server not started", reason=reason)
         return None
     from app.scaling.keda import KedaServer

@@ -13,8 +13,8 @@ from typing import Any, Final
 import orjson
 import structlog
 
-from app.operate.courier import Courier, MakeWorker
-from app.scaling.deciding import Decider, Decision, scope_of
+from app.operate.courier import EventSender, MakeWorker
+from app.scaling.deciding import Decision, ScaleDecider, scope_of
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.containment import contained, describe_error
 from engine.core.ids import Instant
@@ -27,13 +27,13 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 15.0
-AGAIN_US: Final = 300 * SECOND_US
+POLL_INTERVAL_S: Final = 15.0
+RESEND_INTERVAL_US: Final = 300 * SECOND_US
 """Interval at which an unchanged count is sent again, in case something else has changed it."""
 TIMEOUT_US: Final = 10 * SECOND_US
 
 
-class Telling:
+class ScaleApplier:
     """Sends each autoscaler's worker count to its Kubernetes workload or webhook.
 
     Args:
@@ -46,11 +46,11 @@ class Telling:
         told: for each autoscaler, the last count delivered, its time, and the latest error.
     """
 
-    def __init__(self, view: View, decider: Decider, clock: Clock, make_worker: MakeWorker):
+    def __init__(self, view: View, decider: ScaleDecider, clock: Clock, make_worker: MakeWorker):
         self._view = view
         self._decider = decider
         self._clock = clock
-        self._courier = Courier(make_worker, clock)
+        self._sender = EventSender(make_worker, clock)
         self.told: dict[str, dict[str, Any]] = {}
         self._sent: dict[str, tuple[int, int, Instant]] = {}
 
@@ -61,9 +61,9 @@ class Telling:
         try:
             while True:
                 await self.look()
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
-            await self._courier.close()
+            await self._sender.close()
 
     async def look(self) -> None:
         """Send the worker counts that have changed, or that are due to be sent again."""
@@ -84,11 +84,14 @@ class Telling:
             return
         decision = await asyncio.to_thread(self._decider.decide, scaler, now)
         version, workers, sent_us = self._sent.get(key, (0, -1, 0))
-        if (version, workers) == (scaler.version, decision.workers) and now < sent_us + AGAIN_US:
+        if (version, workers) == (
+            scaler.version,
+            decision.workers,
+        ) and now < sent_us + RESEND_INTERVAL_US:
             return
         self._sent[key] = scaler.version, decision.workers, now
         on_result = partial(self._heard, key, decision)
-        self._courier.send(request_of(scaler, spec, decision, now), on_result)
+        self._sender.send(scale_request(scaler, spec, decision, now), on_result)
 
     def _heard(self, key: str, decision: Decision, result: AttemptResult) -> None:
         if result.outcome is AttemptOutcome.SUCCESS:
@@ -107,7 +110,7 @@ class Telling:
         self.told[key] = {"workers": None, "at": None} | self.told.get(key, {}) | {"fault": error}
 
 
-def request_of(scaler: Resource, spec: ScalerSpec, decision: Decision, now: Instant) -> Request:
+def scale_request(scaler: Resource, spec: ScalerSpec, decision: Decision, now: Instant) -> Request:
     """Build the request that scales a Kubernetes workload, or posts the count to a URL."""
     namespace, name = scaler.namespace, scaler.name
     if spec.workload:

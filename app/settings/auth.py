@@ -33,7 +33,7 @@ class ApiKeySettings(Section):
         return with_secret(value, "key")
 
 
-NO_ISSUERS: Final = ("key", "client")
+RESERVED_ISSUER_NAMES: Final = ("key", "client")
 """Prefixes that caller names already use, so issuers cannot have these names."""
 
 
@@ -51,7 +51,7 @@ class IssuerSettings(Section):
 
     @model_validator(mode="after")
     def _has_a_name_of_its_own(self) -> IssuerSettings:
-        if self.name in NO_ISSUERS:
+        if self.name in RESERVED_ISSUER_NAMES:
             raise ValueError(f"{self.name!r} is reserved for other callers; choose another name")
         return self
 

@@ -9,7 +9,11 @@ from app.settings.auth import AuthSettings
 from app.settings.node import Config
 from app.settings.sections import TlsSettings
 from app.settings.values import SECRET_LENGTH_MIN, is_loopback, split_address
-from engine.core.certificates import faults, mismatch, shows_to_others
+from engine.core.certificates import (
+    accepts_own_certificate,
+    certificate_file_problems,
+    certificate_key_problem,
+)
 from engine.core.errors import Problem
 
 
@@ -22,7 +26,7 @@ def _listeners(config: Config) -> dict[str, str]:
     return {field: address for field, address in addresses.items() if address is not None}
 
 
-def asking(config: Config) -> Config:
+def with_default_auth(config: Config) -> Config:
     """Return the settings with authentication enabled by default where it is needed.
 
     It is needed if the node listens on a non-loopback address or has an identity provider. An
@@ -40,9 +44,9 @@ def _has_provider(auth: AuthSettings) -> bool:
     return bool(auth.oidc.issuer or auth.oidc.issuers)
 
 
-def unsafe(config: Config) -> list[Problem]:
+def find_setting_conflicts(config: Config) -> list[Problem]:
     """Return a problem for each unsafe or conflicting setting, under its dotted key."""
-    problems = [*_faults_of_tls(config)]
+    problems = [*_tls_problems(config)]
     listeners = _listeners(config)
     hint = "remove auth.type to require authentication, or listen on 127.0.0.1"
     for field, address in [*listeners.items()][1:]:
@@ -95,7 +99,7 @@ def unsafe(config: Config) -> list[Problem]:
     return problems
 
 
-def _faults_of_tls(config: Config) -> Iterator[Problem]:
+def _tls_problems(config: Config) -> Iterator[Problem]:
     """Yield problems with the TLS settings, which would make client connections fail."""
     section, tls = "server.http.tls", config.server.http.tls
     if tls == TlsSettings():
@@ -112,12 +116,12 @@ def _faults_of_tls(config: Config) -> Iterator[Problem]:
     files = tls.files
     if files is None or None in needed.values():
         return
-    problems = [*faults(files)]
-    if not problems and (key_mismatch := mismatch(files)) is not None:
+    problems = [*certificate_file_problems(files)]
+    if not problems and (key_mismatch := certificate_key_problem(files)) is not None:
         problems = [key_mismatch]
     yield from (replace(problem, field=f"{section}.{problem.field}") for problem in problems)
     is_asked = tls.client_auth == "required" and config.cluster.raft.peers
-    if is_asked and not problems and not shows_to_others(files):
+    if is_asked and not problems and not accepts_own_certificate(files):
         reason = f"does not trust {files.cert}, which nodes present to each other"
         hint = (
             "issue the nodes' certificates from this CA and allow client use, or set "

@@ -7,7 +7,7 @@ from typing import Literal, get_args, get_origin
 
 from pydantic import BaseModel, ConfigDict, ValidationInfo, field_validator, model_validator
 
-from engine.model.reader import meant
+from engine.model.reader import match_spelling
 
 
 class Section(BaseModel):
@@ -32,4 +32,4 @@ class Section(BaseModel):
         """Match the value of a multiple-choice setting case-insensitively."""
         kind = cls.model_fields[str(info.field_name)].annotation
         is_word = get_origin(kind) is Literal and isinstance(value, str)
-        return meant(str(value), get_args(kind)) if is_word else value
+        return match_spelling(str(value), get_args(kind)) if is_word else value

@@ -27,7 +27,7 @@ from app.settings.values import (
     RateText,
     WebAddress,
 )
-from engine.core.certificates import Files
+from engine.core.certificates import TlsFiles
 
 AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
 ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
@@ -86,14 +86,16 @@ class TlsSettings(Section):
     client_auth: Literal["none", "optional", "required"] = "none"
 
     @property
-    def files(self) -> Files | None:
+    def files(self) -> TlsFiles | None:
         """The certificate files for the listener, or None if it uses plain HTTP."""
         if self.cert_file is None or self.key_file is None:
             return None
-        return Files(self.cert_file, self.key_file, self.client_ca_file, _ASKS[self.client_auth])
+        return TlsFiles(
+            self.cert_file, self.key_file, self.client_ca_file, _VERIFY_MODES[self.client_auth]
+        )
 
 
-_ASKS: Final = {
+_VERIFY_MODES: Final = {
     "none": ssl.CERT_NONE,
     "optional": ssl.CERT_OPTIONAL,
     "required": ssl.CERT_REQUIRED,

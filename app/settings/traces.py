@@ -17,7 +17,7 @@ from app.settings.values import SECOND_US, Certificates, Duration, WebAddress
 PATH: Final = "/v1/traces"
 GRPC_PORT: Final = 4317
 _OTLP: Final = "OTEL_EXPORTER_OTLP_"
-_KEYED: Final = {
+_CREDENTIAL_HINTS: Final = {
     "xray": "an X-Ray API key, or the endpoint of a collector",
     "google": "the path of a service account key file, or the endpoint of a collector",
     "honeycomb": "a Honeycomb API key, or the endpoint of a collector",
@@ -25,7 +25,7 @@ _KEYED: Final = {
 """Tracing backends that require credentials, each with a hint on what to configure."""
 
 
-def _pairs(value: object) -> object:
+def _parse_pairs(value: object) -> object:
     """Accept a mapping, or OpenTelemetry's `a=1,b=2` format with percent-encoded values."""
     if not isinstance(value, str):
         return value
@@ -35,7 +35,7 @@ def _pairs(value: object) -> object:
     return {name.strip(): unquote(text.strip()) for name, _, text in pairs}
 
 
-Pairs = Annotated[dict[str, str], NoDecode, BeforeValidator(_pairs)]
+Pairs = Annotated[dict[str, str], NoDecode, BeforeValidator(_parse_pairs)]
 
 
 class TracesSettings(Section):
@@ -69,10 +69,10 @@ class TracesSettings(Section):
 
     @model_validator(mode="after")
     def _reaches_somebody(self) -> TracesSettings:
-        if self.to in _KEYED and not (self.endpoint or self.key or self.headers):
+        if self.to in _CREDENTIAL_HINTS and not (self.endpoint or self.key or self.headers):
             raise ValueError(
                 f"exporting traces to {self.to} needs credentials or an endpoint; set "
-                f"{_KEYED[self.to]}"
+                f"{_CREDENTIAL_HINTS[self.to]}"
             )
         if self.to == "xray" and not self.endpoint:
             hint = "for example, endpoint: https://xray.eu-west-1.amazonaws.com, with your region"
@@ -85,16 +85,16 @@ class TracesSettings(Section):
         return self.to not in ("auto", "none") or (self.to == "auto" and bool(self.endpoint))
 
 
-def by_variables(written: TracesSettings, environ: Mapping[str, str]) -> TracesSettings:
+def with_otel_environment(written: TracesSettings, environ: Mapping[str, str]) -> TracesSettings:
     """Fill in trace settings from `OTEL_...` variables, unless a destination is set.
 
     The variables are shared by all programs on a machine, so an invalid one is ignored instead of
     preventing the node from starting.
 
     >>> variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": "http://otel:4317"}
-    >>> by_variables(TracesSettings(), variables).endpoint
+    >>> with_otel_environment(TracesSettings(), variables).endpoint
     'http://otel:4317'
-    >>> by_variables(TracesSettings(to="none"), variables).endpoint
+    >>> with_otel_environment(TracesSettings(to="none"), variables).endpoint
     ''
     """
     if written.to != "auto" or written.endpoint:
@@ -104,7 +104,7 @@ def by_variables(written: TracesSettings, environ: Mapping[str, str]) -> TracesS
     if environ.get("OTEL_TRACES_EXPORTER", "").strip() not in ("", "otlp"):
         return written
     from_environment: dict[str, Any] = {}
-    for name, value in _said(environ):
+    for name, value in _otel_settings(environ):
         try:
             read = TracesSettings.model_validate({name: value})
         except ValidationError:
@@ -117,7 +117,7 @@ def by_variables(written: TracesSettings, environ: Mapping[str, str]) -> TracesS
     return written.model_copy(update=from_environment | explicit)
 
 
-def _said(environ: Mapping[str, str]) -> Iterator[tuple[str, object]]:
+def _otel_settings(environ: Mapping[str, str]) -> Iterator[tuple[str, object]]:
     """Yield settings from OTLP variables. Trace-specific variables override general ones."""
 
     def value(name: str) -> str:

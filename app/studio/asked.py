@@ -15,13 +15,13 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 from engine.dispatch.cloudevents import webhook_event
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.headers import identity
+from engine.dispatch.headers import identity_header_lines
 from engine.dispatch.prepared import prepare_once, sends_body
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.job import Job
 
 
-def asked_of(job: Job, base_url: str, address: str, now: int, actor: str) -> Capture:
+def preview_job_request(job: Job, base_url: str, address: str, now: int, actor: str) -> Capture:
     """Build the request that a job would send now, and return it as a capture.
 
     Args:
@@ -66,7 +66,7 @@ def asked_of(job: Job, base_url: str, address: str, now: int, actor: str) -> Cap
         f"{sent.method} {target} HTTP/1.1".encode(),
         f"Host: {urlsplit(base_url).netloc}".encode(),
         *header_lines,
-        identity(request).encode(),
+        identity_header_lines(request).encode(),
         *([b"Content-Length: %d" % len(body)] if sends_body(sent) else []),
     ]
     return Capture(

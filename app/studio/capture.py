@@ -14,10 +14,10 @@ from engine.core.ids import Instant
 from engine.model.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
 from engine.model.signatures import SCHEMES, Hook
 
-SHOWN_MAX: Final = 256 * 1024
+BODY_PREVIEW_BYTES_MAX: Final = 256 * 1024
 """Maximum body bytes in an API response about a capture. The raw download is complete."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0e-\x1f\x7f-\x9f]")
-SIGNATURES: Final = frozenset(scheme.header.lower() for scheme in SCHEMES.values())
+SIGNATURE_HEADERS: Final = frozenset(scheme.header.lower() for scheme in SCHEMES.values())
 """Signature headers. They are not redacted: they grant no access and users need them."""
 
 
@@ -65,7 +65,7 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
     def headers(self) -> list[tuple[str, str]]:
         """The request headers in their original order, including repeated ones."""
         pairs = (line.partition(b":") for line in self.head.split(b"\r\n")[1:] if line)
-        return [(name.decode("latin-1"), _text(value.strip())) for name, _, value in pairs]
+        return [(name.decode("latin-1"), _decode_header(value.strip())) for name, _, value in pairs]
 
     @property
     def hook(self) -> Hook:
@@ -99,20 +99,20 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
 
         A long body is truncated.
         """
-        preview = self.body[:SHOWN_MAX]
+        preview = self.body[:BODY_PREVIEW_BYTES_MAX]
         text = text_of(preview)
         if text is not None and not revealed:
             text = redacted_body(text)
         return self.summary(revealed=revealed) | {
             "http": self.line.rpartition("/")[2],
-            "headers": [[name, text] for name, text in shown_headers(self.headers, revealed)],
+            "headers": [[name, text] for name, text in display_headers(self.headers, revealed)],
             "body": text,
             "body_base64": b64encode(preview).decode() if text is None else None,
-            "cut": len(self.body) > SHOWN_MAX,
+            "cut": len(self.body) > BODY_PREVIEW_BYTES_MAX,
         }
 
 
-def _text(value: bytes) -> str:
+def _decode_header(value: bytes) -> str:
     """Decode a header value as UTF-8, the usual non-ASCII encoding, or else as Latin-1."""
     try:
         return value.decode()
@@ -120,10 +120,10 @@ def _text(value: bytes) -> str:
         return value.decode("latin-1")
 
 
-def identity_of(text: str) -> tuple[Instant, str] | None:
+def parse_capture_id(text: str) -> tuple[Instant, str] | None:
     """Split a capture ID into its time and node, or return None if it is invalid.
 
-    >>> identity_of("1700000000000000-chronos-1"), identity_of("x")
+    >>> parse_capture_id("1700000000000000-chronos-1"), parse_capture_id("x")
     ((1700000000000000, 'chronos-1'), None)
     """
     timestamp, _, node = text.partition("-")
@@ -134,11 +134,11 @@ def identity_of(text: str) -> tuple[Instant, str] | None:
     )
 
 
-def shown_headers(headers: Iterable[tuple[str, str]], revealed: bool) -> list[tuple[str, str]]:
+def display_headers(headers: Iterable[tuple[str, str]], revealed: bool) -> list[tuple[str, str]]:
     """Return headers for display, with credentials redacted unless `revealed` is set."""
     return [
         (name, text)
-        if revealed or name.lower() in SIGNATURES or not is_sensitive(name)
+        if revealed or name.lower() in SIGNATURE_HEADERS or not is_sensitive(name)
         else (name, HIDDEN)
         for name, text in headers
     ]

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any, Final
 
-from analytics.replay.diff import differing
-from app.studio.capture import Capture, shown_headers, text_of
+from analytics.replay.diff import find_differences
+from app.studio.capture import Capture, display_headers, text_of
 from engine.model.redaction import redacted_body, redacted_url
 
 DIFFERENCES_MAX: Final = 1_000
@@ -17,10 +17,12 @@ def compare(left: Capture, right: Capture, *, revealed: bool) -> list[dict[str, 
 
     A value is null if that capture lacks the field.
     """
-    left_fields, right_fields = (_told(capture, revealed=revealed) for capture in (left, right))
+    left_fields, right_fields = (
+        _comparable_fields(capture, revealed=revealed) for capture in (left, right)
+    )
     differences = [
-        {name: _as_said(value) for name, value in difference.document().items()}
-        for difference in differing("", left_fields, right_fields, 0)
+        {name: _restore_lists(value) for name, value in difference.document().items()}
+        for difference in find_differences("", left_fields, right_fields, 0)
     ]
     if left.body != right.body and not any(
         difference["field"].startswith("body") for difference in differences
@@ -33,49 +35,49 @@ def compare(left: Capture, right: Capture, *, revealed: bool) -> list[dict[str, 
     return differences[:DIFFERENCES_MAX]
 
 
-def _told(capture: Capture, *, revealed: bool) -> dict[str, Any]:
+def _comparable_fields(capture: Capture, *, revealed: bool) -> dict[str, Any]:
     headers: dict[str, str] = {}
-    for name, text in shown_headers(capture.headers, revealed):
+    for name, text in display_headers(capture.headers, revealed):
         lowered = name.lower()
         headers[lowered] = f"{headers[lowered]}, {text}" if lowered in headers else text
     return {
         "method": capture.method,
         "path": capture.path if revealed else redacted_url(capture.path),
         "headers": headers,
-        "body": _said(capture.body, revealed=revealed),
+        "body": _parse_body(capture.body, revealed=revealed),
     }
 
 
-def _said(body: bytes, *, revealed: bool) -> Any:
+def _parse_body(body: bytes, *, revealed: bool) -> Any:
     """Parse a body for comparison: JSON into values, and multi-line text into lines."""
     text = text_of(body)
     if text is None:
         return f"{len(body):,} bytes: {body[:64].hex(' ')}"
     visible_text = text if revealed else redacted_body(text)
     try:
-        return _by_place(json.loads(visible_text))
+        return _index_lists(json.loads(visible_text))
     except (ValueError, RecursionError):
         return (
             dict(enumerate(visible_text.splitlines(), 1)) if "\n" in visible_text else visible_text
         )
 
 
-class _List(dict[str, Any]):
+class _IndexedList(dict[str, Any]):
     """A list stored as a dict by index, so that it is compared item by item."""
 
 
-def _as_said(value: Any) -> Any:
-    """Convert each `_List` in a value back into an ordinary list."""
-    if isinstance(value, _List):
-        return [_as_said(item) for item in value.values()]
+def _restore_lists(value: Any) -> Any:
+    """Convert each `_IndexedList` in a value back into an ordinary list."""
+    if isinstance(value, _IndexedList):
+        return [_restore_lists(item) for item in value.values()]
     if isinstance(value, dict):
-        return {name: _as_said(item) for name, item in value.items()}
+        return {name: _restore_lists(item) for name, item in value.items()}
     return value
 
 
-def _by_place(value: Any) -> Any:
+def _index_lists(value: Any) -> Any:
     if isinstance(value, list):
-        return _List((str(index), _by_place(item)) for index, item in enumerate(value))
+        return _IndexedList((str(index), _index_lists(item)) for index, item in enumerate(value))
     if isinstance(value, dict):
-        return {name: _by_place(item) for name, item in value.items()}
+        return {name: _index_lists(item) for name, item in value.items()}
     return value

@@ -22,7 +22,7 @@ from engine.model.job import Job, JobSpec, Webhook
 from engine.model.signatures import SCHEMES
 
 TIMEOUT_US: Final = 30 * SECOND_US
-OWN: Final = frozenset(
+CONNECTION_HEADERS: Final = frozenset(
     {
         *("host", "content-length", "connection", "keep-alive", "transfer-encoding", "te"),
         *("trailer", "upgrade", "expect", "proxy-connection", "accept-encoding"),
@@ -31,7 +31,7 @@ OWN: Final = frozenset(
 """Headers that belong to the original connection and are not copied when resending."""
 
 
-class Wanted(NamedTuple):
+class ResendOptions(NamedTuple):
     """The destination of a resent request, and the changes to make to the capture.
 
     A header set to None is removed. `body` is sent as given, whether it is text or binary.
@@ -55,7 +55,7 @@ class CaptureSender:
         self._make_worker = make_worker
         self._clock = clock
         self._worker: Worker | None = None
-        self._awaited: dict[ExecutionId, asyncio.Future[AttemptResult]] = {}
+        self._pending: dict[ExecutionId, asyncio.Future[AttemptResult]] = {}
 
     async def send(
         self, namespace: str, webhook: Webhook, lines: str = "", *, timeout_us: int = TIMEOUT_US
@@ -94,21 +94,21 @@ class CaptureSender:
         if self._worker is None:
 
             def on_results(results: list[AttemptResult]) -> None:
-                loop.call_soon_threadsafe(self._hear, results)
+                loop.call_soon_threadsafe(self._on_results, results)
 
             self._worker = self._make_worker(on_results)
             self._worker.start()
-        self._awaited[identity] = loop.create_future()
+        self._pending[identity] = loop.create_future()
         self._worker.submit([Request(execution=run, job=job, lines=lines)])
         try:
-            return _document(await self._awaited[identity])
+            return _document(await self._pending[identity])
         finally:
-            del self._awaited[identity]
+            del self._pending[identity]
             self._worker.cancel(identity)
 
-    def _hear(self, results: list[AttemptResult]) -> None:
+    def _on_results(self, results: list[AttemptResult]) -> None:
         for result in results:
-            awaited = self._awaited.get(result.execution_id)
+            awaited = self._pending.get(result.execution_id)
             if awaited is not None and not awaited.done():
                 awaited.set_result(result)
 
@@ -118,8 +118,8 @@ class CaptureSender:
             self._worker.stop(0)
 
 
-def again(
-    capture: Capture, options: Wanted, *, sender: str = "", secret: str = "", now: int = 0
+def build_resend_request(
+    capture: Capture, options: ResendOptions, *, sender: str = "", secret: str = "", now: int = 0
 ) -> tuple[Webhook, str]:
     """Build the webhook that resends a capture, plus raw lines for repeated headers.
 
@@ -139,7 +139,7 @@ def again(
     lines = []
     for name, text in capture.headers:
         lowered = name.lower()
-        if lowered in OWN or lowered in changed:
+        if lowered in CONNECTION_HEADERS or lowered in changed:
             continue
         if lowered in (existing.lower() for existing in headers):
             lines.append(f"\r\n{name}: {text}")

@@ -28,11 +28,11 @@ from engine.core.supervisor import supervised_thread
 log = structlog.get_logger(__name__)
 
 FILE: Final = "captures.sqlite"
-TOGETHER_MAX: Final = 500
+WRITE_BATCH_MAX: Final = 500
 """The number of captures at which a write batch is closed."""
 BIN_BYTES_MAX: Final = 512 << 20
 ALL_BYTES_MAX: Final = 2 << 30
-LOOK_US: Final = 5 * SECOND_US
+PRUNE_INTERVAL_US: Final = 5 * SECOND_US
 """How often captures that exceed the age or size limits are deleted."""
 _COLUMNS: Final = "at_us, bin, head, path, client, status, signed, size"
 _LATEST: Final = (
@@ -70,11 +70,11 @@ CREATE INDEX IF NOT EXISTS of_bins ON captures (bin, at_us, bytes);
 """
 
 
-class NotKept(ChronosError):
+class CaptureNotStored(ChronosError):
     """A captured request could not be stored. The message gives the reason."""
 
 
-class Limits(NamedTuple):
+class BinRetention(NamedTuple):
     """How many captures a request bin retains, and the earliest time that it retains."""
 
     keep: int
@@ -98,7 +98,7 @@ class CaptureStore:
         folder: Path,
         node: str,
         clock: Clock,
-        limits: Callable[[], Mapping[str, Limits] | None],
+        limits: Callable[[], Mapping[str, BinRetention] | None],
         on_kept: Callable[[], None] = lambda: None,
     ):
         self._file = folder / FILE
@@ -117,13 +117,13 @@ class CaptureStore:
     def put(self, capture: Capture) -> Future[Capture]:
         """Queue a capture, and return a future for the timestamped capture once it is on disk.
 
-        The future raises `NotKept` if the capture cannot be written.
+        The future raises `CaptureNotStored` if the capture cannot be written.
         """
         future: Future[Capture] = Future()
         future.set_running_or_notify_cancel()  # a caller that disconnects cannot cancel it
         with self._starting:
             if self._is_over or self._error:
-                future.set_exception(NotKept(self._error or "this node is shutting down"))
+                future.set_exception(CaptureNotStored(self._error or "this node is shutting down"))
                 return future
             self._start()
             self._queue.put((capture, future))
@@ -201,12 +201,12 @@ class CaptureStore:
     def _run(self) -> None:
         self._error = ""
         try:
-            self._keep_up()
+            self._write_loop()
         except Exception as error:
-            self._refuse_all(str(error))
+            self._fail_pending(str(error))
             raise
 
-    def _keep_up(self) -> None:
+    def _write_loop(self) -> None:
         with closing(self._open()) as db:
             at_us = db.execute("SELECT max(at_us) FROM captures").fetchone()[0] or 0
             next_prune_us = 0
@@ -216,8 +216,8 @@ class CaptureStore:
                     at_us = self._write(db, batch, at_us)
                     self._batch = []
                 if self._clock.monotonic_us() >= next_prune_us:
-                    self._make_room(db)
-                    next_prune_us = self._clock.monotonic_us() + LOOK_US
+                    self._prune(db)
+                    next_prune_us = self._clock.monotonic_us() + PRUNE_INTERVAL_US
 
     def _open(self) -> sqlite3.Connection:
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -251,8 +251,8 @@ class CaptureStore:
         while True:
             batch: list[tuple[Capture, Future[Capture]]] = []
             try:
-                item = self._queue.get(timeout=LOOK_US / SECOND_US)
-                while item is not None and len(batch) < TOGETHER_MAX:
+                item = self._queue.get(timeout=PRUNE_INTERVAL_US / SECOND_US)
+                while item is not None and len(batch) < WRITE_BATCH_MAX:
                     batch.append(item)
                     item = self._queue.get_nowait()
             except Empty:
@@ -297,23 +297,23 @@ class CaptureStore:
         except sqlite3.Error as error:
             log.warning("failed to store captures", number=len(batch), error=str(error))
             for _, future in batch:
-                future.set_exception(NotKept(f"the request cannot be stored: {error}"))
+                future.set_exception(CaptureNotStored(f"the request cannot be stored: {error}"))
             return at_us
         for (_, future), capture in zip(batch, stamped, strict=True):
             future.set_result(capture)
         self._on_kept()
         return at_us
 
-    def _refuse_all(self, reason: str) -> None:
+    def _fail_pending(self, reason: str) -> None:
         """Fail all queued captures, and reject new ones until the writer is restarted."""
         with self._starting:
             self._error = f"the request cannot be stored: {reason}"
             queued = [self._queue.get() for _ in range(self._queue.qsize())]
         for _, future in (*self._batch, *filter(None, queued)):
             if not future.done():
-                future.set_exception(NotKept(self._error))
+                future.set_exception(CaptureNotStored(self._error))
 
-    def _make_room(self, db: sqlite3.Connection) -> None:
+    def _prune(self, db: sqlite3.Connection) -> None:
         limits = self._limits()
         if limits is None:
             return
@@ -331,15 +331,15 @@ class CaptureStore:
                     (bin_, retention.since_us, bin_, retention.keep),
                 )
                 is_large = size > BIN_BYTES_MAX
-                sizes[bin_] = self._cut(db, bin_, BIN_BYTES_MAX) if is_large else size
+                sizes[bin_] = self._trim_bin(db, bin_, BIN_BYTES_MAX) if is_large else size
             while sum(sizes.values()) > ALL_BYTES_MAX:
                 largest = max(sizes, key=sizes.__getitem__)
-                sizes[largest] = self._cut(db, largest, sizes[largest] * 3 // 4)
+                sizes[largest] = self._trim_bin(db, largest, sizes[largest] * 3 // 4)
             db.execute("PRAGMA incremental_vacuum(10000)").fetchall()
         except sqlite3.Error as error:
             log.warning("failed to delete old captures", error=str(error))
 
-    def _cut(self, db: sqlite3.Connection, bin_: str, most: int) -> int:
+    def _trim_bin(self, db: sqlite3.Connection, bin_: str, most: int) -> int:
         """Delete a bin's oldest captures until it fits in `most` bytes; return its new size."""
         total, cut_us = 0, 0
         for at_us, size in db.execute(

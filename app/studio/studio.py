@@ -16,13 +16,13 @@ import httpx
 import msgspec
 from pydantic import ValidationError
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from app.limits.buckets import Limit
 from app.live import Follower
-from app.operate.leader_calls import ask_node
+from app.operate.leader_calls import call_node
 from app.peers import Peers
-from app.studio.capture import Capture, identity_of
-from app.studio.store import CaptureStore, Limits
+from app.studio.capture import Capture, parse_capture_id
+from app.studio.store import BinRetention, CaptureStore
 from engine.core.clock import Clock
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
@@ -36,14 +36,14 @@ FOLDER: Final = "captures"
 PATH: Final = "/internal/captures"
 SINCE: Final = "since_us"
 """Key under which a bin stores when it was last cleared. Older captures are hidden."""
-LIST_S: Final = 2.0
-BODY_S: Final = 30.0
+LIST_TIMEOUT_S: Final = 2.0
+BODY_TIMEOUT_S: Final = 30.0
 """Timeouts for another node to return a list of captures, or one with its body."""
-PEERS_S: Final = 1.0
+PEER_POLL_INTERVAL_S: Final = 1.0
 """How often other nodes are polled while a caller waits for new captures."""
 
 
-class Question(msgspec.Struct, frozen=True, kw_only=True):
+class CaptureQuery(msgspec.Struct, frozen=True, kw_only=True):
     """A query between nodes for a bin's latest captures, newer ones, or a single one.
 
     `after` maps each node to the time of its latest known capture. All captures of a node that is
@@ -57,7 +57,7 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     at_us: Instant = 0
 
 
-class Found(NamedTuple):
+class CaptureList(NamedTuple):
     """The captures found across the cluster, and the nodes that did not respond."""
 
     captures: list[Capture]
@@ -100,7 +100,7 @@ class Studio:
         self._is_known = is_known
         self._followers: set[Follower] = set()
         self._specs: dict[str, tuple[Resource, BinSpec]] = {}
-        self._played: dict[str, tuple[int, int]] = {}
+        self._response_positions: dict[str, tuple[int, int]] = {}
         self._rates: dict[str, tuple[str, Limit | None]] = {}
         self.store = CaptureStore(data_dir / FOLDER, node, clock, self._limits, self._wake)
 
@@ -127,7 +127,7 @@ class Studio:
             else None
         )
 
-    def lets_in(self, request_bin: Resource) -> bool:
+    def consume_rate_limit(self, request_bin: Resource) -> bool:
         """Count a request against a bin's rate limit, and return whether it is allowed."""
         rate = self.spec(request_bin).rate
         cached = self._rates.get(request_bin.key)
@@ -144,20 +144,20 @@ class Studio:
         bucket.here -= 1
         return True
 
-    def next_answer(self, request_bin: Resource) -> PlayedAnswer:
+    def next_response(self, request_bin: Resource) -> PlayedAnswer:
         """Return a bin's next configured response. The last one repeats indefinitely."""
         responses = self.spec(request_bin).answers or (PlayedAnswer(),)
-        version, number = self._played.get(request_bin.key, (request_bin.version, 0))
+        version, number = self._response_positions.get(request_bin.key, (request_bin.version, 0))
         if version != request_bin.version:
             number = 0
-        self._played[request_bin.key] = request_bin.version, number + 1
+        self._response_positions[request_bin.key] = request_bin.version, number + 1
         return responses[min(number, len(responses) - 1)]
 
     async def keep(self, one: Resource, capture: Capture) -> Capture:
         """Verify a captured request's signature, store it, and wait until it is on disk.
 
         Raises:
-            NotKept: the capture could not be stored.
+            CaptureNotStored: the capture could not be stored.
         """
         sender = self.spec(one).webhook
         if sender:
@@ -172,40 +172,40 @@ class Studio:
         try:
             sealed = request_bin.sealed.get("secret", "")
             return self._keyring.open(sealed, f"{request_bin.key}.secret") if sealed else ""
-        except Locked:
+        except KeyringError:
             return ""
 
     # ---- looking up captures -------------------------------------------------------------------
 
-    async def latest(self, request_bin: Resource, limit: int) -> Found:
+    async def latest(self, request_bin: Resource, limit: int) -> CaptureList:
         """Return a bin's latest captures from all nodes, newest first."""
-        result = await self._all(self._question(request_bin, limit=limit))
+        result = await self._query_all_nodes(self._build_query(request_bin, limit=limit))
         result.captures.sort(key=lambda capture: capture.at_us, reverse=True)
-        return Found(result.captures[:limit], result.missing)
+        return CaptureList(result.captures[:limit], result.missing)
 
     async def after(
         self, one: Resource, known: Sequence[str], limit: int, wait_s: float = 0
-    ) -> Found:
+    ) -> CaptureList:
         """Return the captures newer than the `known` IDs (one per node), oldest first.
 
         If there are none, wait up to `wait_s` seconds for one to arrive.
         """
-        positions = [position for text in known if (position := identity_of(text))]
+        positions = [position for text in known if (position := parse_capture_id(text))]
         after = {node: at_us for at_us, node in sorted(positions)}
-        question = self._question(one, limit=limit, after=after)
+        question = self._build_query(one, limit=limit, after=after)
         loop = asyncio.get_running_loop()
         until = loop.time() + wait_s
         follower = Follower()
         self._followers.add(follower)
         try:
-            result = await self._all(question)
+            result = await self._query_all_nodes(question)
             while not result.captures and (remaining_s := until - loop.time()) > 0:
-                await follower.wait(min(remaining_s, PEERS_S))
-                result = await self._all(question)
+                await follower.wait(min(remaining_s, PEER_POLL_INTERVAL_S))
+                result = await self._query_all_nodes(question)
         finally:
             self._followers.discard(follower)
         result.captures.sort(key=lambda capture: capture.at_us)
-        return Found(result.captures[:limit], result.missing)
+        return CaptureList(result.captures[:limit], result.missing)
 
     async def one(self, one: Resource, identity: str) -> Capture | None:
         """Return the capture with the given ID, including its body, from whichever node has it.
@@ -213,19 +213,19 @@ class Studio:
         Raises:
             httpx.HTTPError: the node that stores the capture does not respond.
         """
-        position = identity_of(identity)
+        position = parse_capture_id(identity)
         if position is None:
             return None
         at_us, node = position
-        question = self._question(one, at_us=at_us)
+        question = self._build_query(one, at_us=at_us)
         if node == self.node:
             captures = await self.answer(question)
         else:
-            urls = dict(self._others())
+            urls = dict(self._other_nodes())
             captures = await self._ask(urls[node], question) if node in urls else []
         return captures[0] if captures else None
 
-    async def answer(self, question: Question) -> list[Capture]:
+    async def answer(self, question: CaptureQuery) -> list[Capture]:
         """Return the captures stored on this node that match a query."""
         store = self.store
         if question.at_us:
@@ -238,14 +238,14 @@ class Studio:
         after = max(question.after.get(self.node, 0), question.since_us - 1)
         return await asyncio.to_thread(store.after, question.bin, after, question.limit)
 
-    def _question(self, request_bin: Resource, **fields: Any) -> Question:
-        since_us = self._since(request_bin)
-        return Question(
+    def _build_query(self, request_bin: Resource, **fields: Any) -> CaptureQuery:
+        since_us = self._retained_since(request_bin)
+        return CaptureQuery(
             bin=f"{request_bin.namespace}/{request_bin.name}", since_us=since_us, **fields
         )
 
-    async def _all(self, question: Question) -> Found:
-        other_nodes = self._others()
+    async def _query_all_nodes(self, question: CaptureQuery) -> CaptureList:
+        other_nodes = self._other_nodes()
         local_captures, *responses = await asyncio.gather(
             self.answer(question),
             *(self._ask(url, question) for _, url in other_nodes),
@@ -259,17 +259,17 @@ class Studio:
                 missing.append(node)
             else:
                 captures += response
-        return Found(captures, missing)
+        return CaptureList(captures, missing)
 
-    async def _ask(self, url: str, question: Question) -> list[Capture]:
+    async def _ask(self, url: str, question: CaptureQuery) -> list[Capture]:
         try:
-            data = await ask_node(
+            data = await call_node(
                 url,
                 self._tokens,
                 "POST",
                 PATH,
                 msgspec.to_builtins(question),
-                within_s=BODY_S if question.at_us else LIST_S,
+                within_s=BODY_TIMEOUT_S if question.at_us else LIST_TIMEOUT_S,
             )
         except httpx.HTTPStatusError as error:
             if error.response.status_code < httpx.codes.INTERNAL_SERVER_ERROR:
@@ -277,7 +277,7 @@ class Studio:
             raise
         return msgspec.convert(data, list[Capture])
 
-    def _others(self) -> list[tuple[str, str]]:
+    def _other_nodes(self) -> list[tuple[str, str]]:
         """Return the name and URL of each other node."""
         if self._peers is None:
             return []
@@ -289,17 +289,17 @@ class Studio:
         for follower in [*self._followers]:
             follower.wake()
 
-    def _since(self, request_bin: Resource) -> Instant:
+    def _retained_since(self, request_bin: Resource) -> Instant:
         """Return the earliest time for which a bin's captures are retained."""
         oldest = self._clock.now_us() - parse_duration(self.spec(request_bin).keep_for)
         return max(oldest, request_bin.created_us, int(request_bin.own.get(SINCE, 0)))
 
-    def _limits(self) -> Mapping[str, Limits] | None:
+    def _limits(self) -> Mapping[str, BinRetention] | None:
         if not self._is_known():
             return None
         return {
-            f"{request_bin.namespace}/{request_bin.name}": Limits(
-                self.spec(request_bin).keep, self._since(request_bin)
+            f"{request_bin.namespace}/{request_bin.name}": BinRetention(
+                self.spec(request_bin).keep, self._retained_since(request_bin)
             )
             for request_bin in self._view.resources(BIN)
         }

@@ -12,14 +12,14 @@ from typing import Any, Final, NamedTuple
 
 from analytics.advice.signatures import senders_of
 from app.files.document import write_yaml
-from app.studio.capture import SIGNATURES, Capture, text_of
-from app.studio.sending import OWN
+from app.studio.capture import SIGNATURE_HEADERS, Capture, text_of
+from app.studio.sending import CONNECTION_HEADERS
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.hooks import hook_event
 from engine.model.redaction import HIDDEN, is_sensitive
 from engine.model.signatures import SCHEMES, Scheme
 
-_TIMED: Final = frozenset(
+_TIMESTAMPED_SIGNATURE_HEADERS: Final = frozenset(
     name.lower()
     for scheme in SCHEMES.values()
     for name in (scheme.header, scheme.at, scheme.identity)
@@ -28,7 +28,7 @@ _TIMED: Final = frozenset(
 SECRET: Final = "WEBHOOK_SECRET"  # noqa: S105  # the name of an environment variable
 
 
-class Turned(NamedTuple):
+class ConvertedCapture(NamedTuple):
     """A converted capture: its text, its document if any, and omitted secret headers."""
 
     text: str
@@ -36,7 +36,7 @@ class Turned(NamedTuple):
     left_out: tuple[str, ...] = ()
 
 
-class Aim(NamedTuple):
+class ConversionOptions(NamedTuple):
     """Options for converting a capture: name, namespace, URL, job to start and sender."""
 
     name: str
@@ -46,7 +46,7 @@ class Aim(NamedTuple):
     sender: str
 
 
-def as_job(capture: Capture, aim: Aim) -> Turned:
+def as_job(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
     """Convert a capture into a job that sends the same request.
 
     Raises:
@@ -59,7 +59,7 @@ def as_job(capture: Capture, aim: Aim) -> Turned:
             "body", "is not text, and jobs can only send text", "resend the capture instead"
         )
         raise InvalidDocument([problem]) from None
-    headers, left_out = _headers(capture)
+    headers, left_out = _exported_headers(capture)
     document = {
         "name": aim.name,
         "namespace": aim.namespace,
@@ -72,10 +72,10 @@ def as_job(capture: Capture, aim: Aim) -> Turned:
             "body": body,
         },
     }
-    return Turned(write_yaml(document), document, left_out)
+    return ConvertedCapture(write_yaml(document), document, left_out)
 
 
-def as_trigger(capture: Capture, aim: Aim) -> Turned:
+def as_trigger(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
     """Convert a capture into a trigger that starts a job on events of the same type.
 
     The trigger's secret is a placeholder for the sender's signing secret.
@@ -95,27 +95,27 @@ def as_trigger(capture: Capture, aim: Aim) -> Turned:
         "secret": HIDDEN,
         **({"event_types": [kind]} if kind else {}),
     }
-    return Turned(write_yaml(document), document)
+    return ConvertedCapture(write_yaml(document), document)
 
 
-def as_curl(capture: Capture, aim: Aim) -> Turned:
+def as_curl(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
     """Convert a capture into a curl command. A binary body is read from body.bin."""
-    headers, left_out = _headers(capture)
+    headers, left_out = _exported_headers(capture)
     arguments = ["curl", "-i", "-X", capture.method]
     for name, text in headers:
         arguments += ["-H", f"{name}: {text}"]
     if capture.body:
         body = text_of(capture.body)
         arguments += ["--data-binary", "@body.bin"] if body is None else ["--data-raw", body]
-    return Turned(shlex.join([*arguments, aim.url]) + "\n", None, left_out)
+    return ConvertedCapture(shlex.join([*arguments, aim.url]) + "\n", None, left_out)
 
 
-def as_pytest(capture: Capture, aim: Aim) -> Turned:
+def as_pytest(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
     """Convert a capture into a pytest test that resends it and expects success.
 
     If the request was signed, the test signs it again.
     """
-    headers, left_out = _headers(capture, signatures=False)
+    headers, left_out = _exported_headers(capture, signatures=False)
     sender = aim.sender or next(iter(senders_of(capture.hook)), "")
     scheme = SCHEMES.get(sender)
     name = re.sub(r"\W+", "_", aim.name).strip("_").lower() or "webhook"
@@ -136,16 +136,16 @@ def as_pytest(capture: Capture, aim: Aim) -> Turned:
         f"BODY = {capture.body!r}",
         "",
         "",
-        *(_signing(scheme, capture) if scheme else []),
+        *(_signature_function(scheme, capture) if scheme else []),
         f"def test_{name}():",
         f"    headers = HEADERS{' + signature()' if scheme else ''}",
         f"    answer = httpx.request({capture.method!r}, URL, headers=headers, content=BODY)",
         "    assert answer.is_success, answer.text",
     ]
-    return Turned("\n".join(lines) + "\n", None, left_out)
+    return ConvertedCapture("\n".join(lines) + "\n", None, left_out)
 
 
-def _signing(scheme: Scheme, capture: Capture) -> list[str]:
+def _signature_function(scheme: Scheme, capture: Capture) -> list[str]:
     """Generate a function that signs as the sender does, with a secret from the environment."""
     key = f'os.environ["{SECRET}"]'
     if scheme.is_packed:
@@ -173,7 +173,7 @@ def _signing(scheme: Scheme, capture: Capture) -> list[str]:
     ]
 
 
-def _headers(
+def _exported_headers(
     capture: Capture, *, signatures: bool = True
 ) -> tuple[list[tuple[str, str]], tuple[str, ...]]:
     """Return the headers to export, and the names of those omitted because they are secret.
@@ -183,16 +183,20 @@ def _headers(
     headers, left_out = [], []
     for name, text in capture.headers:
         lowered = name.lower()
-        if lowered in OWN or lowered in _TIMED or (not signatures and lowered in SIGNATURES):
+        if (
+            lowered in CONNECTION_HEADERS
+            or lowered in _TIMESTAMPED_SIGNATURE_HEADERS
+            or (not signatures and lowered in SIGNATURE_HEADERS)
+        ):
             continue
-        if lowered not in SIGNATURES and is_sensitive(name):
+        if lowered not in SIGNATURE_HEADERS and is_sensitive(name):
             left_out.append(name)
         else:
             headers.append((name, text))
     return headers, tuple(left_out)
 
 
-FORMS: Final[dict[str, Callable[[Capture, Aim], Turned]]] = {
+CAPTURE_CONVERTERS: Final[dict[str, Callable[[Capture, ConversionOptions], ConvertedCapture]]] = {
     "job": as_job,
     "trigger": as_trigger,
     "curl": as_curl,

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 _HEAD: Final = struct.Struct("<II")
-LOOSE_MAX: Final = 256 * 1024
+UNMERGED_BYTES_MAX: Final = 256 * 1024
 """Size of individual edits, in bytes, above which they are merged into one record."""
 
 
-class KeptEdits:
+class DraftFile:
     """Append-only file of the edits to one draft.
 
     Args:
@@ -29,7 +29,7 @@ class KeptEdits:
         self._path = path
         self._name = name.encode()
         self._file: BinaryIO | None = None
-        self._loose = 0
+        self._unmerged_bytes = 0
 
     def read(self) -> list[bytes]:
         """Return the draft's stored edits in order, and drop any partial final record."""
@@ -41,7 +41,7 @@ class KeptEdits:
         if valid_size < len(data):
             os.truncate(self._path, valid_size)
         edits = records[1:]
-        self._loose = sum(map(len, edits[1:]))
+        self._unmerged_bytes = sum(map(len, edits[1:]))
         return edits
 
     def append(self, edit: bytes) -> None:
@@ -54,17 +54,17 @@ class KeptEdits:
             if is_new:
                 self._file.write(_record(self._name))
         self._file.write(_record(edit))
-        self._loose += len(edit)
+        self._unmerged_bytes += len(edit)
 
     @property
-    def is_loose(self) -> bool:
+    def needs_merge(self) -> bool:
         """Whether the file has enough individual edits to be worth merging."""
-        return self._loose > LOOSE_MAX
+        return self._unmerged_bytes > UNMERGED_BYTES_MAX
 
     def merge(self, merged: bytes) -> None:
         """Atomically replace the file's edits with a single edit that contains them all."""
         self.close()
-        if not self._loose:
+        if not self._unmerged_bytes:
             return
         new = self._path.with_suffix(".new")
         with new.open("wb") as file:
@@ -73,7 +73,7 @@ class KeptEdits:
             file.flush()
             os.fsync(file.fileno())
         new.replace(self._path)
-        self._loose = 0
+        self._unmerged_bytes = 0
 
     def close(self) -> None:
         if self._file is not None:

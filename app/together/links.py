@@ -14,13 +14,13 @@ import structlog
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, WebSocketException
 
-from app.peers import asking
+from app.peers import peer_client_options
 from app.together.room import FRAME_MAX
-from app.together.wire import Unreadable
+from app.together.wire import InvalidFrame
 from engine.core.errors import ChronosError
 
-PAUSE_S: Final = 1.0
-PAUSE_S_MAX: Final = 30.0
+RECONNECT_DELAY_S: Final = 1.0
+RECONNECT_DELAY_S_MAX: Final = 30.0
 """Maximum reconnect delay. Connections to an older release without rooms keep failing."""
 log = structlog.get_logger(__name__)
 
@@ -48,12 +48,12 @@ class NodeConnection:
         await self._socket.close()
 
 
-async def link(
+async def stay_connected(
     url: str, path: str, token: str, serve: Callable[[NodeConnection], Awaitable[None]]
 ) -> None:
     """Connect to another node's room, and reconnect with backoff until cancelled."""
-    verify: ssl.SSLContext = asking(url)["verify"]
-    pause_s = PAUSE_S
+    verify: ssl.SSLContext = peer_client_options(url)["verify"]
+    pause_s = RECONNECT_DELAY_S
     while True:
         try:
             async with connect(
@@ -63,11 +63,11 @@ async def link(
                 proxy=None,
                 max_size=FRAME_MAX,
             ) as socket:
-                pause_s = PAUSE_S
+                pause_s = RECONNECT_DELAY_S
                 await serve(NodeConnection(socket))
-        except (OSError, WebSocketException, Unreadable) as error:
+        except (OSError, WebSocketException, InvalidFrame) as error:
             log.debug("cannot connect to a room on another node", url=str(url), error=str(error))
         except ChronosError as error:
             log.warning("cannot connect to a room on another node", url=str(url), error=str(error))
         await asyncio.sleep(pause_s)
-        pause_s = min(2 * pause_s, PAUSE_S_MAX)
+        pause_s = min(2 * pause_s, RECONNECT_DELAY_S_MAX)

@@ -7,7 +7,7 @@ import re
 from collections.abc import Hashable
 from typing import Any, Final, NamedTuple
 
-from app.together.wire import State, Unreadable
+from app.together.wire import InvalidFrame, State
 
 CLIENTS_MAX: Final = 1_000
 """Maximum number of clients in one room."""
@@ -18,7 +18,7 @@ _COLORS: Final = ("color", "colorLight")
 _COLOR: Final = re.compile(r"#[0-9A-Fa-f]{3,8}")
 
 
-class _Seen(NamedTuple):
+class _PresenceEntry(NamedTuple):
     state: State
     by: Hashable
 
@@ -27,13 +27,13 @@ class Presence:
     """The presence states of the clients in one collaboration room."""
 
     def __init__(self) -> None:
-        self._seen: dict[int, _Seen] = {}
-        self._own: dict[Hashable, int] = {}
+        self._entries: dict[int, _PresenceEntry] = {}
+        self._client_by_connection: dict[Hashable, int] = {}
 
     @property
     def states(self) -> list[State]:
         """The presence states of all clients in the room."""
-        return [entry.state for entry in self._seen.values()]
+        return [entry.state for entry in self._entries.values()]
 
     def take(self, states: list[State], connection: Hashable, name: str | None) -> list[State]:
         """Apply the presence states from a frame, and return those that are new.
@@ -45,48 +45,54 @@ class Presence:
                 another node, which has already verified its users.
 
         Raises:
-            Unreadable: a state is too large or malformed, or the room is full.
+            InvalidFrame: a state is too large or malformed, or the room is full.
         """
         if name is not None:  # clients echo other clients' states, which may be stale
-            own_client = self._own.setdefault(connection, states[0].client) if states else 0
+            own_client = (
+                self._client_by_connection.setdefault(connection, states[0].client) if states else 0
+            )
             states = [state for state in states if state.client == own_client]
         news = []
         for state in states:
-            previous = self._seen.get(state.client)
+            previous = self._entries.get(state.client)
             is_gone = state.text == GONE
             if previous is not None and state.clock - previous.state.clock < (0 if is_gone else 1):
                 continue  # already seen
             if is_gone:
                 if previous is not None:
-                    del self._seen[state.client]
+                    del self._entries[state.client]
                     news.append(state)
                 continue
-            if len(self._seen) >= CLIENTS_MAX and previous is None:
-                raise Unreadable(f"this room already has the maximum of {CLIENTS_MAX} clients")
-            vouched = state if name is None else state._replace(text=_named(state.text, name))
-            self._seen[state.client] = _Seen(vouched, connection)
+            if len(self._entries) >= CLIENTS_MAX and previous is None:
+                raise InvalidFrame(f"this room already has the maximum of {CLIENTS_MAX} clients")
+            vouched = (
+                state
+                if name is None
+                else state._replace(text=_with_verified_name(state.text, name))
+            )
+            self._entries[state.client] = _PresenceEntry(vouched, connection)
             news.append(vouched)
         return news
 
     def leave(self, by: Hashable) -> list[State]:
         """Remove a connection's clients, and return the states that announce their departure."""
-        self._own.pop(by, None)
-        departed = [entry.state for entry in self._seen.values() if entry.by == by]
+        self._client_by_connection.pop(by, None)
+        departed = [entry.state for entry in self._entries.values() if entry.by == by]
         for state in departed:
-            del self._seen[state.client]
+            del self._entries[state.client]
         return [state._replace(text=GONE) for state in departed]
 
 
-def _named(text: str, name: str) -> str:
+def _with_verified_name(text: str, name: str) -> str:
     """Return a presence state with the authenticated user name, keeping valid colors."""
     if len(text) > STATE_MAX:
-        raise Unreadable(f"a client's presence state is longer than {STATE_MAX:,} characters")
+        raise InvalidFrame(f"a client's presence state is longer than {STATE_MAX:,} characters")
     try:
         state: Any = json.loads(text)
     except (ValueError, RecursionError):
         state = None
     if not isinstance(state, dict):
-        raise Unreadable("a client's presence state is not a JSON object")
+        raise InvalidFrame("a client's presence state is not a JSON object")
     claimed_user = state.get("user")
     colors = claimed_user if isinstance(claimed_user, dict) else {}
     user = {

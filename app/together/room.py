@@ -11,34 +11,34 @@ from typing import Any, Final
 
 from pycrdt import Doc
 
-from app.together.kept import KeptEdits
+from app.together.kept import DraftFile
 from app.together.presence import Presence
 from app.together.wire import (
     ASK_AWARENESS,
     AWARENESS,
+    EMPTY_UPDATE,
     MISSING,
-    NOTHING,
     STATE,
     SYNC,
     UPDATE,
+    InvalidFrame,
     Reader,
     State,
-    Unreadable,
     awareness,
-    states_in,
+    decode_awareness,
     sync,
 )
 
 FRAME_MAX: Final = 4 * 1024 * 1024
 DRAFT_MAX: Final = FRAME_MAX - 64 * 1024
 """Maximum size of a draft in bytes, including deleted text. It must fit in a frame."""
-CLIENTS_EACH: Final = 100
+CLIENTS_PER_CONNECTION_MAX: Final = 100
 """Maximum clients that a user's connection may report. A node may report a full room."""
 WAITING_MAX: Final = 4 * FRAME_MAX
 """Unsent bytes above which a slow member is disconnected. It catches up on reconnect."""
 
 
-class TooLarge(Unreadable):
+class TooLarge(InvalidFrame):
     """An edit would make the draft too large, so it stays only in its author's editor."""
 
 
@@ -57,20 +57,20 @@ class Member:
         self.is_over = False
         self._frames: deque[bytes] = deque()
         self._waiting = 0
-        self._news = asyncio.Event()
+        self._wakeup = asyncio.Event()
 
     def tell(self, frame: bytes) -> None:
         """Queue a frame to be sent to this member."""
         self._waiting += len(frame)
         self.is_over |= self._waiting > WAITING_MAX
         self._frames.append(frame)
-        self._news.set()
+        self._wakeup.set()
 
     async def next(self) -> bytes | None:
         """Wait for the next frame to send, or return None if the member must disconnect."""
         while not self._frames and not self.is_over:
-            self._news.clear()
-            await self._news.wait()
+            self._wakeup.clear()
+            await self._wakeup.wait()
         if self.is_over:
             return None
         frame = self._frames.popleft()
@@ -80,7 +80,7 @@ class Member:
     def go(self) -> None:
         """Mark this member to be disconnected."""
         self.is_over = True
-        self._news.set()
+        self._wakeup.set()
 
 
 class Room:
@@ -90,7 +90,7 @@ class Room:
         draft_file: the file that stores the edits, or None for a room that only tracks presence.
     """
 
-    def __init__(self, draft_file: KeptEdits | None):
+    def __init__(self, draft_file: DraftFile | None):
         self.members: set[Member] = set()
         self._kept = draft_file
         self._doc: Doc[Any] = Doc()
@@ -115,7 +115,7 @@ class Room:
     def leave(self, member: Member) -> None:
         """Remove a member, and notify the others that its clients have left."""
         self.members.discard(member)
-        self._pass_on(self._presence.leave(member), member)
+        self._broadcast_presence(self._presence.leave(member), member)
 
     def close(self) -> None:
         """Merge the room's edits into a single record on disk."""
@@ -126,30 +126,34 @@ class Room:
         """Process a sync or presence frame from a member.
 
         Raises:
-            Unreadable: the frame is malformed, or the draft would become too large.
+            InvalidFrame: the frame is malformed, or the draft would become too large.
         """
         reader = Reader(frame)
         kind = reader.number()
         if kind == SYNC:
             step, data = reader.number(), reader.bytes()
             if step == STATE:
-                member.tell(sync(MISSING, self._lacking(data)))
-            elif step in (MISSING, UPDATE) and data != NOTHING and member.may_write:
+                member.tell(sync(MISSING, self._missing_edits(data)))
+            elif step in (MISSING, UPDATE) and data != EMPTY_UPDATE and member.may_write:
                 self._edit(member, data, is_catching_up=step == MISSING)
         elif kind == AWARENESS:
-            most = CLIENTS_EACH if member.name is not None else 10 * CLIENTS_EACH
-            states = states_in(reader.bytes(), most)
+            most = (
+                CLIENTS_PER_CONNECTION_MAX
+                if member.name is not None
+                else 10 * CLIENTS_PER_CONNECTION_MAX
+            )
+            states = decode_awareness(reader.bytes(), most)
             # Echo to the sender too: a client that receives nothing assumes its connection is dead.
-            self._pass_on(self._presence.take(states, member, member.name), member)
+            self._broadcast_presence(self._presence.take(states, member, member.name), member)
         elif kind == ASK_AWARENESS:
             member.tell(awareness(self._presence.states))
 
-    def _lacking(self, state: bytes) -> bytes:
+    def _missing_edits(self, state: bytes) -> bytes:
         """Return the edits that are missing from a peer with the given state vector."""
         try:
             return self._doc.get_update(state)
         except ValueError:
-            raise Unreadable("a sync request contains an invalid state vector") from None
+            raise InvalidFrame("a sync request contains an invalid state vector") from None
 
     def _edit(self, member: Member, edit: bytes, *, is_catching_up: bool) -> None:
         if self._kept is None:
@@ -161,11 +165,11 @@ class Room:
         changes = self._apply(edit)
         self._size += len(edit)
         self._kept.append(edit)
-        if self._kept.is_loose:
+        if self._kept.needs_merge:
             self._kept.merge(self._doc.get_update())
         for recipient in self.members:
             if recipient.name is None:
-                if _hears(recipient, member):
+                if _should_relay(recipient, member):
                     recipient.tell(sync(UPDATE, edit))
             elif recipient is not member or is_catching_up:
                 for change in changes:
@@ -182,21 +186,21 @@ class Room:
         try:
             self._doc.apply_update(edit)
         except (ValueError, RuntimeError):
-            raise Unreadable("an edit to the draft is malformed") from None
+            raise InvalidFrame("an edit to the draft is malformed") from None
         finally:
             self._doc.unobserve(subscription)
         return changes
 
-    def _pass_on(self, states: list[State], member: Member) -> None:
+    def _broadcast_presence(self, states: list[State], member: Member) -> None:
         if not states:
             return
         frame = awareness(states)
         for recipient in self.members:
-            if recipient is member or _hears(recipient, member):
+            if recipient is member or _should_relay(recipient, member):
                 recipient.tell(frame)
 
 
-def _hears(recipient: Member, member: Member) -> bool:
+def _should_relay(recipient: Member, member: Member) -> bool:
     """Return whether to relay a member's messages to another member.
 
     Messages are never relayed from one node to another, because all nodes connect directly.

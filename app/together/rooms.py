@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Final, Protocol
 from urllib.parse import quote
 
-from app.together.kept import KeptEdits
-from app.together.links import link
+from app.together.kept import DraftFile
+from app.together.links import stay_connected
 from app.together.room import Member, Room
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import ChronosError
@@ -24,18 +24,18 @@ MEMBERS_MAX: Final = 1_000
 """Maximum room connections per node, so that enough connections remain for API calls."""
 DRAFTS_MAX: Final = 10_000
 """Maximum number of stored drafts. The least recently edited ones are deleted first."""
-KEPT_US: Final = 90 * 86_400_000_000
+DRAFT_RETENTION_US: Final = 90 * 86_400_000_000
 """How long a draft is retained after its last edit."""
-TIDIED_US: Final = 3_600_000_000
+CLEANUP_INTERVAL_US: Final = 3_600_000_000
 FOLDER: Final = "drafts"
 _SUFFIX: Final = ".yjs"
 
 
-class Crowded(ChronosError):
+class RoomsFull(ChronosError):
     """This node has reached its limit of connections to collaboration rooms."""
 
 
-class Frames(Protocol):
+class FrameConnection(Protocol):
     """A connection that sends and receives binary frames."""
 
     def frames(self) -> AsyncIterator[bytes]:
@@ -77,7 +77,9 @@ class Rooms:
         """The number of connections to all rooms, including those from other nodes."""
         return sum(len(room.members) for room in self._rooms.values())
 
-    async def serve(self, name: str, member: Member, connection: Frames, *, is_kept: bool) -> None:
+    async def serve(
+        self, name: str, member: Member, connection: FrameConnection, *, is_kept: bool
+    ) -> None:
         """Serve a member's connection to a room until either side closes it.
 
         Args:
@@ -87,16 +89,16 @@ class Rooms:
             is_kept: whether the room has a document to edit. Otherwise it only tracks presence.
 
         Raises:
-            Crowded: this node has reached its connection limit.
+            RoomsFull: this node has reached its connection limit.
             Unreadable: the member sent malformed or oversized data.
         """
         if self.members >= MEMBERS_MAX:
-            raise Crowded(
+            raise RoomsFull(
                 f"this node already has the maximum of {MEMBERS_MAX:,} collaboration connections"
             )
         room = self._rooms.get(name)
         if room is None:
-            self._forget_old()
+            self._delete_old_drafts()
             room = self._rooms[name] = Room(self._file(name) if is_kept else None)
         room.enter(member)
         if member.name is not None and name not in self._links:
@@ -104,7 +106,7 @@ class Rooms:
                 asyncio.create_task(self._join(name, url, is_kept=is_kept), name=f"room at {url}")
                 for url in (self._peers() if self._tokens else ())
             ]
-        sender = asyncio.create_task(_tell(member, connection))
+        sender = asyncio.create_task(_send_frames(member, connection))
         try:
             async for frame in connection.frames():
                 if member.is_over:
@@ -126,29 +128,29 @@ class Rooms:
     async def _join(self, name: str, url: str, *, is_kept: bool) -> None:
         """Stay connected to the same room on another node while the local room has users."""
 
-        def serve(connection: Frames) -> Awaitable[None]:
+        def serve(connection: FrameConnection) -> Awaitable[None]:
             member = Member(None, may_write=True)
             return self.serve(name, member, connection, is_kept=is_kept)
 
-        await link(url, f"/internal/rooms/{quote(name)}", self._tokens[0], serve)
+        await stay_connected(url, f"/internal/rooms/{quote(name)}", self._tokens[0], serve)
 
-    def _file(self, name: str) -> KeptEdits:
+    def _file(self, name: str) -> DraftFile:
         digest = hashlib.sha256(name.encode()).hexdigest()[:40]
-        return KeptEdits(self._folder / f"{digest}{_SUFFIX}", name)
+        return DraftFile(self._folder / f"{digest}{_SUFFIX}", name)
 
-    def _forget_old(self) -> None:
+    def _delete_old_drafts(self) -> None:
         """Delete expired and excess draft files, at most once an hour."""
         now_us = self._clock.now_us()
-        if now_us - self._tidied_us < TIDIED_US:
+        if now_us - self._tidied_us < CLEANUP_INTERVAL_US:
             return
         self._tidied_us = now_us
         ages = {path: path.stat().st_mtime * 1e6 for path in self._folder.glob(f"*{_SUFFIX}")}
         for number, path in enumerate(sorted(ages, key=ages.__getitem__, reverse=True)):
-            if number >= DRAFTS_MAX or ages[path] < now_us - KEPT_US:
+            if number >= DRAFTS_MAX or ages[path] < now_us - DRAFT_RETENTION_US:
                 path.unlink()
 
 
-async def _tell(member: Member, connection: Frames) -> None:
+async def _send_frames(member: Member, connection: FrameConnection) -> None:
     """Send a member's queued frames. If sending fails, disconnect the member."""
     try:
         while (frame := await member.next()) is not None:

@@ -14,11 +14,11 @@ STATE: Final = 0
 """Sync step that lists the edits a peer has. The reply contains the edits it lacks."""
 MISSING: Final = 1
 UPDATE: Final = 2
-NOTHING: Final = b"\x00\x00"
+EMPTY_UPDATE: Final = b"\x00\x00"
 """A Yjs update that contains no edits."""
 
 
-class Unreadable(ChronosError):
+class InvalidFrame(ChronosError):
     """A frame is malformed or violates a limit of the collaboration protocol."""
 
 
@@ -41,7 +41,7 @@ class Reader:
         """Read a variable-length integer: seven bits per byte, least significant first.
 
         Raises:
-            Unreadable: the frame ends before the integer does.
+            InvalidFrame: the frame ends before the integer does.
         """
         value = shift = 0
         while self._at < len(self._data) and shift < 64:
@@ -51,14 +51,14 @@ class Reader:
             shift += 7
             if byte < 128:
                 return value
-        raise Unreadable("a frame ends in the middle of a number")
+        raise InvalidFrame("a frame ends in the middle of a number")
 
     def bytes(self) -> bytes:
-        """Read a length-prefixed byte string, or raise `Unreadable` if it is truncated."""
+        """Read a length-prefixed byte string, or raise `InvalidFrame` if it is truncated."""
         size = self.number()
         content = self._data[self._at : self._at + size]
         if len(content) < size:
-            raise Unreadable("a frame is shorter than its declared length")
+            raise InvalidFrame("a frame is shorter than its declared length")
         self._at += size
         return content
 
@@ -77,37 +77,38 @@ def number(value: int) -> bytes:
     return bytes(written)
 
 
-def sized(data: bytes) -> bytes:
+def length_prefixed(data: bytes) -> bytes:
     """Encode a byte string with a lib0 length prefix."""
     return number(len(data)) + data
 
 
 def sync(step: int, data: bytes) -> bytes:
     """Encode a Yjs sync frame for the given step."""
-    return bytes((SYNC, step)) + sized(data)
+    return bytes((SYNC, step)) + length_prefixed(data)
 
 
 def awareness(states: Iterable[State]) -> bytes:
     """Encode a Yjs awareness frame with the presence states of some clients."""
     encoded = [
-        number(state.client) + number(state.clock) + sized(state.text.encode()) for state in states
+        number(state.client) + number(state.clock) + length_prefixed(state.text.encode())
+        for state in states
     ]
-    return bytes((AWARENESS,)) + sized(number(len(encoded)) + b"".join(encoded))
+    return bytes((AWARENESS,)) + length_prefixed(number(len(encoded)) + b"".join(encoded))
 
 
-def states_in(data: bytes, most: int) -> list[State]:
+def decode_awareness(data: bytes, most: int) -> list[State]:
     """Decode the presence states in a Yjs awareness frame.
 
     Raises:
-        Unreadable: the frame is malformed or lists more than `most` clients.
+        InvalidFrame: the frame is malformed or lists more than `most` clients.
     """
     reader = Reader(data)
     count = reader.number()
     if count > most:
-        raise Unreadable(f"a presence frame lists {count} clients; the maximum is {most}")
+        raise InvalidFrame(f"a presence frame lists {count} clients; the maximum is {most}")
     try:
         return [
             State(reader.number(), reader.number(), reader.bytes().decode()) for _ in range(count)
         ]
     except UnicodeDecodeError:
-        raise Unreadable("a client's presence state is not valid UTF-8") from None
+        raise InvalidFrame("a client's presence state is not valid UTF-8") from None

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Final
 
-from engine.guard.sight import Sight
+from engine.guard.sight import Visibility
 from engine.model.job import Document
 
-OF_ALL: Final = frozenset({"leader", "node", "time", "calendar", "worker"})
+CLUSTER_EVENT_KINDS: Final = frozenset({"leader", "node", "time", "calendar", "worker"})
 """Event kinds that concern the cluster as a whole and are visible to every caller."""
 
 
-def is_visible(event: Document, sight: Sight) -> bool:
+def is_visible(event: Document, sight: Visibility) -> bool:
     """Return whether a caller's read permissions allow them to see an event."""
     namespace = event["namespace"]
     if not namespace:
         is_global_resource = (
             event["kind"] == "resource"
         )  # users, teams, roles and keys have no namespace
-        return event["kind"] in OF_ALL or (
+        return event["kind"] in CLUSTER_EVENT_KINDS or (
             sight.audit.is_everywhere if is_global_resource else sight.jobs.is_everywhere
         )
     if event["kind"] == "resource":

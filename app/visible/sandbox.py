@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from engine.guard.sight import ALL, Sight
-from engine.history.sandbox import Explain, Format, Running, Sql, SqlAnswer
+from engine.guard.sight import FULL_VISIBILITY, Visibility
+from engine.history.sandbox import Explain, Format, RunningQuery, Sql, SqlQueryResult
 from engine.model.job import Document
 
 
@@ -15,7 +15,7 @@ class VisibleSandbox:
         sight: the caller's read permissions.
     """
 
-    def __init__(self, whole: Sql, sight: Sight):
+    def __init__(self, whole: Sql, sight: Visibility):
         self._whole = whole
         self._sight = sight
 
@@ -28,8 +28,8 @@ class VisibleSandbox:
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Sight = ALL,
-    ) -> SqlAnswer:
+        sight: Visibility = FULL_VISIBILITY,
+    ) -> SqlQueryResult:
         """Run a query with the caller's read permissions, ignoring the `sight` argument."""
         return self._whole.query(
             sql,
@@ -44,7 +44,7 @@ class VisibleSandbox:
     def schema(self) -> list[Document]:
         return self._whole.schema()
 
-    def running(self) -> list[Running]:
+    def running(self) -> list[RunningQuery]:
         """Return the running queries that were started through this wrapper.
 
         Callers choose query IDs, so an ID does not prove ownership.

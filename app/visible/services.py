@@ -9,13 +9,13 @@ from typing import Final
 import msgspec
 
 from analytics.reports.document import Report
-from app.operate.tasks import Wanted, Written
+from app.operate.tasks import RenderedReport, ReportRequest
 from app.services import Reports, Services
-from app.visible.jobs import SeenJobs
+from app.visible.jobs import VisibleJobCache
 from app.visible.sandbox import VisibleSandbox
 from app.visible.view import VisibleView
 from engine.guard.access import Access
-from engine.guard.sight import ALL, sight_of
+from engine.guard.sight import FULL_VISIBILITY, visibility_of
 from engine.history.queries import Queries
 from engine.history.readable import VisibleHistory
 
@@ -29,11 +29,11 @@ class VisibleReports:
         self._whole = whole
         self._rows = rows
 
-    def write(self, wanted: Wanted) -> Written:
+    def write(self, wanted: ReportRequest) -> RenderedReport:
         """As in `Reporter`."""
         return self._whole.write(msgspec.structs.replace(wanted, rows=self._rows))
 
-    def draw(self, report: Report, form: str) -> Written:
+    def draw(self, report: Report, form: str) -> RenderedReport:
         """As in `Reporter`."""
         return self._whole.draw(report, form)
 
@@ -47,13 +47,13 @@ class Visible:
 
     def __init__(self, services: Services):
         self.whole = services
-        self._jobs = SeenJobs(services.view)
+        self._jobs = VisibleJobCache(services.view)
         self._kept: OrderedDict[int, tuple[Access, Services]] = OrderedDict()
 
     def to(self, access: Access) -> Services:
         """The services as an access shows them."""
-        sight = sight_of(access)
-        if sight == ALL and access.is_full:
+        sight = visibility_of(access)
+        if sight == FULL_VISIBILITY and access.is_full:
             return self.whole
         _, found = self._kept.pop(id(access), (None, None))
         if found is None:
@@ -67,7 +67,7 @@ class Visible:
                 queries=Queries(history),
                 sandbox=VisibleSandbox(whole.sandbox, sight),
                 reporter=VisibleReports(whole.reporter, sight.rows("executions")),
-                recordings=whole.recordings.seen_by(sight.runs),
+                recordings=whole.recordings.scoped_to(sight.runs),
             )
         self._kept[id(access)] = access, found
         if len(self._kept) > KEPT_MAX:

@@ -7,13 +7,13 @@ from heapq import nsmallest
 from operator import itemgetter
 from typing import Any, Final
 
-from app.visible.jobs import SeenJobs
+from app.visible.jobs import VisibleJobCache
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.dispatch.reached import reached_by
+from engine.dispatch.reached import job_target_name
 from engine.guard.access import Access
-from engine.guard.places import EVERYWHERE, Places
-from engine.guard.sight import sight_of
-from engine.model.archived import Archived
+from engine.guard.places import EVERYWHERE, NamespaceSet
+from engine.guard.sight import visibility_of
+from engine.model.archived import BackupProgress
 from engine.model.backfill import Backfill
 from engine.model.canary import Canary
 from engine.model.circuit import Circuit
@@ -26,7 +26,7 @@ from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
 from engine.model.pause import Pause, ScopeKind
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from engine.model.redrive import Redrive
 from engine.model.resource import (
     BACKUP,
@@ -38,17 +38,17 @@ from engine.model.resource import (
     key_of,
 )
 from engine.model.saved_query import SavedQuery
-from engine.model.synced import Synced
+from engine.model.synced import RepositorySyncState
 from engine.model.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.state.flows import Progress
-from engine.state.shares import Use
+from engine.state.shares import SemaphoreUsage
 from engine.state.state import LastRun
-from engine.state.subscriptions import Delivered
+from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
-from engine.state.workers import Missed, Worker
+from engine.state.workers import UnservedRuns, Worker
 
-SHARED: Final = frozenset(
+UNFILTERED_MEMBERS: Final = frozenset(
     {
         *("answer_to", "sent_under", "changes", "resource_changes", "applied_index", "changed"),
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
@@ -76,22 +76,22 @@ class VisibleView(View):
         jobs: the shared cache of job lists filtered by namespace.
     """
 
-    def __init__(self, whole: View, access: Access, jobs: SeenJobs):
+    def __init__(self, whole: View, access: Access, jobs: VisibleJobCache):
         self._whole = whole
         self._access = access
-        self._sight = sight_of(access)
-        self._seen = jobs
+        self._sight = visibility_of(access)
+        self._job_cache = jobs
 
     def __getattr__(self, name: str) -> Any:
         """Read the base class's instance attributes from the unfiltered view."""
         return getattr(self._whole, name)
 
-    def _shows(self, job_id: JobId) -> bool:
+    def _can_see_job(self, job_id: JobId) -> bool:
         """Return whether the caller may see a job."""
         job = self._whole.job(job_id)
         return job is not None and job.namespace in self._sight.jobs
 
-    def _shows_runs(self, job_id: JobId) -> bool:
+    def _can_see_runs(self, job_id: JobId) -> bool:
         """Return whether the caller may see a job's runs."""
         job = self._whole.job(job_id)
         return job is not None and job.namespace in self._sight.runs
@@ -101,7 +101,7 @@ class VisibleView(View):
         return job if job is not None and job.namespace in self._sight.jobs else None
 
     def _jobs_by(self, key: Callable[[Job], Any]) -> Sequence[Job]:
-        return self._seen.by(key, self._sight.jobs)
+        return self._job_cache.by(key, self._sight.jobs)
 
     def oldest_jobs(self, most: int) -> list[Job]:
         return sorted(self.jobs(), key=lambda job: job.created_at)[:most]
@@ -130,7 +130,7 @@ class VisibleView(View):
         return len(jobs), sum(job.enabled for job in jobs)
 
     def next_us(self, job_id: JobId) -> Instant | None:
-        return self._whole.next_us(job_id) if self._shows(job_id) else None
+        return self._whole.next_us(job_id) if self._can_see_job(job_id) else None
 
     def next_fires(self) -> dict[JobId, Instant]:
         next_us = self._whole.next_us
@@ -140,11 +140,11 @@ class VisibleView(View):
         return nsmallest(most, self.next_fires().items(), key=itemgetter(1))
 
     def event_batches(self) -> list[EventBatch]:
-        return [batch for batch in self._whole.event_batches() if self._shows_runs(batch.job_id)]
+        return [batch for batch in self._whole.event_batches() if self._can_see_runs(batch.job_id)]
 
     def event_batch(self, run: ExecutionId) -> EventBatch | None:
         batch = self._whole.event_batch(run)
-        return batch if batch is not None and self._shows_runs(batch.job_id) else None
+        return batch if batch is not None and self._can_see_runs(batch.job_id) else None
 
     def pauses(self) -> list[Pause]:
         """Return the pauses that the caller may see. Global and tag pauses are visible to all."""
@@ -152,7 +152,7 @@ class VisibleView(View):
             pause
             for pause in self._whole.pauses()
             if pause.scope.kind in (ScopeKind.ALL, ScopeKind.TAG)
-            or (pause.scope.kind is ScopeKind.JOB and self._shows(pause.scope.value))
+            or (pause.scope.kind is ScopeKind.JOB and self._can_see_job(pause.scope.value))
             or (pause.scope.kind is ScopeKind.NAMESPACE and pause.scope.value in self._sight.jobs)
         ]
 
@@ -160,7 +160,9 @@ class VisibleView(View):
         return self._whole.pause_at(job, instant)
 
     def backfills(self) -> list[Backfill]:
-        return [backfill for backfill in self._whole.backfills() if self._shows(backfill.job_id)]
+        return [
+            backfill for backfill in self._whole.backfills() if self._can_see_job(backfill.job_id)
+        ]
 
     def redrives(self) -> list[Redrive]:
         """Return the redrives for which the caller may see the runs of every namespace."""
@@ -172,58 +174,62 @@ class VisibleView(View):
         ]
 
     def canary(self, job_id: JobId) -> Canary | None:
-        return self._whole.canary(job_id) if self._shows(job_id) else None
+        return self._whole.canary(job_id) if self._can_see_job(job_id) else None
 
     def canaries(self) -> dict[JobId, Canary]:
-        return {key: canary for key, canary in self._whole.canaries().items() if self._shows(key)}
+        return {
+            key: canary for key, canary in self._whole.canaries().items() if self._can_see_job(key)
+        }
 
     def last_run(self, job_id: JobId) -> LastRun | None:
-        return self._whole.last_run(job_id) if self._shows_runs(job_id) else None
+        return self._whole.last_run(job_id) if self._can_see_runs(job_id) else None
 
     def execution(self, execution_id: ExecutionId) -> Execution | None:
         execution = self._whole.execution(execution_id)
-        return execution if execution is not None and self._shows_runs(execution.job_id) else None
+        return execution if execution is not None and self._can_see_runs(execution.job_id) else None
 
     def is_busy(self, job_id: JobId) -> bool:
-        return self._shows_runs(job_id) and self._whole.is_busy(job_id)
+        return self._can_see_runs(job_id) and self._whole.is_busy(job_id)
 
     def sent_by(self, execution: Execution) -> Job | None:
-        return self._whole.sent_by(execution) if self._shows_runs(execution.job_id) else None
+        return self._whole.sent_by(execution) if self._can_see_runs(execution.job_id) else None
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
         return [
             execution
             for execution in self._whole.open_executions(job_id)
-            if self._shows_runs(execution.job_id)
+            if self._can_see_runs(execution.job_id)
         ]
 
     def circuits(self) -> list[Circuit]:
         """Return the circuit breakers of the targets that the caller's visible jobs use."""
         circuits = self._whole.circuits()
-        used = {reached_by(job.spec) for job in self.jobs()} if circuits else ()
+        used = {job_target_name(job.spec) for job in self.jobs()} if circuits else ()
         return [circuit for circuit in circuits if circuit.target in used]
 
     def findings(self) -> list[Finding]:
-        return [anomaly for anomaly in self._whole.findings() if self._shows_runs(anomaly.job_id)]
+        return [anomaly for anomaly in self._whole.findings() if self._can_see_runs(anomaly.job_id)]
 
     def finding(self, finding_id: str) -> Finding | None:
         anomaly = self._whole.finding(finding_id)
-        return anomaly if anomaly is not None and self._shows_runs(anomaly.job_id) else None
+        return anomaly if anomaly is not None and self._can_see_runs(anomaly.job_id) else None
 
     def models(self) -> list[tuple[ModelCard, ...]]:
         """Return the models of visible jobs, and global models, which expose no single job."""
         return [
             cards
             for cards in self._whole.models()
-            if not cards[0].job_id or self._shows_runs(cards[0].job_id)
+            if not cards[0].job_id or self._can_see_runs(cards[0].job_id)
         ]
 
     def model(self, kind: str, job_id: JobId = "") -> ModelCard | None:
-        return self._whole.model(kind, job_id) if not job_id or self._shows_runs(job_id) else None
+        return self._whole.model(kind, job_id) if not job_id or self._can_see_runs(job_id) else None
 
     def trainings(self) -> dict[JobId, Instant]:
         trainings = self._whole.trainings()
-        return {job: since for job, since in trainings.items() if not job or self._shows_runs(job)}
+        return {
+            job: since for job, since in trainings.items() if not job or self._can_see_runs(job)
+        }
 
     def templates(self) -> list[tuple[PublishedTemplate, ...]]:
         return [
@@ -245,49 +251,49 @@ class VisibleView(View):
         return [
             execution
             for execution in self._whole.next_in_line(most)
-            if self._shows_runs(execution.job_id)
+            if self._can_see_runs(execution.job_id)
         ]
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
         return self.execution(execution_id) is not None and self._whole.is_awaited(execution_id)
 
     def reboot_jobs(self) -> tuple[JobId, ...]:
-        return tuple(filter(self._shows, self._whole.reboot_jobs()))
+        return tuple(filter(self._can_see_job, self._whole.reboot_jobs()))
 
     def spent_jobs(self) -> list[Job]:
-        return [job for job in self._whole.spent_jobs() if self._shows(job.id)]
+        return [job for job in self._whole.spent_jobs() if self._can_see_job(job.id)]
 
     def waited_for_by(self, job_id: JobId) -> list[Job]:
-        return [job for job in self._whole.waited_for_by(job_id) if self._shows(job.id)]
+        return [job for job in self._whole.waited_for_by(job_id) if self._can_see_job(job.id)]
 
-    def use_of(self, semaphore: str, most: int) -> Use:
+    def use_of(self, semaphore: str, most: int) -> SemaphoreUsage:
         """Return a semaphore's usage, listing only the runs that the caller may see.
 
         The totals include hidden runs, since anyone who can see the semaphore may know them.
         """
         use = self._whole.use_of(semaphore, most)
         holders, line = (
-            tuple(run for run in runs if self._shows_runs(run.job_id))
+            tuple(run for run in runs if self._can_see_runs(run.job_id))
             for runs in (use.holders, use.line)
         )
         return use._replace(holders=holders, line=line)
 
-    def has_work(self, worker: Worker, places: Places) -> bool:
+    def has_work(self, worker: Worker, places: NamespaceSet) -> bool:
         return self._whole.has_work(worker, places.within(self._sight.runs))
 
-    def missed_workers(self, at: Instant, places: Places = EVERYWHERE) -> list[Missed]:
+    def missed_workers(self, at: Instant, places: NamespaceSet = EVERYWHERE) -> list[UnservedRuns]:
         return self._whole.missed_workers(at, places.within(self._sight.runs))
 
     def quotas(self, namespace: str) -> dict[str, int]:
         return self._whole.quotas(namespace) if namespace in self._sight.jobs else {}
 
-    def reach(self, namespace: str) -> Reach | None:
+    def reach(self, namespace: str) -> EgressPolicy | None:
         return self._whole.reach(namespace) if namespace in self._sight.jobs else None
 
     def begun_this_minute(self, namespace: str) -> int:
         return self._whole.begun_this_minute(namespace) if namespace in self._sight.runs else 0
 
-    def _shows_resource(self, resource: Resource) -> bool:
+    def _can_see_resource(self, resource: Resource) -> bool:
         if resource.kind == NAMESPACE:
             return resource.name in self._sight.jobs
         if resource.kind == SEMAPHORE:
@@ -300,37 +306,37 @@ class VisibleView(View):
 
     def resources(self, kind: str = "") -> list[Resource]:
         return [
-            resource for resource in self._whole.resources(kind) if self._shows_resource(resource)
+            resource for resource in self._whole.resources(kind) if self._can_see_resource(resource)
         ]
 
     def resource(self, key: str) -> Resource | None:
         resource = self._whole.resource(key)
-        return resource if resource is not None and self._shows_resource(resource) else None
+        return resource if resource is not None and self._can_see_resource(resource) else None
 
-    def _shows_owner(self, key: str) -> bool:
-        return self.resource(key) is not None or self._shows(key)
+    def _can_see_owned(self, key: str) -> bool:
+        return self.resource(key) is not None or self._can_see_job(key)
 
     def ownerships(self) -> dict[str, Ownership]:
         owned = self._whole.ownerships().items()
-        return {key: ownership for key, ownership in owned if self._shows_owner(key)}
+        return {key: ownership for key, ownership in owned if self._can_see_owned(key)}
 
     def suspensions(self) -> Mapping[str, str]:
         reasons = self._whole.suspensions().items()
-        return {key: reason for key, reason in reasons if self._shows_owner(key)}
+        return {key: reason for key, reason in reasons if self._can_see_owned(key)}
 
     def suspension(self, key: str) -> str:
-        return self._whole.suspension(key) if self._shows_owner(key) else ""
+        return self._whole.suspension(key) if self._can_see_owned(key) else ""
 
-    def delivered(self, subscription: str) -> Delivered | None:
+    def delivered(self, subscription: str) -> DeliveryPosition | None:
         return self._whole.delivered(subscription) if self.resource(subscription) else None
 
-    def synced(self, repository: str) -> Synced:
+    def synced(self, repository: str) -> RepositorySyncState:
         resource = self.resource(key_of(REPOSITORY, "", repository))
-        return self._whole.synced(repository) if resource else Synced()
+        return self._whole.synced(repository) if resource else RepositorySyncState()
 
-    def archived(self, backup: str) -> Archived:
+    def archived(self, backup: str) -> BackupProgress:
         resource = self.resource(key_of(BACKUP, "", backup))
-        return self._whole.archived(backup) if resource else Archived()
+        return self._whole.archived(backup) if resource else BackupProgress()
 
     def trial(self, experiment: str) -> Trial:
         resource = self.resource(f"{EXPERIMENT}/{experiment}")
@@ -349,15 +355,17 @@ class VisibleView(View):
 
     def incidents(self) -> list[Incident]:
         """Return the incidents for which the caller may see the runs of every affected job."""
-        return [incident for incident in self._whole.incidents() if self._shows_incident(incident)]
+        return [
+            incident for incident in self._whole.incidents() if self._can_see_incident(incident)
+        ]
 
     def incident(self, identity: str) -> Incident | None:
         incident = self._whole.incident(identity)
-        return incident if incident is not None and self._shows_incident(incident) else None
+        return incident if incident is not None and self._can_see_incident(incident) else None
 
-    def _shows_incident(self, incident: Incident) -> bool:
+    def _can_see_incident(self, incident: Incident) -> bool:
         if incident.namespace:  # the incident stays visible when one of its jobs is deleted
             jobs = (job for job in incident.jobs if self._whole.job(job) is not None)
-            return incident.namespace in self._sight.runs and all(map(self._shows_runs, jobs))
+            return incident.namespace in self._sight.runs and all(map(self._can_see_runs, jobs))
         is_whole = 0 < len(incident.jobs) == incident.jobs_total
-        return is_whole and all(map(self._shows_runs, incident.jobs))
+        return is_whole and all(map(self._can_see_runs, incident.jobs))

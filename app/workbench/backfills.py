@@ -7,18 +7,18 @@ from typing import Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.history.fire_times import undone_spans
+from engine.history.fire_times import spans_needing_backfill
 from engine.history.habits import usual_duration_ms
 from engine.history.readable import Readable
-from engine.model.backfill import Backfill, clipped, merged
+from engine.model.backfill import Backfill, clip_spans, merge_spans
 from engine.model.backfill_document import BackfillRequest, Which
 from engine.model.job import Concurrency, Job
 from engine.timing.parse import schedule_of
 from engine.timing.schedule import Schedule, Span
 
-STRETCHES_MAX: Final = 1_000
+TIME_RANGES_MAX: Final = 1_000
 FIRES_MAX: Final = 1_000_000
-_SHOWN: Final = 20
+_PREVIEW_FIRES: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,7 +81,7 @@ def plan_backfill(
         raise InvalidDocument(
             [Problem("from", reason, "choose an earlier start, or set which: all")]
         )
-    first = fires.between(request.since_us - 1, request.until_us - 1, _SHOWN)
+    first = fires.between(request.since_us - 1, request.until_us - 1, _PREVIEW_FIRES)
     usual_ms = usual_duration_ms(history, job.id)
     lasts = None if usual_ms is None else int(total * usual_ms * 1000 / blank.parallel)
     return BackfillPlan(
@@ -110,7 +110,7 @@ def _spans(
 ) -> tuple[Span, ...]:
     if request.which is Which.ALL:
         return ((request.since_us, request.until_us),)
-    incomplete = undone_spans(
+    incomplete = spans_needing_backfill(
         history,
         job.id,
         request.since_us,
@@ -118,9 +118,9 @@ def _spans(
         skipped=request.which is not Which.FAILED,
         failed=request.which is not Which.SKIPPED,
     )
-    apart = clipped(merged(incomplete), request.since_us, request.until_us)
+    apart = clip_spans(merge_spans(incomplete), request.since_us, request.until_us)
     spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
-    if len(spans) > STRETCHES_MAX:
-        reason = f"more than {STRETCHES_MAX:,} separate time ranges are {request.which}"
+    if len(spans) > TIME_RANGES_MAX:
+        reason = f"more than {TIME_RANGES_MAX:,} separate time ranges are {request.which}"
         raise InvalidDocument([Problem("from", reason, "choose a later start, or set which: all")])
     return spans

@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 
 from analytics.charts.units import dollars
 from analytics.cost.ledger import Ledger, total_of
-from analytics.cost.money import DOLLAR, exact, in_dollars, unit_of
-from analytics.cost.outlook import Outlook, coming_costs, outlook, usual_costs
-from analytics.cost.periods import Period, period_of, written
-from app.notify.alerts import OF_COSTS
-from app.workbench.costs import CURRENCY, Seen, spent, spent_by_steps, teams_of
+from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
+from analytics.cost.outlook import Outlook, average_costs, forecast_costs, outlook
+from analytics.cost.periods import Period, format_day, period_of
+from app.notify.alerts import COST_KEY_PREFIX
+from app.workbench.costs import CURRENCY, CostSource, costs_between, teams_of, workflow_step_costs
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.job import Document
@@ -20,11 +20,11 @@ from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
 from engine.model.resource import Resource
 from engine.timing.local_days import DAY_US
 
-LEARNED_US: Final = 28 * DAY_US
+COST_LOOKBACK_US: Final = 28 * DAY_US
 """How much recent history is used to estimate the cost of future runs."""
 
 
-class Standing(NamedTuple):
+class BudgetStatus(NamedTuple):
     """The status of a budget in its current period."""
 
     name: str
@@ -35,7 +35,7 @@ class Standing(NamedTuple):
     @property
     def amount(self) -> int:
         """The budget's spending limit, in units of 10^-15 dollars."""
-        return int(exact(self.spec.amount) * DOLLAR)
+        return int(exact_decimal(self.spec.amount) * DOLLAR)
 
     @property
     def percent(self) -> float:
@@ -46,7 +46,7 @@ class Standing(NamedTuple):
     def exceeded_on(self) -> str | None:
         """The date on which the budget was or will be exceeded, if any."""
         day = self.outlook.exceeded_on
-        return None if day is None else written(day)
+        return None if day is None else format_day(day)
 
     @property
     def state(self) -> str:
@@ -60,7 +60,7 @@ class Standing(NamedTuple):
     @property
     def words(self) -> str:
         """A one-sentence summary of the budget's status, without a full stop."""
-        used = in_dollars([self.outlook.spent], unit_of(self.outlook.spent))[0]
+        used = in_dollars([self.outlook.spent], rounding_unit(self.outlook.spent))[0]
         text = f"{dollars(used)} of {dollars(self.spec.amount)} are spent in {self.period.name}"
         if self.state == "exceeded":
             return f"{text}: the budget is exceeded"
@@ -72,32 +72,36 @@ class Standing(NamedTuple):
 class BudgetEvaluator:
     """Evaluates budgets at one instant, reading the costs of each period only once."""
 
-    def __init__(self, source: Seen, now: Instant):
+    def __init__(self, source: CostSource, now: Instant):
         self._seen = source
         self._now = now
-        self._past = spent(source, now - LEARNED_US, now, "UTC")
+        self._past = costs_between(source, now - COST_LOOKBACK_US, now, "UTC")
         self._ledgers: dict[Period, Ledger] = {}
 
-    def evaluate(self, budget: Resource) -> Standing:
+    def evaluate(self, budget: Resource) -> BudgetStatus:
         """Return a budget's current spending and its forecast for the period."""
         # Earlier releases accepted and stored smaller amounts.
         amount = max(budget.body["amount"], AMOUNT_MIN)
         spec = BudgetSpec.model_validate(budget.body | {"amount": amount})
         period = period_of(spec.period, spec.timezone, self._now)
         if period not in self._ledgers:
-            self._ledgers[period] = spent(self._seen, period.since, self._now, spec.timezone)
-        forecast = _outlook(self._seen, spec, period, self._ledgers[period], self._past)
-        return Standing(budget.name, spec, period, forecast)
+            self._ledgers[period] = costs_between(
+                self._seen, period.since, self._now, spec.timezone
+            )
+        forecast = _forecast_spending(self._seen, spec, period, self._ledgers[period], self._past)
+        return BudgetStatus(budget.name, spec, period, forecast)
 
 
-def standings(source: Seen, now: Instant) -> Iterator[Standing]:
+def budget_statuses(source: CostSource, now: Instant) -> Iterator[BudgetStatus]:
     """Yield the status of every budget. `source` must cover all runs, whoever the caller is."""
     budgets = source.view.resources("budget")
     if budgets and source.rates:
         yield from map(BudgetEvaluator(source, now).evaluate, budgets)
 
 
-def _outlook(source: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger) -> Outlook:
+def _forecast_spending(
+    source: CostSource, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger
+) -> Outlook:
     view, teams = source.view, teams_of(source.view)
     jobs = [
         job
@@ -106,13 +110,13 @@ def _outlook(source: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: 
             job.id, f"{job.namespace}/{job.name}", job.spec.tags, teams.get(job.namespace, "")
         )
     ]
-    usual = usual_costs(past, with_machines=not spec.is_about_all)
+    usual = average_costs(past, with_machines=not spec.is_about_all)
     coming = defaultdict(
-        int, coming_costs(jobs, usual, view.fires, now.until, period.until, spec.timezone)
+        int, forecast_costs(jobs, usual, view.fires, now.until, period.until, spec.timezone)
     )
-    amount = int(exact(spec.amount) * DOLLAR)
+    amount = int(exact_decimal(spec.amount) * DOLLAR)
     if spec.is_about_all:
-        machines = _machines(source)
+        machines = _daily_machine_cost(source)
         for day, begin, end in period.days(now.until):
             coming[day] += machines * (end - begin) // DAY_US
         return outlook(amount, now.days, coming)
@@ -127,23 +131,23 @@ def _outlook(source: Seen, spec: BudgetSpec, period: Period, now: Ledger, past: 
         )
     }
     # A job that the budget selects directly is counted once, with all of its runs.
-    total = total_of((spent_by_steps(source, jobs, now).jobs | selected).values()).total
+    total = total_of((workflow_step_costs(source, jobs, now).jobs | selected).values()).total
     return outlook(amount, {period.day_of(now.until): total}, coming)
 
 
-def _machines(source: Seen) -> int:
+def _daily_machine_cost(source: CostSource) -> int:
     """Return the cost of running the machines of all prices for 24 hours."""
     hours = (
-        exact(rate.spec.machine_hour) * rate.spec.machines
+        exact_decimal(rate.spec.machine_hour) * rate.spec.machines
         for rate in source.rates
         if rate.spec.machine_hour is not None
     )
     return int(sum(hours) * 24 * DOLLAR)
 
 
-def budget_document(status: Standing) -> Document:
+def budget_document(status: BudgetStatus) -> Document:
     """Return a budget's status in the format of API responses."""
-    spec, unit = status.spec, unit_of(status.amount)
+    spec, unit = status.spec, rounding_unit(status.amount)
     used, expected = (in_dollars([cost], unit)[0] for cost in status.outlook[:2])
     return {
         "id": status.name,
@@ -168,13 +172,17 @@ def budget_document(status: Standing) -> Document:
     }
 
 
-def alerts_of(source: Seen, now: Instant) -> list[Document]:
+def budget_alerts(source: CostSource, now: Instant) -> list[Document]:
     """Return the open budget alerts, newest first, with each budget's current spending."""
-    statuses = {status.name: status for status in standings(source, now)}
+    statuses = {status.name: status for status in budget_statuses(source, now)}
     alerts: dict[str, Document] = {}
     for incident in source.view.incidents():
-        name = incident.key.rpartition(f":{OF_COSTS}")[2]
-        if not incident.is_open or f":{OF_COSTS}" not in incident.key or name not in statuses:
+        name = incident.key.rpartition(f":{COST_KEY_PREFIX}")[2]
+        if (
+            not incident.is_open
+            or f":{COST_KEY_PREFIX}" not in incident.key
+            or name not in statuses
+        ):
             continue
         about = budget_document(statuses[name])
         alerts[name] = {  # each alert rule opens its own incident

@@ -30,20 +30,20 @@ from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
 from engine.model.reader import one_of
 
 ENTRIES_MAX: Final = 20_000
-PATIENCE_US: Final = 10_000_000
+EXPANSION_TIMEOUT_US: Final = 10_000_000
 """Time limit for expanding one calendar's events. A rule that never matches is slow."""
 
-_FAULTS_MAX: Final = 20
+_PROBLEMS_MAX: Final = 20
 _YEAR_FIRST: Final = 1970
 _LABEL_MAX: Final = 200
 _LANGUAGE: Final = "en_US"
 _PER_DAY_MAX: Final = 24
 _EPOCH: Final = date(1970, 1, 1)
 _MOMENTS: Final = ("DTSTART", "DTEND", "RECURRENCE-ID")
-_SLIPS: Final = {"UK": "GB", "EL": "GR"}  # the codes that the European Union uses
+_COUNTRY_ALIASES: Final = {"UK": "GB", "EL": "GR"}  # the codes that the European Union uses
 _TIMES: Final = ("BYHOUR", "BYMINUTE", "BYSECOND")
 _BLANK_ENDS: Final = re.compile(r"[ \t]+(?=\r\n(?![ \t])|\Z)")
-_READING: Final = Lock()  # icalendar stores a file's time zones in process-wide state
+_PARSE_LOCK: Final = Lock()  # icalendar stores a file's time zones in process-wide state
 
 
 class Country(NamedTuple):
@@ -84,7 +84,7 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
             days.add(closed) if isinstance(closed, ClosedDay) else spans.add(closed)
             if len(days) + len(spans) > ENTRIES_MAX:
                 reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
-                raise _fault(reason, "use fewer events, or events that repeat less often")
+                raise _ics_error(reason, "use fewer events, or events that repeat less often")
     except InvalidDocument as error:
         problems += error.problems
     if problems:
@@ -112,13 +112,15 @@ def _holidays(calendar: Calendar, first_year: int, last_year: int) -> list[Close
             for candidate in by_code.values()
             if candidate.code[0] == letter
         ]
-        slip = by_code.get(_SLIPS.get(calendar.country, ""))
+        slip = by_code.get(_COUNTRY_ALIASES.get(calendar.country, ""))
         near = f"did you mean {slip.code}?" if slip else "one of " + ", ".join(sorted(alike))
         reason = f"the holidays of {calendar.country} are not known"
         raise InvalidDocument([Problem("country", reason, near)])
     if calendar.subdivision and calendar.subdivision not in country.subdivisions:
         reason = f"{country.name} has no subdivision {calendar.subdivision!r} with its own holidays"
-        raise InvalidDocument([Problem("subdivision", reason, _parts(country, calendar))])
+        raise InvalidDocument(
+            [Problem("subdivision", reason, _subdivision_hint(country, calendar))]
+        )
     with warnings.catch_warnings():
         # Some countries' movable holidays are only known for some years. Other years stay open.
         warnings.simplefilter("ignore")
@@ -134,15 +136,17 @@ def _holidays(calendar: Calendar, first_year: int, last_year: int) -> list[Close
     return [ClosedDay(day, day, label[:_LABEL_MAX]) for day, label in days]
 
 
-def _parts(country: Country, calendar: Calendar) -> str:
+def _subdivision_hint(country: Country, calendar: Calendar) -> str:
     if not country.subdivisions:
         return "leave it out"
     aliases = holidays.country_holidays(country.code).get_subdivision_aliases()
     names = {alias: code for code, alias_names in aliases.items() for alias in (code, *alias_names)}
-    return _near(calendar.subdivision, names | {code: code for code in country.subdivisions})
+    return _closest_code_hint(
+        calendar.subdivision, names | {code: code for code in country.subdivisions}
+    )
 
 
-def _near(text: str, names: dict[str, str]) -> str:
+def _closest_code_hint(text: str, names: dict[str, str]) -> str:
     """Return a hint with the codes closest to a mistyped name or code, or with all codes."""
     by_letters = {name.casefold(): code for name, code in names.items()}
     if code := by_letters.get(text.casefold()):
@@ -167,17 +171,17 @@ def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | C
     if not ics.strip():
         return
     clock = SystemClock()
-    until = clock.monotonic_us() + PATIENCE_US
+    until = clock.monotonic_us() + EXPANSION_TIMEOUT_US
     for series in _series(ics):
         for year in range(first_year, last_year + 1):
             if clock.monotonic_us() > until:
-                raise _fault(
+                raise _ics_error(
                     "takes too long to expand",
                     "use fewer events, or remove recurrence rules that never match",
                 )
             for event in _occurrences(series, year):
-                closed = _closed(event)
-                if closed is not None and _touches(closed, first_year, last_year):
+                closed = _closure_of(event)
+                if closed is not None and _overlaps_years(closed, first_year, last_year):
                     yield closed
 
 
@@ -188,23 +192,25 @@ def _series(ics: str) -> list[icalendar.Calendar]:
     if text.lstrip("\n").startswith((" ", "\t")):
         text = dedent(text)  # pasted from YAML or an email, with every line indented
     ics = _BLANK_ENDS.sub("", text.replace("\n", "\r\n"))
-    with _READING:
+    with _PARSE_LOCK:
         tzp.use_default()
         try:
             calendars = icalendar.Calendar.from_ical(ics, multiple=True)
         except (ValueError, IndexError, KeyError) as error:
             reason = f"is not iCalendar: {str(error).splitlines()[0][:_LABEL_MAX]}"
-            raise _fault(reason, "BEGIN:VCALENDAR ... END:VCALENDAR") from None
+            raise _ics_error(reason, "BEGIN:VCALENDAR ... END:VCALENDAR") from None
     begun = sum(line.strip().upper() == "BEGIN:VCALENDAR" for line in ics.splitlines())
     if len(calendars) < begun:
-        raise _fault("is not iCalendar: the text is cut off", "add END:VCALENDAR at the end")
+        raise _ics_error("is not iCalendar: the text is cut off", "add END:VCALENDAR at the end")
     problems: list[Problem] = []
     series: dict[tuple[int, str], icalendar.Calendar] = {}
     for number, calendar in enumerate(calendars):
         if not isinstance(calendar, icalendar.Calendar):
-            raise _fault("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
+            raise _ics_error("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
         for position, event in enumerate(calendar.walk("VEVENT"), 1):
-            problems += [_of_event(event, position, message) for message in _faults(event)]
+            problems += [
+                _event_problem(event, position, message) for message in _event_errors(event)
+            ]
             key = (number, str(event.get("UID") or f"\0{position}"))
             if key not in series:
                 series[key] = icalendar.Calendar()
@@ -212,11 +218,11 @@ def _series(ics: str) -> list[icalendar.Calendar]:
                     series[key].add("X-WR-TIMEZONE", str(zone))
             series[key].add_component(event)
     if problems:
-        raise InvalidDocument(problems[:_FAULTS_MAX])
+        raise InvalidDocument(problems[:_PROBLEMS_MAX])
     return list(series.values())
 
 
-def _faults(event: icalendar.Component) -> Iterator[str]:
+def _event_errors(event: icalendar.Component) -> Iterator[str]:
     """Yield the errors in an iCalendar event, before its recurrences are expanded."""
     yield from (f"{name}: {reason}" for name, reason in event.errors)
     if "DTSTART" not in event:
@@ -261,11 +267,11 @@ def _occurrences(series: icalendar.Calendar, year: int) -> list[icalendar.Event]
         events: list[icalendar.Event] = query.between(date(year, 1, 1), date(year + 1, 1, 1))
     except (ValueError, KeyError, TypeError, OverflowError, AttributeError) as error:
         event = series.walk("VEVENT")[0]
-        raise InvalidDocument([_of_event(event, 0, str(error).strip("'\""))]) from None
+        raise InvalidDocument([_event_problem(event, 0, str(error).strip("'\""))]) from None
     return events
 
 
-def _closed(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
+def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
     if str(event.get("STATUS", "")).upper() == "CANCELLED":
         return None
     start, end = event.start, event.end
@@ -278,7 +284,7 @@ def _closed(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
     return None if is_free or since >= until else ClosedSpan(since, until, label)
 
 
-def _touches(closed: ClosedDay | ClosedSpan, first_year: int, last_year: int) -> bool:
+def _overlaps_years(closed: ClosedDay | ClosedSpan, first_year: int, last_year: int) -> bool:
     if isinstance(closed, ClosedSpan):
         return True
     first, after = ((date(year, 1, 1) - _EPOCH).days for year in (first_year, last_year + 1))
@@ -299,11 +305,11 @@ def _label(event: icalendar.Component) -> str:
     return str(event.get("SUMMARY") or event.get("UID") or "")[:_LABEL_MAX]
 
 
-def _of_event(event: icalendar.Component, position: int, message: str) -> Problem:
+def _event_problem(event: icalendar.Component, position: int, message: str) -> Problem:
     label = _label(event)[:60]
     name = f"event {label!r}" if label else f"event {position}"
     return Problem("ics", f"{name}: {message[:_LABEL_MAX]}", "fix or remove the event")
 
 
-def _fault(reason: str, hint: str) -> InvalidDocument:
+def _ics_error(reason: str, hint: str) -> InvalidDocument:
     return InvalidDocument([Problem("ics", reason, hint)])

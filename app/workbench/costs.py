@@ -8,15 +8,15 @@ from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 from analytics.cost.ledger import Ledger, ledger, total_of
-from analytics.cost.money import DOLLAR, FINE, in_dollars, unit_of
-from analytics.cost.periods import Period, period_of, written
-from analytics.cost.prices import Rate, alone, priced
-from analytics.cost.why import Reason, reasons
-from app.workbench.price_books import services
+from analytics.cost.money import DOLLAR, MICRODOLLAR, in_dollars, rounding_unit
+from analytics.cost.periods import Period, format_day, period_of
+from analytics.cost.prices import Rate, price_versions, single_run_charge
+from analytics.cost.why import JobCostChange, explain_cost_changes
+from app.workbench.price_books import cloud_services
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.history.costs import Ran, Sums, ran_in, step_runs, sums_of
+from engine.history.costs import CostSums, JobVersionUsage, step_runs, sum_costs, versions_run_in
 from engine.history.readable import Readable
 from engine.model.job import Document, Job
 from engine.model.kinds.rate import RateSpec
@@ -30,7 +30,7 @@ IDLE: Final = "idle"
 GROUPS: Final = ("job", "team", "namespace", "target", "rate")
 
 
-class Seen(NamedTuple):
+class CostSource(NamedTuple):
     """The data from which costs are computed, limited to what the caller may see.
 
     `is_whole` is set if the caller may see everything. Prices apply to all callers, including those
@@ -43,16 +43,16 @@ class Seen(NamedTuple):
     is_whole: bool = True
 
 
-def seen_by_node(view: View, history: Readable) -> Seen:
+def node_cost_source(view: View, history: Readable) -> CostSource:
     """Return a cost source with all of a node's jobs, runs and prices."""
     rates = (
         Rate(resource.name, RateSpec.model_validate(resource.body))
         for resource in view.resources("rate")
     )
-    return Seen(view, history, tuple(rates))
+    return CostSource(view, history, tuple(rates))
 
 
-class Asked(NamedTuple):
+class CostComparison(NamedTuple):
     """The costs of a period so far, and of the same part of the previous period."""
 
     period: Period
@@ -60,24 +60,26 @@ class Asked(NamedTuple):
     before: Ledger
 
 
-def spent(source: Seen, since: Instant, until: Instant, zone: str) -> Ledger:
+def costs_between(source: CostSource, since: Instant, until: Instant, zone: str) -> Ledger:
     """Return the costs of the runs in a time range."""
     return ledger(
-        source.history, since, until, zone, source.rates, services(), has_idle=source.is_whole
+        source.history, since, until, zone, source.rates, cloud_services(), has_idle=source.is_whole
     )
 
 
-def spent_by_steps(source: Seen, jobs: Iterable[Job], window: Ledger) -> Ledger:
+def workflow_step_costs(source: CostSource, jobs: Iterable[Job], window: Ledger) -> Ledger:
     """Return the costs of runs started by the workflows in `jobs`, in `window`'s period."""
     since, until, zone = window.since, window.until, window.zone
     workflows = [job.id for job in jobs if job.spec.is_workflow]
     runs = step_runs(source.history, since, workflows) if workflows else []
     if not runs:
         return Ledger(since, until, zone)
-    return ledger(source.history, since, until, zone, source.rates, services(), executions=runs)
+    return ledger(
+        source.history, since, until, zone, source.rates, cloud_services(), executions=runs
+    )
 
 
-def so_far(source: Seen, text: str, zone: str, now: Instant) -> tuple[Period, Ledger]:
+def period_costs(source: CostSource, text: str, zone: str, now: Instant) -> tuple[Period, Ledger]:
     """Parse a period, and return it with the costs of its elapsed part.
 
     Raises:
@@ -85,29 +87,31 @@ def so_far(source: Seen, text: str, zone: str, now: Instant) -> tuple[Period, Le
     """
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
-    return period, spent(source, period.since, until, zone)
+    return period, costs_between(source, period.since, until, zone)
 
 
-def compared(source: Seen, text: str, zone: str, now: Instant) -> Asked:
+def compare_with_previous_period(
+    source: CostSource, text: str, zone: str, now: Instant
+) -> CostComparison:
     """Return a period's costs so far, with those of the same part of the previous period."""
-    period, current = so_far(source, text, zone, now)
+    period, current = period_costs(source, text, zone, now)
     before = period.before
     until = before.until
     if current.until < period.until:
         until = min(until, before.since + current.until - current.since)
-    return Asked(period, current, spent(source, before.since, until, zone))
+    return CostComparison(period, current, costs_between(source, before.since, until, zone))
 
 
-def summary(comparison: Asked) -> Document:
+def summary(comparison: CostComparison) -> Document:
     """Return a period's total cost, its breakdown, daily costs and change from the last."""
     now, before = comparison.now, comparison.before
     parts = [*_parts(now.runs), sum(now.idle.values())]
-    unit = unit_of(now.total)
+    unit = rounding_unit(now.total)
     compute, invocations, egress, retries, waiting, idle = in_dollars(parts, unit)
     (total,), (earlier,) = in_dollars([now.total], unit), in_dollars([before.total], unit)
     days = sorted(now.days)
     return {
-        **_span(comparison.period, now),
+        **_period_fields(comparison.period, now),
         "total_cost": total,
         "compute_cost": compute,
         "storage_cost": 0.0,
@@ -129,7 +133,7 @@ def summary(comparison: Asked) -> Document:
             if before.total
             else None,
             "days": [
-                {"date": written(day), "cost": cost}
+                {"date": format_day(day), "cost": cost}
                 for day, cost in zip(
                     days, in_dollars([now.days[day] for day in days], unit), strict=True
                 )
@@ -140,17 +144,17 @@ def summary(comparison: Asked) -> Document:
     }
 
 
-def why(comparison: Asked, most: int) -> Document:
+def explain_cost_change(comparison: CostComparison, most: int) -> Document:
     """Explain why a period costs more or less than the previous one, largest reason first."""
-    all_reasons = reasons(comparison.now, comparison.before)
+    all_reasons = explain_cost_changes(comparison.now, comparison.before)
     total_change = comparison.now.total - comparison.before.total
-    unit = unit_of(max(comparison.now.total, comparison.before.total))
+    unit = rounding_unit(max(comparison.now.total, comparison.before.total))
     remainder = sum(reason.difference for reason in all_reasons[most:])
     differences = in_dollars(
         [reason.difference for reason in all_reasons[:most]] + [remainder], unit
     )
     return {
-        **_span(comparison.period, comparison.now),
+        **_period_fields(comparison.period, comparison.now),
         "previous_period": comparison.period.before.name,
         "previous_cost": in_dollars([comparison.before.total], unit)[0],
         "total_cost": in_dollars([comparison.now.total], unit)[0],
@@ -163,18 +167,18 @@ def why(comparison: Asked, most: int) -> Document:
     }
 
 
-def report_of(source: Seen, job: Job, text: str, zone: str, now: Instant) -> Document:
+def job_cost_report(source: CostSource, job: Job, text: str, zone: str, now: Instant) -> Document:
     """Return a job's costs in a period so far. A workflow includes the runs it started."""
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
     job_ledger = ledger(
-        source.history, period.since, until, zone, source.rates, services(), jobs=[job.id]
+        source.history, period.since, until, zone, source.rates, cloud_services(), jobs=[job.id]
     )
-    job_ledger.jobs = spent_by_steps(source, [job], job_ledger).jobs | job_ledger.jobs
-    sums, unit = job_ledger.runs, unit_of(job_ledger.total)
+    job_ledger.jobs = workflow_step_costs(source, [job], job_ledger).jobs | job_ledger.jobs
+    sums, unit = job_ledger.runs, rounding_unit(job_ledger.total)
     total = in_dollars([job_ledger.total], unit)[0]
     return {
-        **_span(period, job_ledger),
+        **_period_fields(period, job_ledger),
         "job_id": job.id,
         "job_name": job.name,
         "namespace": job.namespace,
@@ -185,22 +189,26 @@ def report_of(source: Seen, job: Job, text: str, zone: str, now: Instant) -> Doc
     }
 
 
-def cost_of(source: Seen, run: Document) -> Document:
+def run_cost_report(source: CostSource, run: Document) -> Document:
     """Return the cost breakdown of one run, given its record from the history."""
     completed_us = from_datetime(datetime.fromisoformat(run["completed_at"]))
     ran = [
         usage
-        for usage in ran_in(source.history, completed_us, completed_us + 1, [run["job_id"]])
+        for usage in versions_run_in(
+            source.history, completed_us, completed_us + 1, [run["job_id"]]
+        )
         if (usage.job_id, usage.version) == (run["job_id"], run["job_version"])
     ]
-    prices_by_version, _, _ = priced(ran, source.rates, services(), written(completed_us // DAY_US))
+    prices_by_version, _, _ = price_versions(
+        ran, source.rates, cloud_services(), format_day(completed_us // DAY_US)
+    )
     prices = [*prices_by_version.values()]
-    charges = {key: alone(price) for key, price in prices_by_version.items()}
-    costs = sums_of(
+    charges = {key: single_run_charge(price) for key, price in prices_by_version.items()}
+    costs = sum_costs(
         source.history, completed_us, completed_us + 1, 0, charges, executions=[run["id"]]
     )
     sums = total_of(costs.jobs.values())
-    parts, total = _parts(sums), in_dollars([sums.total], FINE)[0]
+    parts, total = _parts(sums), in_dollars([sums.total], MICRODOLLAR)[0]
     return {
         "execution_id": run["id"],
         "job_id": run["job_id"],
@@ -208,11 +216,11 @@ def cost_of(source: Seen, run: Document) -> Document:
         "currency": CURRENCY,
         "total_cost": total if prices else None,
         "rate": prices[0].rate.name if prices else "",
-        "breakdown": dict(zip(PARTS, in_dollars(parts, FINE, total), strict=True)),
+        "breakdown": dict(zip(PARTS, in_dollars(parts, MICRODOLLAR, total), strict=True)),
     }
 
 
-def _reason(reason: Reason, difference: float, unit: int) -> Document:
+def _reason(reason: JobCostChange, difference: float, unit: int) -> Document:
     amounts = in_dollars([cause.amount for cause in reason.causes], unit, difference)
     return {
         "job_id": reason.job_id,
@@ -236,10 +244,10 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
     Raises:
         InvalidDocument: `group_by` is not a supported grouping.
     """
-    groups = now.by(_group(view, now, group_by))
+    groups = now.by(_group_key(view, now, group_by))
     names = sorted(groups, key=lambda name: (-groups[name].total, name))
     idle = sorted(now.idle) if now.idle else []
-    unit = unit_of(now.total)
+    unit = rounding_unit(now.total)
     amounts = [groups[name].total for name in names] + [now.idle[name] for name in idle]
     rounded = in_dollars(amounts, unit)
     entries: list[Document] = [
@@ -266,21 +274,21 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
     ]
     entries.sort(key=lambda entry: -entry["cost"])
     return {
-        **_span(period, now),
+        **_period_fields(period, now),
         "group_by": group_by,
         "total_cost": in_dollars([now.total], unit)[0],
         "entries": entries,
     }
 
 
-def _group(view: View, found: Ledger, text: str) -> Callable[[Ran], str]:
+def _group_key(view: View, found: Ledger, text: str) -> Callable[[JobVersionUsage], str]:
     if text.startswith(("tag:", "label:")):
         tag = text.partition(":")[2]
         return lambda ran: ran.tags.get(tag, "")
     if text == "team":
         teams = teams_of(view)
         return lambda ran: teams.get(ran.namespace, "")
-    key_functions: dict[str, Callable[[Ran], str]] = {
+    key_functions: dict[str, Callable[[JobVersionUsage], str]] = {
         "job": lambda ran: f"{ran.namespace}/{ran.name}",
         "namespace": lambda ran: ran.namespace,
         "target": lambda ran: urlsplit(ran.url).netloc.rpartition("@")[2] or ran.url,
@@ -306,11 +314,11 @@ def teams_of(view: View) -> dict[str, str]:
     return teams
 
 
-def _parts(sums: Sums) -> list[int]:
+def _parts(sums: CostSums) -> list[int]:
     return [getattr(sums, name) for name in PARTS]
 
 
-def _average(sums: Sums) -> float:
+def _average(sums: CostSums) -> float:
     return sums.total / sums.runs / DOLLAR if sums.runs else 0.0
 
 
@@ -318,7 +326,7 @@ def _percent(part: int, total: int) -> float:
     return round(100 * part / total, 1) if total else 0.0
 
 
-def _span(period: Period, costs: Ledger) -> Document:
+def _period_fields(period: Period, costs: Ledger) -> Document:
     return {
         "period": period.name,
         "timezone": period.zone,

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from engine.core.ids import Instant
-from engine.dispatch.reached import reached_by, target_named
+from engine.dispatch.reached import job_target_name, normalize_target_name
 from engine.history.dead_letters import DeadLetter, dead_letters
 from engine.history.readable import Readable
 from engine.model.execution import Status, Trigger
 from engine.model.job import Job
 from engine.model.redrive import RUNS_MAX
-from engine.model.redrive_document import Chosen
+from engine.model.redrive_document import DeadLetterSelection
 from engine.model.workflow import is_step
 from engine.state.view import View
 
@@ -20,7 +20,7 @@ DAY_US: Final = 86_400_000_000
 FOREVER_US: Final = 1 << 60
 
 
-class Letter(NamedTuple):
+class DeadLetterEntry(NamedTuple):
     """A run that failed permanently, with the current version of its job.
 
     `is_recovered` is set if a later run of the job succeeded.
@@ -33,17 +33,19 @@ class Letter(NamedTuple):
     @property
     def target(self) -> str:
         """The name of the target that the run would be resent to."""
-        return reached_by(self.job.spec)
+        return job_target_name(self.job.spec)
 
 
-def within_a_week(chosen: Chosen, now_us: Instant) -> Chosen:
+def default_to_last_week(chosen: DeadLetterSelection, now_us: Instant) -> DeadLetterSelection:
     """Limit a selection to the last week, unless it gives a start time or specific runs."""
     if chosen.since_us is not None or chosen.executions is not None:
         return chosen
     return chosen._replace(since_us=now_us - DAYS * DAY_US)
 
 
-def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Letter], bool]:
+def find_dead_letters(
+    history: Readable, view: View, chosen: DeadLetterSelection
+) -> tuple[list[DeadLetterEntry], bool]:
     """Return the selected dead letters, newest first, and whether there are more.
 
     Runs that are being resent or are queued for it are excluded, as are runs of deleted jobs.
@@ -58,7 +60,7 @@ def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Le
         namespace=chosen.namespace or None,
         ids=chosen.executions,
     )
-    busy, target = _under_way(view), target_named(chosen.target)
+    busy, target = _being_resent(view), normalize_target_name(chosen.target)
     letters = []
     for run in runs[:RUNS_MAX]:
         job = view.job(run.job_id)
@@ -73,7 +75,7 @@ def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Le
             and last.status is Status.SUCCESS
             and last.scheduled_us > run.scheduled_us
         )
-        letter = Letter(run, job, is_recovered)
+        letter = DeadLetterEntry(run, job, is_recovered)
         if target and letter.target != target:
             continue
         if chosen.recovered in (None, letter.is_recovered):
@@ -81,7 +83,7 @@ def find_letters(history: Readable, view: View, chosen: Chosen) -> tuple[list[Le
     return letters, len(runs) > RUNS_MAX
 
 
-def _under_way(view: View) -> set[object]:
+def _being_resent(view: View) -> set[object]:
     """Return what is being resent now: run IDs, and (job, fire time) pairs of backfills."""
     busy: set[object] = {run for redrive in view.redrives() for run, _ in redrive.runs}
     for execution in view.open_executions():

@@ -17,7 +17,7 @@ from urllib.parse import parse_qsl, quote, quote_plus, urlencode
 from app.workbench.source import read_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document import Defaults, parse_job
-from engine.model.filling import as_text, fill
+from engine.model.filling import as_text, render_template
 from engine.model.job import Document, Job, JobSpec, Webhook
 from engine.model.redaction import HIDDEN, redacted_url
 from engine.model.template import PublishedTemplate, Template, VariableType, version_order
@@ -28,13 +28,13 @@ TAG: Final = "chronos-template"
 VERSION_TAG: Final = "chronos-template-version"
 VALUES_TAG: Final = "chronos-template-values"
 TAGS: Final = (TAG, VERSION_TAG, VALUES_TAG)
-BLOTTED_MIN: Final = 6
+REDACT_LENGTH_MIN: Final = 6
 BUILT_IN: Final = ""
 """The namespace value of built-in templates, which belong to no namespace."""
 
 
 @dataclass(frozen=True, slots=True)
-class Shelf:
+class CatalogEntry:
     """A template with all its versions, newest first. `namespace` is empty if built in."""
 
     namespace: str
@@ -54,14 +54,14 @@ class Shelf:
 
 
 @lru_cache(maxsize=1)
-def built_in() -> tuple[Shelf, ...]:
+def built_in() -> tuple[CatalogEntry, ...]:
     """Return the templates that ship with Chronos, sorted by category and name."""
-    return tuple(_read_shelf(path) for path in sorted(FOLDER.glob("*/*.yaml")))
+    return tuple(_read_entry(path) for path in sorted(FOLDER.glob("*/*.yaml")))
 
 
-def _read_shelf(path: Path) -> Shelf:
+def _read_entry(path: Path) -> CatalogEntry:
     documents = read_yaml(path.read_text(encoding="utf-8"), path.name)
-    return Shelf(BUILT_IN, tuple(parse_template(document) for document in documents))
+    return CatalogEntry(BUILT_IN, tuple(parse_template(document) for document in documents))
 
 
 @lru_cache(maxsize=4096)
@@ -74,7 +74,7 @@ def _read_published(published: PublishedTemplate) -> Template | None:
         return None
 
 
-def catalogue(published: Iterable[Sequence[PublishedTemplate]]) -> list[Shelf]:
+def catalogue(published: Iterable[Sequence[PublishedTemplate]]) -> list[CatalogEntry]:
     """Return all templates: the built-in ones first, then published ones by namespace."""
     shelves = list(built_in())
     for versions in published:
@@ -83,32 +83,32 @@ def catalogue(published: Iterable[Sequence[PublishedTemplate]]) -> list[Shelf]:
         ]
         if read:
             records, templates = zip(*read, strict=True)
-            shelves.append(Shelf(versions[0].namespace, templates, records))
+            shelves.append(CatalogEntry(versions[0].namespace, templates, records))
     return shelves
 
 
-Index: TypeAlias = Mapping[tuple[str, str], Shelf]
+Index: TypeAlias = Mapping[tuple[str, str], CatalogEntry]
 """Templates indexed by namespace and `category/name`."""
 
 
-def by_name(shelves: Iterable[Shelf]) -> Index:
+def by_name(shelves: Iterable[CatalogEntry]) -> Index:
     """Index the template catalog for repeated lookups by namespace and name."""
     return {(shelf.namespace, shelf.newest.ref): shelf for shelf in shelves}
 
 
-def find(index: Index, ref: str, namespace: str = BUILT_IN) -> Shelf | None:
+def find(index: Index, ref: str, namespace: str = BUILT_IN) -> CatalogEntry | None:
     """Look up a template, preferring the namespace's own to a built-in one."""
     return index.get((namespace, ref)) or index.get((BUILT_IN, ref))
 
 
 def search(
-    shelves: Iterable[Shelf],
+    shelves: Iterable[CatalogEntry],
     *,
     q: str = "",
     category: str = "",
     tag: str = "",
     namespace: str | None = None,
-) -> list[Shelf]:
+) -> list[CatalogEntry]:
     """Return the templates that contain every word of `q`, best match first.
 
     A match in the name or title ranks above one in a tag, which ranks above one in the description.
@@ -122,7 +122,7 @@ def search(
             continue
         if (category and template.category != category) or (tag and tag not in template.tags):
             continue
-        weights = [_weight(template, word) for word in words]
+        weights = [_match_score(template, word) for word in words]
         if all(weights):
             matches.append(
                 (-sum(weights), template.category, template.name, shelf.namespace, shelf)
@@ -130,7 +130,7 @@ def search(
     return [shelf for *_, shelf in sorted(matches, key=lambda row: row[:4])]
 
 
-def _weight(template: Template, word: str) -> int:
+def _match_score(template: Template, word: str) -> int:
     if word in f"{template.name} {template.title}".casefold():
         return 4
     if any(word in tag.casefold() for tag in template.tags):
@@ -141,7 +141,7 @@ def _weight(template: Template, word: str) -> int:
 # ---- jobs created from templates ----------------------------------------------------------------
 
 
-def job_from(
+def job_from_template(
     template: Template,
     values: Mapping[str, Any],
     *,
@@ -150,7 +150,7 @@ def job_from(
     enabled: bool | None = None,
 ) -> Document:
     """Fill a template with validated values, and return the job tagged with its origin."""
-    document = fill(template, values) | {"namespace": namespace}
+    document = render_template(template, values) | {"namespace": namespace}
     if name:
         document["name"] = name
     if enabled is not None:
@@ -177,19 +177,19 @@ def origin_tags(template: Template, values: Mapping[str, Any]) -> dict[str, str]
     return {**tags, VALUES_TAG: urlencode(stored)} if stored else tags
 
 
-def kept_values(job: Job) -> dict[str, str]:
+def stored_template_values(job: Job) -> dict[str, str]:
     """Return the template values that are stored in a job's tags."""
     return dict(parse_qsl(job.spec.tags.get(VALUES_TAG, ""), keep_blank_values=True))
 
 
 @dataclass(frozen=True, slots=True)
-class Instance:
+class TemplateInstance:
     """A job created from a template. `shelf` is None if the template no longer exists."""
 
     job: Job
     ref: str
     version: str
-    shelf: Shelf | None
+    shelf: CatalogEntry | None
 
     @property
     def state(self) -> str:
@@ -202,34 +202,36 @@ class Instance:
         return "upgradable" if newest > (version_order(self.version) or ()) else "current"
 
 
-def instance_of(job: Job, index: Index) -> Instance | None:
+def template_instance(job: Job, index: Index) -> TemplateInstance | None:
     """Return the template origin recorded in a job's tags, or None if there is none."""
     ref = job.spec.tags.get(TAG)
     if not ref:
         return None
     shelf = find(index, ref, job.namespace)
-    return Instance(job, ref, job.spec.tags.get(VERSION_TAG, ""), shelf)
+    return TemplateInstance(job, ref, job.spec.tags.get(VERSION_TAG, ""), shelf)
 
 
 # ---- redaction ----------------------------------------------------------------------------------
 
 
-def secrets_of(template: Template, values: Mapping[str, Any]) -> tuple[str, ...]:
+def template_secrets(template: Template, values: Mapping[str, Any]) -> tuple[str, ...]:
     """Return all encodings of the secret template values, longest first, for redaction."""
     named = (
         variable.name for variable in template.variables if variable.type is VariableType.SECRET
     )
-    encodings = {form for name in named if values.get(name) for form in _forms(str(values[name]))}
+    encodings = {
+        form for name in named if values.get(name) for form in _encodings(str(values[name]))
+    }
     return tuple(sorted(encodings, key=len, reverse=True))
 
 
-def _forms(secret: str) -> tuple[str, ...]:
+def _encodings(secret: str) -> tuple[str, ...]:
     """Return a secret as it appears in a header, URL path, query, form and JSON."""
     in_json = json.dumps(secret, ensure_ascii=False)[1:-1]
     return secret, quote(secret, "/%"), quote(secret, ""), quote_plus(secret), in_json
 
 
-def blotted(tree: Any, secrets: Sequence[str]) -> Any:
+def redact_template_secrets(tree: Any, secrets: Sequence[str]) -> Any:
     """Return a document with the given secrets redacted from all of its strings.
 
     A very short secret is only redacted where it is the whole string, because redacting every "x"
@@ -237,17 +239,17 @@ def blotted(tree: Any, secrets: Sequence[str]) -> Any:
     """
     if isinstance(tree, str):
         for secret in secrets:
-            if len(secret) >= BLOTTED_MIN:
+            if len(secret) >= REDACT_LENGTH_MIN:
                 tree = tree.replace(secret, HIDDEN)
         return HIDDEN if tree in secrets else tree
     if isinstance(tree, Mapping):
-        return {key: blotted(value, secrets) for key, value in tree.items()}
+        return {key: redact_template_secrets(value, secrets) for key, value in tree.items()}
     if isinstance(tree, list):
-        return [blotted(value, secrets) for value in tree]
+        return [redact_template_secrets(value, secrets) for value in tree]
     return tree
 
 
-def parse_filled(
+def parse_template_job(
     document: Mapping[str, Any], secrets: Sequence[str], defaults: Defaults
 ) -> tuple[JobSpec, bool]:
     """Validate a job created from a template, as the write service will.
@@ -262,14 +264,14 @@ def parse_filled(
         raise InvalidDocument(
             Problem(
                 f"job.{problem.field}",
-                blotted(problem.reason, secrets),
-                blotted(problem.hint, secrets),
+                redact_template_secrets(problem.reason, secrets),
+                redact_template_secrets(problem.hint, secrets),
             )
             for problem in error.problems
         ) from None
 
 
-def open_webhook(webhook: Webhook) -> Document:
+def unredacted_webhook(webhook: Webhook) -> Document:
     """Return a webhook with its secrets, for comparing and saving. Never display it."""
     auth = webhook.auth
     return {

@@ -17,7 +17,7 @@ PAGES: Final = Path(__file__).resolve().parents[2] / "pages"
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class PaletteDestination:
     """A console page or action that the command palette can open.
 
     Attributes:
@@ -40,11 +40,13 @@ class Place:
 
 
 ACTIONS: Final = (
-    Place("action", "New job", "Open the job editor", "editor", words="create add schedule"),
-    Place(
+    PaletteDestination(
+        "action", "New job", "Open the job editor", "editor", words="create add schedule"
+    ),
+    PaletteDestination(
         "action", "Open an exported replay", "Step through a replay file", "replay", words="session"
     ),
-    Place(
+    PaletteDestination(
         "action",
         "New connection",
         "Store a server's address and credentials",
@@ -57,12 +59,12 @@ ACTIONS: Final = (
 
 
 @cache
-def places(folder: Path = PAGES) -> tuple[Place, ...]:
+def palette_destinations(folder: Path = PAGES) -> tuple[PaletteDestination, ...]:
     """Return the actions that need no job, and every console page that has a menu entry."""
     return (*ACTIONS, *sorted(_pages(folder), key=lambda destination: destination.title))
 
 
-def _pages(folder: Path) -> Iterator[Place]:
+def _pages(folder: Path) -> Iterator[PaletteDestination]:
     for file in folder.rglob("*.py"):
         module = ast.parse(file.read_text(encoding="utf-8"))
         for node in module.body:
@@ -76,7 +78,7 @@ def _pages(folder: Path) -> Iterator[Place]:
                     yield destination
 
 
-def _page(path: str, docstring: str, call: ast.Call) -> Place | None:
+def _page(path: str, docstring: str, call: ast.Call) -> PaletteDestination | None:
     named = {
         keyword.arg: keyword.value.value
         for keyword in call.keywords
@@ -89,4 +91,4 @@ def _page(path: str, docstring: str, call: ast.Call) -> Place | None:
     detail = docstring.partition("\n")[0].removeprefix(f"{title}: ")
     detail = detail[:1].upper() + detail[1:]
     keywords, needs = (str(named.get(name, "")) for name in ("keywords", "needs"))
-    return Place("page", title, detail, path, words=keywords, needs=needs)
+    return PaletteDestination("page", title, detail, path, words=keywords, needs=needs)

@@ -13,7 +13,7 @@ FOLDER: Final = Path(__file__).parents[2] / "data" / "policies"
 
 
 @lru_cache(maxsize=1)
-def shelf() -> tuple[Document, ...]:
+def load_builtin_policies() -> tuple[Document, ...]:
     """Return the built-in policy definitions, sorted by ID, which is also the file name."""
     policies = []
     for path in sorted(FOLDER.glob("*.yaml")):

@@ -8,7 +8,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from analytics.cost.money import exact
+from analytics.cost.money import exact_decimal
 from analytics.cost.prices import Price, Service
 from app.workbench.source import read_yaml
 from engine.core.durations import parse_duration
@@ -18,7 +18,7 @@ PRICES: Final = ("call", "cpu_second", "gib_second", "gb_out")
 
 
 @lru_cache(maxsize=1)
-def services() -> dict[str, tuple[Service, ...]]:
+def cloud_services() -> dict[str, tuple[Service, ...]]:
     """Return the price history of each cloud service by name, latest prices first.
 
     Each price file is named after its provider and the date from which it applies.
@@ -28,11 +28,13 @@ def services() -> dict[str, tuple[Service, ...]]:
         provider, _, since = path.stem.partition("-")
         (book,) = read_yaml(path.read_text(encoding="utf-8"), path.name)
         for name, definition in book["services"].items():
-            by_name[f"{provider}/{name}"].append(_service(f"{provider}/{name}", since, definition))
+            by_name[f"{provider}/{name}"].append(
+                _parse_service(f"{provider}/{name}", since, definition)
+            )
     return {name: tuple(by_name[name]) for name in sorted(by_name)}
 
 
-def _service(name: str, since: str, definition: dict[str, Any]) -> Service:
+def _parse_service(name: str, since: str, definition: dict[str, Any]) -> Service:
     return Service(
         name=name,
         title=definition["title"],
@@ -41,7 +43,7 @@ def _service(name: str, since: str, definition: dict[str, Any]) -> Service:
         least_ms=parse_duration(definition.get("least", "0s")) // 1_000,
         prices={
             price: Price(
-                exact(definition[price]["usd"]) / Decimal(definition[price].get("per", 1)),
+                exact_decimal(definition[price]["usd"]) / Decimal(definition[price].get("per", 1)),
                 definition[price]["source"],
                 definition[price]["read"],
             )

@@ -11,7 +11,7 @@ from engine.model.execution import Execution, Status
 from engine.model.job import Document
 
 _NUMBER: Final = r"\d{1,18}(?:\.\d{1,18})?(?:e[+-]?\d{1,2})?"
-_SAID: Final = re.compile(
+_PROGRESS_LINE: Final = re.compile(
     rf"^({_NUMBER}) of ({_NUMBER}) \(\d{{1,9}}%\)(?:: (.*))?$", re.MULTILINE | re.ASCII
 )
 """Matches the lines that the SDK's `Run.progress` writes. Any job may log this format."""
@@ -25,7 +25,9 @@ def progress_of(execution: Execution, usual_ms: float | None, now: Instant) -> D
         usual_ms: the typical duration of the job's runs.
         now: the current cluster time.
     """
-    matches = [*_SAID.finditer(execution.said)] if execution.status is Status.RUNNING else []
+    matches = (
+        [*_PROGRESS_LINE.finditer(execution.said)] if execution.status is Status.RUNNING else []
+    )
     if not matches:
         return None
     done, total = float(matches[-1][1]), float(matches[-1][2])
@@ -34,7 +36,7 @@ def progress_of(execution: Execution, usual_ms: float | None, now: Instant) -> D
     share = min(done / total, 1.0)
     begun = execution.attempt_started_us
     reported_us = (execution.lease and execution.lease.heard_us) or now
-    took = _whole(share, max(reported_us - begun, 0), (usual_ms or 0) * 1000)
+    took = _estimate_duration(share, max(reported_us - begun, 0), (usual_ms or 0) * 1000)
     return {
         "done": done,
         "total": total,
@@ -44,13 +46,13 @@ def progress_of(execution: Execution, usual_ms: float | None, now: Instant) -> D
     }
 
 
-def _whole(share: float, so_far_us: float, usual_us: float) -> float:
+def _estimate_duration(share: float, so_far_us: float, usual_us: float) -> float:
     """Estimate a run's total duration in microseconds, or return 0 if it is unknown.
 
     The run's own pace gets more weight as it progresses. The job's typical duration is used only
     until the run exceeds it.
 
-    >>> _whole(0.25, 60, 0), _whole(0.25, 60, 200), _whole(0.25, 60, 50), _whole(0.0, 60, 0)
+    >>> _estimate_duration(0.25, 60, 0), _estimate_duration(0.25, 60, 200), _estimate_duration(0.25, 60, 50), _estimate_duration(0.0, 60, 0)
     (240.0, 210.0, 240.0, 0.0)
     """
     by_pace = so_far_us / share if share else 0.0

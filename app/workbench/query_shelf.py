@@ -15,7 +15,7 @@ FOLDER: Final = Path(__file__).parents[2] / "data" / "queries"
 
 
 @lru_cache(maxsize=1)
-def built_in() -> dict[str, SavedQuery]:
+def built_in_queries() -> dict[str, SavedQuery]:
     """Return the queries that ship with Chronos, by name, which is also the file name."""
     queries = {}
     for path in sorted(FOLDER.glob("*.yaml")):
@@ -26,9 +26,9 @@ def built_in() -> dict[str, SavedQuery]:
 
 def all_queries(view: View) -> list[SavedQuery]:
     """Return the cluster's saved queries and then the built-in ones, each sorted by name."""
-    return [*view.saved_queries(), *built_in().values()]
+    return [*view.saved_queries(), *built_in_queries().values()]
 
 
 def find_query(view: View, name: str) -> SavedQuery | None:
     """Look up a saved query by name, preferring the cluster's own to a built-in one."""
-    return view.saved_query(name) or built_in().get(name)
+    return view.saved_query(name) or built_in_queries().get(name)

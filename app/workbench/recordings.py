@@ -21,10 +21,10 @@ from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
 from engine.model.job import Document
 
-KEPT_BYTES_MAX: Final = 40 * 1024 * 1024
+CACHE_BYTES_MAX: Final = 40 * 1024 * 1024
 """Cache size as JSON: two sessions of 100,000 steps. Memory use is nine times this."""
 
-_NAMED_BY: Final = orjson.OPT_SORT_KEYS
+_CANONICAL_JSON: Final = orjson.OPT_SORT_KEYS
 _Key = tuple[Hashable, str, str]
 
 
@@ -38,7 +38,7 @@ class RecentRecordings:
             capacity but not the entries.
     """
 
-    bytes_max: int = KEPT_BYTES_MAX
+    bytes_max: int = CACHE_BYTES_MAX
     whose: Hashable = ""
     _kept: OrderedDict[_Key, tuple[Recording, int]] = field(default_factory=OrderedDict)
     _bytes: list[int] = field(default_factory=lambda: [0])
@@ -47,7 +47,7 @@ class RecentRecordings:
     # Parse one session at a time, so that long sessions do not overload the node.
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
 
-    def seen_by(self, scope: Hashable) -> RecentRecordings:
+    def scoped_to(self, scope: Hashable) -> RecentRecordings:
         """Return a view of the same cache for readers with different permissions."""
         return replace(self, whose=scope)
 
@@ -59,15 +59,15 @@ class RecentRecordings:
         """Return the cached recording of an uploaded session, by the name it was assigned."""
         return self._find((self.whose, "session", name))
 
-    def take_execution(self, execution: Document) -> Recording:
+    def load_execution(self, execution: Document) -> Recording:
         """Build a run's recording, and cache it if the run has finished and cannot change."""
         recording = recording_of(execution).prepared()
         if execution.get("completed_at"):
             size = len(orjson.dumps(execution, default=str))
-            self._keep((self.whose, "execution", execution["id"]), recording, size)
+            self._store((self.whose, "execution", execution["id"]), recording, size)
         return recording
 
-    async def take_session(self, document: Any, *, field: str) -> tuple[Recording, str | None]:
+    async def load_session(self, document: Any, *, field: str) -> tuple[Recording, str | None]:
         """Parse an uploaded replay session, and return its recording and its cache name.
 
         Args:
@@ -78,18 +78,18 @@ class RecentRecordings:
             InvalidDocument: the session is invalid. All of its problems are listed.
         """
         async with self._turn:
-            return await run_in_threadpool(self._taken, document, field)
+            return await run_in_threadpool(self._parse_session, document, field)
 
-    def _taken(self, document: Any, field: str) -> tuple[Recording, str | None]:
+    def _parse_session(self, document: Any, field: str) -> tuple[Recording, str | None]:
         try:
-            text = orjson.dumps(document, option=_NAMED_BY)
+            text = orjson.dumps(document, option=_CANONICAL_JSON)
         except TypeError:  # nested too deeply to serialize, so replay it without caching
             return read_session(document, field=field).recording, None
         name = f"rec_{hashlib.blake2b(text, digest_size=16).hexdigest()}"
         if cached := self.of_name(name):
             return cached, name
         recording = read_session(document, field=field).recording.prepared()
-        self._keep((self.whose, "session", name), recording, len(text))
+        self._store((self.whose, "session", name), recording, len(text))
         return recording, name
 
     def _find(self, key: _Key) -> Recording | None:
@@ -99,7 +99,7 @@ class RecentRecordings:
             self._kept.move_to_end(key)
             return self._kept[key][0]
 
-    def _keep(self, key: _Key, recording: Recording, size: int) -> None:
+    def _store(self, key: _Key, recording: Recording, size: int) -> None:
         with self._lock:
             self._bytes[0] += size - self._kept.pop(key, (None, 0))[1]
             self._kept[key] = recording, size

@@ -7,53 +7,53 @@ from collections.abc import Iterator
 from typing import Final
 
 from analytics.cost.ledger import Ledger, total_of
-from analytics.cost.money import in_dollars, unit_of
-from analytics.cost.periods import written
-from analytics.cost.prices import memory_of, priced, with_memory
+from analytics.cost.money import in_dollars, rounding_unit
+from analytics.cost.periods import format_day
+from analytics.cost.prices import memory_of, price_versions, with_memory
 from analytics.cost.savings import (
-    Memory,
-    Outcomes,
+    MemoryUsage,
+    RunOutcomeCounts,
     Saving,
+    always_failing_savings,
     better_slot,
-    enough_memory,
     fewer_retries,
-    needless,
+    recommended_memory,
     smaller_container,
 )
 from analytics.models.runs import Runs
 from analytics.watch import seed_of
-from app.workbench.budgets import LEARNED_US
-from app.workbench.costs import CURRENCY, Seen, spent
-from app.workbench.price_books import services
+from app.workbench.budgets import COST_LOOKBACK_US
+from app.workbench.costs import CURRENCY, CostSource, costs_between
+from app.workbench.price_books import cloud_services
 from engine.core.ids import Instant, JobId
-from engine.history.costs import Sums
+from engine.history.costs import CostSums
 from engine.history.queries import Queries
 from engine.history.sqlfiles import sql
 from engine.model.job import Document
 from engine.timing.local_days import DAY_US
 
 JOBS_MAX: Final = 30
-SLOTS_MAX: Final = 5
+RESCHEDULE_JOBS_MAX: Final = 5
 """How many of the costliest jobs are checked for a cheaper hour, the slowest analysis."""
 RUNS_MAX: Final = 2_000
 
 
-def savings(source: Seen, now: Instant) -> Document:
+def recommend_savings(source: CostSource, now: Instant) -> Document:
     """Return recommendations, sorted by what they would have saved in the last 28 days."""
-    past = spent(source, now - LEARNED_US, now, "UTC")
-    by_job: dict[JobId, list[Sums]] = defaultdict(list)
+    past = costs_between(source, now - COST_LOOKBACK_US, now, "UTC")
+    by_job: dict[JobId, list[CostSums]] = defaultdict(list)
     for (job_id, _), sums in past.jobs.items():
         by_job[job_id].append(sums)
     costs = {job_id: total_of(parts) for job_id, parts in by_job.items()}
-    always_failing = needless(_outcomes(source, now), costs)
+    always_failing = always_failing_savings(_outcomes(source, now), costs)
     excluded = {saving.job_id for saving in always_failing}
     candidates = [
         *always_failing,
-        *_of_dearest(source, costs, excluded),
-        *_too_large(source, past, excluded),
+        *_savings_for_costliest_jobs(source, costs, excluded),
+        *_oversized_containers(source, past, excluded),
     ]
     candidates.sort(key=lambda saving: (-saving.amount, saving.job_id))
-    unit = unit_of(past.total)
+    unit = rounding_unit(past.total)
     amounts = in_dollars([saving.amount for saving in candidates], unit)
     rows = []
     for saving, amount in zip(candidates, amounts, strict=True):
@@ -73,29 +73,35 @@ def savings(source: Seen, now: Instant) -> Document:
     return {"currency": CURRENCY, "days": 28, "savings": rows, "total": len(rows)}
 
 
-def _outcomes(source: Seen, now: Instant) -> list[Outcomes]:
-    values = {"since": now - 2 * LEARNED_US, "cut": now - LEARNED_US, "until": now}
+def _outcomes(source: CostSource, now: Instant) -> list[RunOutcomeCounts]:
+    values = {"since": now - 2 * COST_LOOKBACK_US, "cut": now - COST_LOOKBACK_US, "until": now}
     with source.history.cursor() as db:
-        return [Outcomes(*row) for row in db.execute(sql("cost_failing"), values).fetchall()]
+        return [
+            RunOutcomeCounts(*row) for row in db.execute(sql("cost_failing"), values).fetchall()
+        ]
 
 
-def _of_dearest(source: Seen, costs: dict[JobId, Sums], excluded: set[JobId]) -> Iterator[Saving]:
+def _savings_for_costliest_jobs(
+    source: CostSource, costs: dict[JobId, CostSums], excluded: set[JobId]
+) -> Iterator[Saving]:
     costliest = sorted(costs.keys() - excluded, key=lambda job_id: -costs[job_id].total)[:JOBS_MAX]
     queries = Queries(source.history)
     for rank, job_id in enumerate(costliest):
         job, cost = source.view.job(job_id), costs[job_id]
-        if job is None or not (cost.retries or rank < SLOTS_MAX):
+        if job is None or not (cost.retries or rank < RESCHEDULE_JOBS_MAX):
             continue
         runs = Runs.of_table(queries.job_runs(job_id, RUNS_MAX), job.spec.timezone)
         if cost.retries and (saving := fewer_retries(job_id, runs, job.spec.retry_policy, cost)):
             yield saving
-        if rank < SLOTS_MAX and job.spec.schedule:
+        if rank < RESCHEDULE_JOBS_MAX and job.spec.schedule:
             slot = better_slot(job_id, runs, job.spec.timing, cost, seed_of(job_id))
             if slot is not None:
                 yield slot
 
 
-def _too_large(source: Seen, past: Ledger, excluded: set[JobId]) -> Iterator[Saving]:
+def _oversized_containers(
+    source: CostSource, past: Ledger, excluded: set[JobId]
+) -> Iterator[Saving]:
     """Yield savings for containers whose latest version has more memory than it uses."""
     latest = {job_id: (job_id, version) for job_id, version in sorted(past.jobs)}
     sizes = {
@@ -109,13 +115,15 @@ def _too_large(source: Seen, past: Ledger, excluded: set[JobId]) -> Iterator[Sav
     values = {"since": past.since, "cut": middle, "until": past.until, "jobs": [*sizes]}
     with source.history.cursor() as db:
         rows = db.execute(sql("cost_memory"), values).fetchall() if sizes else []
-    for usage in (Memory(*row) for row in rows):
+    for usage in (MemoryUsage(*row) for row in rows):
         key, allocated = latest[usage.job_id], sizes[usage.job_id]
-        if (enough := enough_memory(usage, allocated)) is None:
+        if (enough := recommended_memory(usage, allocated)) is None:
             continue
         ran, before = past.ran[key], past.prices[key].charge.per_ms
         less = ran._replace(dispatch=with_memory(ran.dispatch, enough))
-        prices, _, _ = priced([less], source.rates, services(), written(past.until // DAY_US))
+        prices, _, _ = price_versions(
+            [less], source.rates, cloud_services(), format_day(past.until // DAY_US)
+        )
         compute = past.jobs[key].compute
         after = prices[key].charge.per_ms if key in prices else before
         saving = smaller_container(usage, allocated, enough, compute * (before - after) // before)

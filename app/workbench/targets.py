@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from engine.core.clock import SECOND_US, rfc3339
-from engine.dispatch.reached import reached_by
+from engine.dispatch.reached import job_target_name
 from engine.history.calls import JobCalls, quantile_ms
 from engine.model.circuit import Circuit, State
 from engine.model.execution import Status
@@ -21,7 +21,7 @@ JOBS_SHOWN: Final = 20
 
 
 @dataclass(slots=True)
-class _Use:
+class _TargetUsage:
     """Usage counters for a target. `steps` is a histogram of call durations."""
 
     calls: int = 0
@@ -42,10 +42,10 @@ def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
         calls: the attempts in the last `SPAN_US` that the caller may see.
     """
     circuits = {circuit.target: circuit for circuit in view.circuits()}
-    uses = {name: _Use() for name in circuits}
+    uses = {name: _TargetUsage() for name in circuits}
 
-    def use_of(job: Job) -> _Use:
-        use = uses.setdefault(reached_by(job.spec), _Use())
+    def use_of(job: Job) -> _TargetUsage:
+        use = uses.setdefault(job_target_name(job.spec), _TargetUsage())
         use.jobs[f"{job.namespace}/{job.name}"] = None
         return use
 
@@ -72,7 +72,7 @@ def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
 def target_in_use(view: View, calls: Iterable[JobCalls], target: str, jobs: list[str]) -> Document:
     """Return the usage and health of a single target, with the full list of its jobs."""
     rows = targets_in_use(view, calls)
-    unused = _document(target, _Use(), None)
+    unused = _document(target, _TargetUsage(), None)
     target_row = next((row for row in rows if row["target"] == target), unused)
     return target_row | {"jobs": jobs, "jobs_total": len(jobs)}
 
@@ -82,11 +82,13 @@ def jobs_by_target(view: View) -> dict[str, list[str]]:
     by_target: dict[str, list[str]] = {}
     for job in view.jobs():
         if job.spec.has_target:
-            by_target.setdefault(reached_by(job.spec), []).append(f"{job.namespace}/{job.name}")
+            by_target.setdefault(job_target_name(job.spec), []).append(
+                f"{job.namespace}/{job.name}"
+            )
     return by_target
 
 
-def _document(name: str, use: _Use, circuit: Circuit | None) -> Document:
+def _document(name: str, use: _TargetUsage, circuit: Circuit | None) -> Document:
     return {
         "target": name,
         "state": circuit.state if circuit else State.CLOSED,

@@ -13,27 +13,27 @@ from typing import Any, Final, Literal
 
 from app.workbench.marketplace import (
     TAGS,
-    Instance,
-    blotted,
-    job_from,
-    kept_values,
-    open_webhook,
+    TemplateInstance,
+    job_from_template,
     origin_tags,
-    parse_filled,
-    secrets_of,
+    parse_template_job,
+    redact_template_secrets,
+    stored_template_values,
+    template_secrets,
+    unredacted_webhook,
 )
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document import Defaults, job_document
-from engine.model.filling import recover
+from engine.model.filling import recover_values
 from engine.model.job import Document, Job, WebhookAuth
 from engine.model.redaction import HIDDEN, redacted_headers, redacted_url
 from engine.model.target_document import auth_document
 from engine.model.template import Template, Variable, VariableType
-from engine.model.template_document import checked_values
+from engine.model.template_document import validate_template_values
 
 Side = Literal["mine", "theirs"]
 SIDES: Final = ("mine", "theirs")
-WHOLE: Final = frozenset({"webhook.auth"})
+ATOMIC_FIELDS: Final = frozenset({"webhook.auth"})
 """Fields that are merged as a unit, because mixing two credentials would break both."""
 _NOT_COMPARED: Final = frozenset(
     {
@@ -71,7 +71,7 @@ def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[
 
     A conflicting field keeps the value from `mine` until the user resolves it.
     """
-    if _split(base, mine, theirs, path):
+    if _merges_by_key(base, mine, theirs, path):
         merged: dict[str, Any] = {}
         changes: list[Change] = []
         for key in dict.fromkeys((*mine, *theirs, *base)):
@@ -91,13 +91,15 @@ def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[
     return mine, [Change(path, base, mine, theirs, mine, kind)]
 
 
-def _split(base: Any, mine: Any, theirs: Any, path: str) -> bool:
+def _merges_by_key(base: Any, mine: Any, theirs: Any, path: str) -> bool:
     """Return whether three values are mappings that should be merged key by key."""
-    return path not in WHOLE and all(isinstance(value, Mapping) for value in (base, mine, theirs))
+    return path not in ATOMIC_FIELDS and all(
+        isinstance(value, Mapping) for value in (base, mine, theirs)
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Plan:
+class UpgradePlan:
     """The planned result of a template upgrade. `document` has secrets: never display it."""
 
     old: Template
@@ -114,12 +116,12 @@ class Plan:
 
 
 def plan_upgrade(
-    instance: Instance,
+    instance: TemplateInstance,
     new: Template,
     supplied: Mapping[str, Any],
     decided: Mapping[str, Side],
     defaults: Defaults,
-) -> Plan:
+) -> UpgradePlan:
     """Plan the upgrade of a job to the version `new` of its template.
 
     Args:
@@ -138,27 +140,31 @@ def plan_upgrade(
     assert old is not None, "an upgrade needs the job's original template version"
     job = instance.job
     explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
-    original = _known(old, job)
-    needs = list(_needs(old, new, original, explicit))
+    original = _original_values(old, job)
+    needs = list(_missing_variables(old, new, original, explicit))
     if needs:
-        return Plan(old=old, new=new, needs=needs)
-    before = checked_values(old, _for(old, {**explicit, **original}))
-    new_values = {name: value for name, value in explicit.items() if name not in _gone(old, new)}
-    after = checked_values(new, {**_for(new, original), **new_values})
-    base = _compared(old, before, job, defaults)
-    theirs = _compared(new, after, job, defaults)
-    mine = _without_origin(_opened(job, job_document(job)))
+        return UpgradePlan(old=old, new=new, needs=needs)
+    before = validate_template_values(old, _values_for(old, {**explicit, **original}))
+    new_values = {
+        name: value for name, value in explicit.items() if name not in _removed_variables(old, new)
+    }
+    after = validate_template_values(new, {**_values_for(new, original), **new_values})
+    base = _normalized_document(old, before, job, defaults)
+    theirs = _normalized_document(new, after, job, defaults)
+    mine = _without_origin(_unredacted_document(job, job_document(job)))
     merged, changes = merge(base, mine, theirs)
-    changes = _decide(merged, changes, decided)
+    changes = _resolve_conflicts(merged, changes, decided)
     merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
     merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
-    return Plan(old=old, new=new, changes=changes, values={**before, **after}, document=merged)
+    return UpgradePlan(
+        old=old, new=new, changes=changes, values={**before, **after}, document=merged
+    )
 
 
-def _known(old: Template, job: Job) -> dict[str, Any]:
+def _original_values(old: Template, job: Job) -> dict[str, Any]:
     """Recover the values that a job was created with, from its tags or else its fields."""
-    recovered = recover(old, _opened(job, job_document(job)))
-    stored = kept_values(job)
+    recovered = recover_values(old, _unredacted_document(job, job_document(job)))
+    stored = stored_template_values(job)
     values: dict[str, Any] = {}
     for variable in old.variables:
         if variable.name in stored:
@@ -173,7 +179,7 @@ def _is_hidden(variable: Variable) -> bool:
     return variable.type in (VariableType.SECRET, VariableType.URL)
 
 
-def _needs(
+def _missing_variables(
     old: Template, new: Template, original: Mapping[str, Any], explicit: Mapping[str, Any]
 ) -> Iterator[tuple[Variable, str]]:
     """Yield the required variables that have no value, each with the reason it is needed."""
@@ -196,24 +202,24 @@ def _must_be_given(variable: Variable) -> bool:
     return variable.required and variable.default in (None, "")
 
 
-def _for(template: Template, values: Mapping[str, Any]) -> dict[str, Any]:
+def _values_for(template: Template, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return only the values for which this template version has a variable."""
     return {name: value for name, value in values.items() if template.variable(name) is not None}
 
 
-def _gone(old: Template, new: Template) -> set[str]:
+def _removed_variables(old: Template, new: Template) -> set[str]:
     """Return the variables that the new version removed. Their values fill the old version."""
     return {variable.name for variable in old.variables} - {
         variable.name for variable in new.variables
     }
 
 
-def _compared(
+def _normalized_document(
     template: Template, values: Mapping[str, Any], job: Job, defaults: Defaults
 ) -> Document:
     """Return the job definition that a template produces, with all defaults filled in."""
-    document = job_from(template, values, namespace=job.namespace, name=job.name)
-    spec, enabled = parse_filled(document, secrets_of(template, values), defaults)
+    document = job_from_template(template, values, namespace=job.namespace, name=job.name)
+    spec, enabled = parse_template_job(document, template_secrets(template, values), defaults)
     template_job = Job(
         id=job.id,
         spec=spec,
@@ -224,14 +230,14 @@ def _compared(
         updated_at=0,
         updated_by="",
     )
-    return _without_origin(_opened(template_job, job_document(template_job)))
+    return _without_origin(_unredacted_document(template_job, job_document(template_job)))
 
 
-def _opened(job: Job, document: Document) -> Document:
+def _unredacted_document(job: Job, document: Document) -> Document:
     """Return a job's comparable fields, with its secrets unredacted."""
     fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
     if isinstance(fields.get("webhook"), Mapping):
-        fields["webhook"] = open_webhook(job.spec.webhook)
+        fields["webhook"] = unredacted_webhook(job.spec.webhook)
     return fields
 
 
@@ -240,7 +246,9 @@ def _without_origin(document: Document) -> Document:
     return {**document, "tags": tags}
 
 
-def _decide(merged: Document, changes: list[Change], decided: Mapping[str, Side]) -> list[Change]:
+def _resolve_conflicts(
+    merged: Document, changes: list[Change], decided: Mapping[str, Side]
+) -> list[Change]:
     """Apply the user's conflict resolutions to `merged`, and return the updated changes."""
     names = {change.field for change in changes if change.kind == "conflict"}
     problems = [
@@ -255,14 +263,14 @@ def _decide(merged: Document, changes: list[Change], decided: Mapping[str, Side]
     if problems:
         raise InvalidDocument(problems)
     return [
-        _decided(merged, change, decided.get(change.field, decided.get("*")))
+        _resolve_conflict(merged, change, decided.get(change.field, decided.get("*")))
         if change.kind == "conflict"
         else change
         for change in changes
     ]
 
 
-def _decided(merged: Document, change: Change, side: Side | None) -> Change:
+def _resolve_conflict(merged: Document, change: Change, side: Side | None) -> Change:
     if side == "mine":
         return replace(change, kind="kept")
     if side == "theirs":
@@ -272,7 +280,7 @@ def _decided(merged: Document, change: Change, side: Side | None) -> Change:
 
 
 def _put(document: Document, path: str, value: Any) -> None:
-    *parents, last = _steps(document, path)
+    *parents, last = _path_keys(document, path)
     for key in parents:
         document = document[key]
     if value is ABSENT:
@@ -281,11 +289,11 @@ def _put(document: Document, path: str, value: Any) -> None:
         document[last] = value
 
 
-def _steps(document: Any, path: str) -> list[str]:
+def _path_keys(document: Any, path: str) -> list[str]:
     """Split a dotted path into keys, allowing for header and tag names that contain dots."""
     for key in sorted(document, key=len, reverse=True) if isinstance(document, Mapping) else ():
         if path.startswith(f"{key}."):
-            inner = _steps(document[key], path[len(key) + 1 :])
+            inner = _path_keys(document[key], path[len(key) + 1 :])
             return [key, *inner]
     return [path]
 
@@ -293,28 +301,28 @@ def _steps(document: Any, path: str) -> list[str]:
 # ---- redaction ----------------------------------------------------------------------------------
 
 
-def secrets_of_plan(plan: Plan) -> tuple[str, ...]:
+def secrets_of_plan(plan: UpgradePlan) -> tuple[str, ...]:
     """Return the secret values of both template versions, for redaction."""
-    return (*secrets_of(plan.new, plan.values), *secrets_of(plan.old, plan.values))
+    return (*template_secrets(plan.new, plan.values), *template_secrets(plan.old, plan.values))
 
 
-def shown_changes(plan: Plan) -> list[Document]:
+def redacted_changes(plan: UpgradePlan) -> list[Document]:
     """Return an upgrade plan's changes with secrets redacted."""
     secrets = secrets_of_plan(plan)
     return [
         {
             "field": change.field,
-            "base": _shown(change.field, change.base, secrets),
-            "mine": _shown(change.field, change.mine, secrets),
-            "theirs": _shown(change.field, change.theirs, secrets),
-            "result": _shown(change.field, change.result, secrets),
+            "base": _redacted_value(change.field, change.base, secrets),
+            "mine": _redacted_value(change.field, change.mine, secrets),
+            "theirs": _redacted_value(change.field, change.theirs, secrets),
+            "result": _redacted_value(change.field, change.result, secrets),
             "kind": change.kind,
         }
         for change in plan.changes
     ]
 
 
-def _shown(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
+def _redacted_value(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
     if value is ABSENT:
         return None
     if path == "webhook.url" and isinstance(value, str):
@@ -323,4 +331,4 @@ def _shown(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
         value = redacted_headers({path.removeprefix("webhook.headers."): value}).popitem()[1]
     elif path == "webhook.auth" and isinstance(value, Mapping):
         value = auth_document(WebhookAuth(**value))
-    return blotted(value, secrets)
+    return redact_template_secrets(value, secrets)

@@ -17,14 +17,19 @@ from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import Denial
-from engine.history.fire_times import Decided, JobChange, changes_around, decided_at
+from engine.history.fire_times import (
+    FireTimeDecision,
+    JobChange,
+    changes_around,
+    fire_time_decisions,
+)
 from engine.history.readable import Readable
 from engine.model.document import document_timing
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.pause import Pause
-from engine.model.pause_document import pause_words
+from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
-from engine.scheduler.lines import lines_up
+from engine.scheduler.lines import runs_backlog_serially
 from engine.state.view import View
 from engine.timing.cron import SECOND_US
 from engine.timing.parse import schedule_of
@@ -32,7 +37,7 @@ from engine.timing.schedule import Schedule
 from engine.timing.zones import find_zone
 
 DAY_SECONDS: Final = 86_400
-HOLDERS_TOLD: Final = 5
+HOLDERS_SHOWN_MAX: Final = 5
 
 
 class Verdict(StrEnum):
@@ -62,7 +67,7 @@ class Fact:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Why:
+class FireTimeExplanation:
     """The explanation of whether and why a job ran at a given time.
 
     Attributes:
@@ -84,22 +89,24 @@ class Why:
 
 
 @dataclass(slots=True)
-class _Case:
+class _Evidence:
     """The records about a job at a given time, from which an explanation is built."""
 
     job_id: JobId
     at_us: Instant
     now_us: Instant
     view: View
-    decided: Sequence[Decided]
+    decided: Sequence[FireTimeDecision]
     then: JobChange | None
     following: JobChange | None
     facts: list[Fact] = field(default_factory=list)
     schedule: Schedule | None = None
 
-    def says(self, verdict: Verdict, words: str, execution_id: ExecutionId = "") -> Why:
+    def says(
+        self, verdict: Verdict, words: str, execution_id: ExecutionId = ""
+    ) -> FireTimeExplanation:
         schedule = self.schedule
-        return Why(
+        return FireTimeExplanation(
             at_us=self.at_us,
             verdict=verdict,
             words=words,
@@ -110,7 +117,9 @@ class _Case:
         )
 
 
-def why(view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: Instant) -> Why:
+def explain_fire_time(
+    view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: Instant
+) -> FireTimeExplanation:
     """Explain why a job did or did not run at a past time, or whether it will in future.
 
     Args:
@@ -123,19 +132,25 @@ def why(view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: In
     changes = changes_around(history, job_id, at_us)
     upto = [change for change in changes if change.at_us <= at_us]
     later = [change for change in changes if change.at_us > at_us]
-    case = _Case(
+    case = _Evidence(
         job_id=job_id,
         at_us=at_us,
         now_us=now_us,
         view=view,
-        decided=decided_at(history, job_id, at_us),
+        decided=fire_time_decisions(history, job_id, at_us),
         then=upto[0] if upto else None,
         following=later[-1] if later else None,
     )
     if case.then is not None:
-        case.facts.append(Fact(case.then.at_us, _change_words(case.then)))
+        case.facts.append(Fact(case.then.at_us, _describe_change(case.then)))
         case.schedule = _schedule(view, case.then, job_id)
-    return _decided(case) or _open(case) or _not_meant(case) or _to_come(case) or _lost(case)
+    return (
+        _explain_recorded(case)
+        or _explain_unfinished(case)
+        or _explain_not_scheduled(case)
+        or _explain_future(case)
+        or _explain_unrecorded(case)
+    )
 
 
 def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
@@ -145,10 +160,10 @@ def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
         return None  # written by a release with schedule syntax that this one does not support
 
 
-def _decided(case: _Case) -> Why | None:
+def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
     by_backfill = [row for row in case.decided if row.trigger == "backfill"]
     by_schedule = [
-        row for row in case.decided if row.trigger == "schedule" and _is_about(case, row)
+        row for row in case.decided if row.trigger == "schedule" and _covers_moment(case, row)
     ]
     for run in by_backfill:
         case.facts.append(Fact(run.completed_us, f"run by a backfill: {run.status}"))
@@ -168,32 +183,32 @@ def _decided(case: _Case) -> Why | None:
         is_superseded = decision.reason.startswith("superseded:")
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
         return case.says(verdict, message, decision.id)
-    late = "" if decision.started_us is None else _late(decision.started_us - case.at_us)
+    late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)
     attempts = f"{decision.attempts} attempt{'s' if decision.attempts != 1 else ''}"
     why_ended = decision.reason or decision.error
     message = f"Ran{late}, {attempts} on {decision.node or 'no node'}: {decision.status}"
     return case.says(Verdict.RAN, f"{message}: {why_ended}" if why_ended else message, decision.id)
 
 
-def _is_about(case: _Case, row: Decided) -> bool:
+def _covers_moment(case: _Evidence, row: FireTimeDecision) -> bool:
     """Return whether a history row is for the time in question or a range that skipped it."""
     if row.scheduled_us == case.at_us:
         return True
     return case.schedule is not None and case.schedule.next_after(case.at_us - 1) == case.at_us
 
 
-def _open(case: _Case) -> Why | None:
+def _explain_unfinished(case: _Evidence) -> FireTimeExplanation | None:
     for execution in case.view.open_executions(case.job_id):
         if execution.scheduled_us == case.at_us and execution.trigger is Trigger.SCHEDULE:
-            case.facts += _in_its_place(case.view, execution)
-            return case.says(Verdict.OPEN, _open_words(execution), execution.id)
+            case.facts += _permit_holders(case.view, execution)
+            return case.says(Verdict.OPEN, _describe_unfinished(execution), execution.id)
     return None
 
 
-def _in_its_place(view: View, execution: Execution) -> Iterator[Fact]:
+def _permit_holders(view: View, execution: Execution) -> Iterator[Fact]:
     """Yield the runs that hold the semaphore permits for which a run is waiting."""
     for key in execution.permits if execution.in_line else ():
-        for holder in view.use_of(key, HOLDERS_TOLD).holders:
+        for holder in view.use_of(key, HOLDERS_SHOWN_MAX).holders:
             job = view.job(holder.job_id)
             if job is not None and key.startswith(SEMAPHORE):
                 name = key.partition("/")[2]
@@ -201,7 +216,7 @@ def _in_its_place(view: View, execution: Execution) -> Iterator[Fact]:
                 yield Fact(holder.started_us, message)
 
 
-def _open_words(execution: Execution) -> str:
+def _describe_unfinished(execution: Execution) -> str:
     if execution.status is Status.RUNNING:
         started = rfc3339(execution.attempt_started_us)
         return f"Running: attempt {execution.attempt} on {execution.node} since {started}"
@@ -218,7 +233,7 @@ def _open_words(execution: Execution) -> str:
     return f"Waits until {rfc3339(execution.due_us)}: {why_waits}"
 
 
-def _not_meant(case: _Case) -> Why | None:
+def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
     """Explain a time at which no run was scheduled, or return None if one was."""
     then = case.then
     if then is None:
@@ -256,7 +271,7 @@ def _closure(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> st
     return f"{calendar.name} is closed{label}, and the job has on_closed: {spec.on_closed}"
 
 
-def _to_come(case: _Case) -> Why | None:
+def _explain_future(case: _Evidence) -> FireTimeExplanation | None:
     if case.at_us <= case.now_us:
         return None
     job = case.view.job(case.job_id)
@@ -268,20 +283,20 @@ def _to_come(case: _Case) -> Why | None:
     if hold is not None:
         is_denied = isinstance(hold, Denial)
         if not is_denied:
-            case.facts.append(Fact(hold.from_us, pause_words(hold)))
+            case.facts.append(Fact(hold.from_us, describe_pause(hold)))
         verdict = Verdict.SKIPPED if is_denied else Verdict.PAUSED
-        return case.says(verdict, f"Will not run: {held_words(hold)}")
+        return case.says(verdict, f"Will not run: {describe_hold(hold)}")
     start = job.planned_start(case.at_us)
     drawn = f", starting at {rfc3339(start)} within its window" if start != case.at_us else ""
     return case.says(Verdict.PLANNED, f"Will run{drawn}")
 
 
-def held_words(hold: Pause) -> str:
+def describe_hold(hold: Pause) -> str:
     """Describe the pause or policy denial that stops a job from running at a fire time."""
-    return hold.reason if isinstance(hold, Denial) else pause_words(hold)
+    return hold.reason if isinstance(hold, Denial) else describe_pause(hold)
 
 
-def _lost(case: _Case) -> Why:
+def _explain_unrecorded(case: _Evidence) -> FireTimeExplanation:
     """Explain a past fire time for which no decision is recorded."""
     job, next_us = case.view.job(case.job_id), case.view.next_us(case.job_id)
     if job is not None and next_us is not None and next_us <= case.at_us:
@@ -289,8 +304,8 @@ def _lost(case: _Case) -> Why:
             return case.says(Verdict.SKIPPED, f"Does not run in this cluster: {elsewhere}")
         pause = case.view.pause_at(job, case.at_us)
         if pause is not None:
-            return case.says(Verdict.PAUSED, f"Does not run: {pause_words(pause)}")
-        if lines_up(job.spec) and case.view.is_busy(job.id):
+            return case.says(Verdict.PAUSED, f"Does not run: {describe_pause(pause)}")
+        if runs_backlog_serially(job.spec) and case.view.is_busy(job.id):
             next_time = rfc3339(next_us)
             message = (
                 "Queued: missed runs are made up one at a time, and the next is the one for "
@@ -301,10 +316,12 @@ def _lost(case: _Case) -> Why:
         message = f"Not decided yet: the leader ({leader}) has only reached {rfc3339(next_us)}"
         return case.says(Verdict.UNDECIDED, message)
     following = case.following
-    if following is not None and _ended_fires(case, following):
+    if following is not None and _removed_fire_time(case, following):
         gap = format_duration(following.at_us - case.at_us)
-        message = f"Did not run: {_change_words(following)} came {gap} later, before it was decided"
-        case.facts.append(Fact(following.at_us, _change_words(following)))
+        message = (
+            f"Did not run: {_describe_change(following)} came {gap} later, before it was decided"
+        )
+        case.facts.append(Fact(following.at_us, _describe_change(following)))
         return case.says(Verdict.SUPERSEDED, message)
     message = "This node's history has no record of this fire time"
     calendar = case.view.calendar(job.spec.calendar) if job and job.spec.calendar else None
@@ -313,7 +330,7 @@ def _lost(case: _Case) -> Why:
     return case.says(Verdict.UNRECORDED, message)
 
 
-def _ended_fires(case: _Case, change: JobChange) -> bool:
+def _removed_fire_time(case: _Evidence, change: JobChange) -> bool:
     """Return whether a job change removed the fire time. Older logs did not record this."""
     if change.change in ("disabled", "deleted"):
         return True
@@ -321,11 +338,11 @@ def _ended_fires(case: _Case, change: JobChange) -> bool:
     return schedule is None or schedule.next_after(case.at_us - 1) != case.at_us
 
 
-def _change_words(change: JobChange) -> str:
+def _describe_change(change: JobChange) -> str:
     note = f" ({change.comment})" if change.comment else ""
     version = f"version {change.version} " if change.change in ("created", "updated") else ""
     return f"{version}{change.change} by {change.by}{note}"
 
 
-def _late(us: Instant) -> str:
+def _describe_delay(us: Instant) -> str:
     return f" {max(0, us) / 1e6:.3f} s after its fire time"

@@ -8,7 +8,7 @@ from datetime import datetime, time, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from analytics.workflows.path import plan, quicker, steps_of
+from analytics.workflows.path import plan, required_speedup, steps_of
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
@@ -17,15 +17,15 @@ from engine.history.readable import Readable
 from engine.history.workflow_steps import usual_steps_ms
 from engine.model.job import Document, Job, JobSpec
 from engine.model.targets import options_of
-from engine.model.targets.workflow import PASSED, WorkflowSteps
+from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps
 from engine.state.view import View
 
 _CLOCK: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)")
-_AT_ONCE: Final = (*PASSED, "condition", "transform")
-_US: Final = 1_000
+_INSTANT_STEP_TYPES: Final = (*INSTANT_STEP_TYPES, "condition", "transform")
+_US_PER_MS: Final = 1_000
 
 
-def next_time(clock: str, zone: str, after: Instant) -> Instant | None:
+def next_time_of_day(clock: str, zone: str, after: Instant) -> Instant | None:
     """Return the next occurrence of a time of day such as 06:00, or None if it is invalid."""
     if not (match := _CLOCK.fullmatch(clock.strip())):
         return None
@@ -37,7 +37,7 @@ def next_time(clock: str, zone: str, after: Instant) -> Instant | None:
     return next((instant for instant in times if instant > after), None)
 
 
-def usual_steps(
+def typical_step_durations(
     view: View, history: Readable, spec: JobSpec, stored: Job | None
 ) -> dict[str, float]:
     """Return the typical duration of each workflow step in milliseconds, where it is known.
@@ -50,10 +50,10 @@ def usual_steps(
             continue
         ref = str(node.config.get("job") or node.config.get("workflow") or "")
         job = view.job(ref if "/" in ref else f"{spec.namespace}/{ref}") if ref else None
-        if node.type in _AT_ONCE and not node.each:
+        if node.type in _INSTANT_STEP_TYPES and not node.each:
             usual[name] = 0.0
         elif node.type == "delay" and (duration := node.config.get("duration")):
-            usual[name] = parse_duration(duration) / _US
+            usual[name] = parse_duration(duration) / _US_PER_MS
         elif job is not None and (took := usual_duration_ms(history, job.id)) is not None:
             usual[name] = took
     return usual
@@ -64,7 +64,8 @@ def workflow_plan(
 ) -> Document:
     """Predict each step's start and end, and the speedup needed to meet the deadline `by`."""
     steps = steps_of(
-        _workflow(spec), {name: round(duration_ms * _US) for name, duration_ms in usual.items()}
+        _workflow(spec),
+        {name: round(duration_ms * _US_PER_MS) for name, duration_ms in usual.items()},
     )
     timeline = plan(steps)
     critical = set(timeline.critical)
@@ -78,7 +79,7 @@ def workflow_plan(
                 "begins": rfc3339(begins + step.begins),
                 "ends": rfc3339(begins + step.ends),
                 "usual_ms": usual.get(name),
-                "spare_ms": step.spare / _US,
+                "spare_ms": step.spare / _US_PER_MS,
                 "critical": name in critical,
             }
             for name, step in timeline.steps.items()
@@ -87,11 +88,11 @@ def workflow_plan(
         "quicker": None,
     }
     if by is not None:
-        speedup = quicker(steps, by - begins)
+        speedup = required_speedup(steps, by - begins)
         document["quicker"] = {
-            "late_ms": speedup.excess / _US,
+            "late_ms": speedup.excess / _US_PER_MS,
             "begin_by": rfc3339(by - timeline.ends),
-            "alone": {name: takes / _US for name, takes in speedup.alone.items()},
+            "alone": {name: takes / _US_PER_MS for name, takes in speedup.alone.items()},
             "share": speedup.share,
         }
     return document

@@ -16,23 +16,25 @@ from engine.history.workflow_steps import PastStep, steps_of
 from engine.model.document import execution_document
 from engine.model.job import Document, Job
 from engine.model.step_output import NestedTooDeeply, parse_output
-from engine.model.workflow import Graph, Step, StepStatus, graph_of, passes
+from engine.model.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flows import Items, Progress
-from engine.state.rules.steps import fate_by
+from engine.state.rules.steps import evaluate_join
 
 OUTPUT_SHOWN: Final = 10_000
 PENDING: Final = "pending"
 REUSED: Final = "reused"
 _FIRST: Final = Step(status=StepStatus.READY)
 _PASSED: Final = Step(status=StepStatus.SUCCESS)
-_TOO_LATE: Final = Step(status=StepStatus.SKIPPED, error="the run ended before this step started")
+_NOT_REACHED: Final = Step(
+    status=StepStatus.SKIPPED, error="the run ended before this step started"
+)
 
 
-def open_run(progress: Progress) -> Document:
+def describe_open_run(progress: Progress) -> Document:
     """Describe a workflow run that is in progress, including the state of each step."""
     graph = graph_of(progress.workflow)
     states = {
-        name: _state(progress.steps.get(name), progress.items.get(name))
+        name: _current_step_state(progress.steps.get(name), progress.items.get(name))
         for name, node in graph.nodes.items()
         if not node.compensates or name in progress.steps
     }
@@ -40,26 +42,29 @@ def open_run(progress: Progress) -> Document:
     inputs = graph.workflow.inputs | progress.inputs
     cleaning_up = progress.abort.reason if progress.abort else ""
     details = {"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up}
-    return _run(run, progress.workflow.version) | details
+    return _run_fields(run, progress.workflow.version) | details
 
 
-def ended_run(history: Readable, run: Document, workflow: Job) -> Document:
+def describe_finished_run(history: Readable, run: Document, workflow: Job) -> Document:
     """Describe a finished workflow run from the history and the current definition."""
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     written: defaultdict[str, list[PastStep]] = defaultdict(list)
     for step in steps:
         written[step.node].append(step)
     graph, work = graph_of(workflow), PastWork(steps, records)
-    over = {name: _past(ends, work) for name, ends in written.items()}
-    states = _unwritten(graph, written, work) | over
+    over = {name: _recorded_step_state(ends, work) for name, ends in written.items()}
+    states = _infer_unrecorded_steps(graph, written, work) | over
     for name in records.workers.keys() & states.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
     ordered = {name: states[name] for name in [*graph.nodes, *over] if name in states}
-    return _run(run, run["job_version"]) | {"inputs": records.start.inputs, "node_states": ordered}
+    return _run_fields(run, run["job_version"]) | {
+        "inputs": records.start.inputs,
+        "node_states": ordered,
+    }
 
 
-def _unwritten(
+def _infer_unrecorded_steps(
     graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
 ) -> dict[str, Document]:
     """Infer the status of the steps that have no history record, using the workflow's rules."""
@@ -72,17 +77,21 @@ def _unwritten(
             resolved[name] = Step(status=status, output=written[name][-1].output)
         elif work.is_complete(name):
             resolved[name] = Step(status=StepStatus.SUCCESS, output=work.output(name))
-            states[name] = {"status": REUSED, "output": _shown(resolved[name].output), "error": ""}
+            states[name] = {
+                "status": REUSED,
+                "output": _display_output(resolved[name].output),
+                "error": "",
+            }
         elif not node.compensates:
-            step = fate_by(node.condition, edges, resolved) if edges else _FIRST
+            step = evaluate_join(node.condition, edges, resolved) if edges else _FIRST
             if step.status is StepStatus.READY:
-                step = _PASSED if passes(node) else _TOO_LATE
+                step = _PASSED if is_instant_step(node) else _NOT_REACHED
             resolved[name] = step
             states[name] = {"status": str(step.status), "error": step.error}
     return states
 
 
-def _run(run: Mapping[str, Any], version: int) -> Document:
+def _run_fields(run: Mapping[str, Any], version: int) -> Document:
     """Return a workflow run's own fields, without its steps."""
     return {
         "id": run["id"],
@@ -102,10 +111,10 @@ def _run(run: Mapping[str, Any], version: int) -> Document:
 
 def summary(run: Mapping[str, Any]) -> Document:
     """Return the fields that represent a workflow run in a list."""
-    return _run(run, run["job_version"])
+    return _run_fields(run, run["job_version"])
 
 
-def _state(step: Step | None, items: Items | None) -> Document:
+def _current_step_state(step: Step | None, items: Items | None) -> Document:
     if step is None:
         return {"status": PENDING}
     is_reused = step.status is StepStatus.SUCCESS and not step.started_us
@@ -115,7 +124,7 @@ def _state(step: Step | None, items: Items | None) -> Document:
         "ended_at": rfc3339(step.ended_us or None),
         "due_at": rfc3339(step.due_us or None),
         "execution_id": step.execution,
-        "output": _shown(step.output),
+        "output": _display_output(step.output),
         "error": step.error,
     }
     if items is not None:
@@ -129,7 +138,7 @@ def _state(step: Step | None, items: Items | None) -> Document:
     return state
 
 
-def _past(steps: Sequence[PastStep], work: PastWork) -> Document:
+def _recorded_step_state(steps: Sequence[PastStep], work: PastWork) -> Document:
     latest = steps[-1]
     failed = [*work.unfinished[latest.node].values()]
     status = "success" if work.is_complete(latest.node) else "cancelled"
@@ -139,7 +148,7 @@ def _past(steps: Sequence[PastStep], work: PastWork) -> Document:
         "ended_at": rfc3339(latest.completed_us),
         "execution_id": latest.execution_id,
         "attempts": latest.attempts,
-        "output": _shown(latest.output),
+        "output": _display_output(latest.output),
         "error": failed[0].error if failed else "",
         "answered_by": latest.changed_by,
     }
@@ -153,7 +162,7 @@ def _past(steps: Sequence[PastStep], work: PastWork) -> Document:
     return state
 
 
-def _shown(output: str) -> Any:
+def _display_output(output: str) -> Any:
     """Return a step's output for display: parsed if it is JSON, truncated if it is long."""
     if not output or len(output) > OUTPUT_SHOWN:
         return output[:OUTPUT_SHOWN] or None

@@ -11,17 +11,17 @@ from typing import Final
 
 import msgspec
 
-from app.leases.exchange import Ended
+from app.leases.exchange import FinishedCommand
 from engine.core.errors import ChronosError
 
 FILE: Final = "ended.jsonl"
 BYTES_MAX: Final = 4 << 20
 """The size at which the journal is compacted. It is also the size limit of a report."""
 Key = tuple[str, int]
-_decode: Final = msgspec.json.Decoder(Ended).decode
+_decode: Final = msgspec.json.Decoder(FinishedCommand).decode
 
 
-class Taken(ChronosError):
+class DataDirInUse(ChronosError):
     """Another worker is already using the data directory."""
 
 
@@ -35,7 +35,7 @@ class Journal:
         folder: the worker's data directory, created if it does not exist.
 
     Raises:
-        Taken: another process has the journal open.
+        DataDirInUse: another process has the journal open.
         OSError: the directory cannot be read or written.
     """
 
@@ -47,23 +47,23 @@ class Journal:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             self._lock.close()
-            raise Taken(
+            raise DataDirInUse(
                 f"another worker is using {folder}; choose a different directory with --data-dir"
             ) from None
         self._kept: dict[Key, bytes] = {}
         with contextlib.suppress(FileNotFoundError):
             for line in self._path.read_bytes().splitlines():
                 with contextlib.suppress(msgspec.DecodeError):  # the last line may be truncated
-                    self._keep(_decode(line), line)
+                    self._remember(_decode(line), line)
         self._size = 0
-        self._file = self._anew()
+        self._file = self._rewrite()
 
-    def _keep(self, ended: Ended, line: bytes) -> None:
+    def _remember(self, ended: FinishedCommand, line: bytes) -> None:
         self._kept[ended.execution_id, ended.attempt] = line
 
-    def undelivered(self, most: int) -> list[Ended]:
+    def undelivered(self, most: int) -> list[FinishedCommand]:
         """Return the oldest undelivered results, as many as fit in one report."""
-        results: list[Ended] = []
+        results: list[FinishedCommand] = []
         size = 0
         for line in islice(self._kept.values(), most):
             size += len(line)
@@ -75,14 +75,14 @@ class Journal:
     def __len__(self) -> int:
         return len(self._kept)
 
-    def add(self, ended: Ended) -> None:
+    def add(self, ended: FinishedCommand) -> None:
         """Append a command's result to the journal."""
         line = msgspec.json.encode(ended)
-        self._keep(ended, line)
+        self._remember(ended, line)
         os.write(self._file, line + b"\n")
         self._size += len(line) + 1
 
-    def delivered(self, results: list[Ended]) -> None:
+    def delivered(self, results: list[FinishedCommand]) -> None:
         """Remove results that the cluster has received or no longer needs."""
         for result in results:
             self._kept.pop((result.execution_id, result.attempt), None)
@@ -91,9 +91,9 @@ class Journal:
             self._size = 0
         elif self._size > BYTES_MAX:
             os.close(self._file)
-            self._file = self._anew()
+            self._file = self._rewrite()
 
-    def _anew(self) -> int:
+    def _rewrite(self) -> int:
         """Rewrite the journal with only undelivered results, and open it for appending."""
         partial = self._path.with_suffix(".partial")
         text = b"".join(line + b"\n" for line in self._kept.values())

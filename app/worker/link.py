@@ -17,12 +17,12 @@ from engine.core.errors import ChronosError
 log = structlog.get_logger(__name__)
 
 TIMEOUT_S: Final = 10.0
-PASSED_OVER: Final = frozenset({429, 500, 502, 503, 504})
+FAILOVER_STATUSES: Final = frozenset({429, 500, 502, 503, 504})
 """HTTP statuses after which the request is retried on another node."""
 T = TypeVar("T")
 
 
-class NoNode(ChronosError):
+class NoNodeAvailable(ChronosError):
     """No node could handle a worker's request. The message gives the last node's error."""
 
 
@@ -43,17 +43,17 @@ class _Detail(msgspec.Struct):
     field: str
 
 
-class _Fault(msgspec.Struct):
+class _ErrorBody(msgspec.Struct):
     code: str
     message: str
     details: list[_Detail] = []
 
 
-class _Refusal(msgspec.Struct):
-    error: _Fault
+class _ErrorResponse(msgspec.Struct):
+    error: _ErrorBody
 
 
-class Link:
+class ClusterClient:
     """HTTP client that a worker uses to call the cluster, with failover between nodes.
 
     Args:
@@ -86,7 +86,7 @@ class Link:
 
         Raises:
             Denied: the request was rejected.
-            NoNode: no node responds, or none knows a leader.
+            NoNodeAvailable: no node responds, or none knows a leader.
         """
         decoder = _decoder(cast(Any, answer))
         content = b"" if body is None else msgspec.json.encode(body)
@@ -104,8 +104,8 @@ class Link:
                 if response.is_success:
                     data: T = decoder.decode(response.content).data
                     return data
-                denied = _denied(response)
-                if response.status_code not in PASSED_OVER:
+                denied = _parse_error(response)
+                if response.status_code not in FAILOVER_STATUSES:
                     raise denied
                 reason = str(denied)
             except (httpx.HTTPError, msgspec.DecodeError) as error:
@@ -117,7 +117,7 @@ class Link:
             )
             if self._clients[0] is client:  # a concurrent call may have moved on already
                 self._clients.rotate(-1)
-        raise NoNode(reason)
+        raise NoNodeAvailable(reason)
 
 
 @lru_cache
@@ -125,9 +125,9 @@ def _decoder(response_type: Any) -> msgspec.json.Decoder[Any]:
     return msgspec.json.Decoder(_Envelope[response_type])
 
 
-def _denied(response: httpx.Response) -> Denied:
+def _parse_error(response: httpx.Response) -> Denied:
     try:
-        error = msgspec.json.decode(response.content, type=_Refusal).error
+        error = msgspec.json.decode(response.content, type=_ErrorResponse).error
     except msgspec.DecodeError:
         return Denied(
             "", f"received an HTTP {response.status_code} response that is not from Chronos"

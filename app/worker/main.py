@@ -16,7 +16,7 @@ import structlog
 from app.config import Config
 from app.observe.logs import reopen_logs
 from app.worker.journal import Journal
-from app.worker.link import Denied, Link
+from app.worker.link import ClusterClient, Denied
 from app.worker.program import NameTaken, Settings, WorkerProgram
 from engine.core.clock import SystemClock
 from engine.dispatch.commands import CommandSettings
@@ -32,7 +32,7 @@ WRONG_USAGE: Final = 2
 
 
 @dataclass(frozen=True, kw_only=True)
-class Wanted:
+class WorkerOptions:
     """The worker's command-line options. `config` defines what this machine may run."""
 
     name: str
@@ -45,7 +45,7 @@ class Wanted:
     config: Config
 
 
-def serve(options: Wanted) -> int:
+def serve(options: WorkerOptions) -> int:
     """Run a worker until it receives a stop signal, and return the exit code.
 
     Raises:
@@ -60,16 +60,16 @@ def serve(options: Wanted) -> int:
         journal.close()
 
 
-async def _serve(options: Wanted, journal: Journal) -> int:
+async def _serve(options: WorkerOptions, journal: Journal) -> int:
     await wait_for_orphans(options.data_dir)
-    runner = CommandRunner(_allowed(options))
+    runner = CommandRunner(_command_settings(options))
     settings = Settings(
         name=options.name,
         labels=options.labels,
         places=options.places,
         grace_s=options.grace_s,
     )
-    link = Link(options.urls, options.api_key)
+    link = ClusterClient(options.urls, options.api_key)
     program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -89,7 +89,7 @@ async def _serve(options: Wanted, journal: Journal) -> int:
     return DONE
 
 
-def _allowed(options: Wanted) -> CommandSettings:
+def _command_settings(options: WorkerOptions) -> CommandSettings:
     """Return which commands this machine may run, and the paths to hide from sandboxes."""
     commands, config = options.config.dispatcher.commands, options.config
     private_paths = [options.data_dir, *filter(None, [config.file])]

@@ -20,16 +20,16 @@ from app.leases.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
     Claim,
-    Ended,
-    Handed,
-    Held,
+    ClaimResponse,
+    CommandOutput,
+    FinishedCommand,
+    HeldAttempt,
     Register,
     Report,
-    Taken,
-    Wrote,
+    ReportResponse,
 )
 from app.worker.journal import Journal
-from app.worker.link import Denied, Link, NoNode
+from app.worker.link import ClusterClient, Denied, NoNodeAvailable
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
@@ -41,22 +41,22 @@ from engine.dispatch.redactor import log_exception, redact
 
 log = structlog.get_logger(__name__)
 
-WAIT_S: Final = 10.0
+CLAIM_WAIT_S: Final = 10.0
 """How long a claim request waits for runs. Each request also acts as a heartbeat."""
-GATHER_S: Final = 0.05
+BATCH_DELAY_S: Final = 0.05
 """Delay before the next claim or report, so that runs and results are batched."""
-FULL_S: Final = 2.0
+BUSY_POLL_INTERVAL_S: Final = 2.0
 """How often a worker with no free slots polls for cancellations."""
-SAY_S: Final = 2.0
+OUTPUT_INTERVAL_S: Final = 2.0
 """How often the output of running commands is sent to the cluster."""
 RENEW_S: Final = 2.0
 """How often the leases of running commands are renewed."""
 FENCE_MARGIN_S: Final = GRACE_S + 2.0
 """How long before possible reassignment a command gets SIGTERM, so SIGKILL is in time."""
-SAID_MAX: Final = 4_096
-_OF_NAMES: Final = ("session", "name")
+OUTPUT_CHARS_MAX: Final = 4_096
+_NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
-_PASSING: Final = ("CONFLICT", "NOT_FOUND")
+_TRANSIENT_CODES: Final = ("CONFLICT", "NOT_FOUND")
 """Error codes that are retried. Nodes that have not been upgraded also return them."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
 
@@ -105,7 +105,7 @@ class WorkerProgram:
     """
 
     def __init__(
-        self, settings: Settings, link: Link, journal: Journal, clock: Clock, run: RunOrder
+        self, settings: Settings, link: ClusterClient, journal: Journal, clock: Clock, run: RunOrder
     ):
         self._settings = settings
         self._link = link
@@ -113,7 +113,7 @@ class WorkerProgram:
         self._clock = clock
         self._run = run
         self._session = new_request_id()
-        self._running: dict[Held, _Running] = {}
+        self._running: dict[HeldAttempt, _Running] = {}
         self._turn = 1
         self._index = 0
         self._is_registered = False
@@ -143,14 +143,14 @@ class WorkerProgram:
             # keep polling, to stay their registered worker and receive cancellations
             if self._running:
                 claiming = self._spawn("worker-claims", self._claim_forever)
-            await self._let_end()
+            await self._drain()
             claiming.cancel()
-            await self._dismiss()
+            await self._deregister()
         finally:
             tasks = claiming, stopping, reporting, renewing
             for task in tasks:
                 task.cancel()
-            self._end_all()
+            self._cancel_all()
             await asyncio.gather(*tasks, return_exceptions=True)
 
     def _spawn(self, name: str, work: Work) -> asyncio.Task[None]:
@@ -164,23 +164,23 @@ class WorkerProgram:
 
         return spawn(name, until_rejected, may_return=True, is_urgent=True)
 
-    async def _let_end(self) -> None:
+    async def _drain(self) -> None:
         """Give running commands their grace period, cancel the rest, and deliver the results."""
         tasks = [running.task for running in self._running.values() if running.task]
         if tasks:
             await asyncio.wait(tasks, timeout=self._settings.grace_s)
-        if tasks := self._end_all():
+        if tasks := self._cancel_all():
             await asyncio.wait(tasks)
         if len(self._journal):
             await self._deliver()
 
-    def _end_all(self) -> list[asyncio.Task[None]]:
+    def _cancel_all(self) -> list[asyncio.Task[None]]:
         tasks = [running.task for running in self._running.values() if running.task]
         for task in tasks:
             _cancel_once(task)
         return tasks
 
-    async def _dismiss(self) -> None:
+    async def _deregister(self) -> None:
         try:
             path = f"{self._path}?session={self._session}"
             await self._link.call("DELETE", path, None, dict)
@@ -202,11 +202,11 @@ class WorkerProgram:
                     self._is_registered = True
                 await self._claim()
                 failures = 0
-            except (NoNode, Denied) as error:
+            except (NoNodeAvailable, Denied) as error:
                 if isinstance(error, Denied):
-                    if error.field in _OF_NAMES:
+                    if error.field in _NAME_CONFLICT_FIELDS:
                         raise NameTaken(str(error)) from error
-                    if error.code not in _PASSING:
+                    if error.code not in _TRANSIENT_CODES:
                         raise
                     self._is_registered = False  # the cluster no longer has the registration
                 await self._back_off(failures, str(error))
@@ -234,29 +234,31 @@ class WorkerProgram:
         handed = await self._send_claim(max(0, min(free, CLAIM_MAX)))
         self._turn = handed.turn
         if handed.orders:
-            await asyncio.sleep(GATHER_S)
+            await asyncio.sleep(BATCH_DELAY_S)
         if self._is_leaving or len(self._running) >= self._settings.places:
             self._freed.clear()
             try:
-                async with asyncio.timeout(FULL_S):
+                async with asyncio.timeout(BUSY_POLL_INTERVAL_S):
                     await self._freed.wait()
             except TimeoutError:
                 pass
 
-    async def _send_claim(self, most: int) -> Handed:
+    async def _send_claim(self, most: int) -> ClaimResponse:
         """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
         request = Claim(
             session=self._session,
             turn=self._turn,
             most=most,
-            wait_s=WAIT_S if most else 0.0,
+            wait_s=CLAIM_WAIT_S if most else 0.0,
             index=self._index,
             holds=tuple(
                 attempt for attempt, command in self._running.items() if not command.is_ending
             ),
         )
         path, sent_s = f"{self._path}/claim", self._clock.monotonic_us() / 1e6
-        handed = await self._link.call("POST", path, request, Handed, patience_s=request.wait_s)
+        handed = await self._link.call(
+            "POST", path, request, ClaimResponse, patience_s=request.wait_s
+        )
         self._index = max(self._index, handed.index)
         for attempt in handed.stop:
             running = self._running.get(attempt)
@@ -268,8 +270,8 @@ class WorkerProgram:
                 running.is_ending = True
                 _cancel_once(running.task)
         for order in handed.orders:
-            self._begin(order)
-        ordered = (Held(order.execution_id, order.attempt) for order in handed.orders)
+            self._start_command(order)
+        ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
         self._set_leases(ordered if most else request.holds, handed, sent_s)
         return handed
 
@@ -284,10 +286,12 @@ class WorkerProgram:
     async def _renew(self) -> None:
         try:
             await self._send_claim(0)
-        except (NoNode, Denied) as error:  # the claim task handles rejections
+        except (NoNodeAvailable, Denied) as error:  # the claim task handles rejections
             log.warning("leases of commands could not be renewed", error=str(error))
 
-    def _set_leases(self, attempts: Iterable[Held], handed: Handed, sent_s: float) -> None:
+    def _set_leases(
+        self, attempts: Iterable[HeldAttempt], handed: ClaimResponse, sent_s: float
+    ) -> None:
         """Apply the leases that a response grants, counting from when the request was sent."""
         fenced, end = set(handed.fenced), sent_s + handed.lease_s - FENCE_MARGIN_S
         for attempt in attempts:
@@ -301,17 +305,19 @@ class WorkerProgram:
 
     # ---- running -----------------------------------------------------------------------------
 
-    def _begin(self, order: Order) -> None:
-        attempt = Held(order.execution_id, order.attempt)
+    def _start_command(self, order: Order) -> None:
+        attempt = HeldAttempt(order.execution_id, order.attempt)
         if attempt in self._running:  # the assignment was delivered twice
             return
         running = self._running[attempt] = _Running()
-        running.task = asyncio.create_task(self._carry_out(order, attempt, running))
+        running.task = asyncio.create_task(self._execute(order, attempt, running))
 
-    async def _carry_out(self, order: Order, attempt: Held, running: _Running) -> None:
+    async def _execute(self, order: Order, attempt: HeldAttempt, running: _Running) -> None:
         began_us = self._clock.monotonic_us()
         try:
-            ran = await self._run(order, partial(_add, running), lambda: running.lease_end)
+            ran = await self._run(
+                order, partial(_append_output, running), lambda: running.lease_end
+            )
         except asyncio.CancelledError:
             log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported
@@ -331,9 +337,9 @@ class WorkerProgram:
             del self._running[attempt]
             self._freed.set()
 
-    def _note(self, attempt: Held, began_us: int, ran: Ran) -> None:
+    def _note(self, attempt: HeldAttempt, began_us: int, ran: Ran) -> None:
         took_us = self._clock.monotonic_us() - began_us
-        self._journal.add(Ended(attempt.execution_id, attempt.attempt, took_us, ran))
+        self._journal.add(FinishedCommand(attempt.execution_id, attempt.attempt, took_us, ran))
         self._ended.set()
 
     # ---- reporting ---------------------------------------------------------------------------
@@ -342,21 +348,21 @@ class WorkerProgram:
         failures, output_sent_us = 0, self._clock.monotonic_us()
         while True:
             try:
-                async with asyncio.timeout(SAY_S):
+                async with asyncio.timeout(OUTPUT_INTERVAL_S):
                     await self._ended.wait()
             except TimeoutError:
                 pass
-            await asyncio.sleep(GATHER_S)
+            await asyncio.sleep(BATCH_DELAY_S)
             self._ended.clear()
             try:
                 while len(self._journal):
                     await self._deliver()
-                if self._clock.monotonic_us() - output_sent_us >= SAY_S * 1e6:
+                if self._clock.monotonic_us() - output_sent_us >= OUTPUT_INTERVAL_S * 1e6:
                     output_sent_us = self._clock.monotonic_us()
-                    await self._tell_output()
+                    await self._send_output()
                 failures = 0
-            except (NoNode, Denied) as error:
-                if isinstance(error, Denied) and error.code not in _PASSING:
+            except (NoNodeAvailable, Denied) as error:
+                if isinstance(error, Denied) and error.code not in _TRANSIENT_CODES:
                     raise
                 await self._back_off(failures, str(error))
                 failures += 1
@@ -365,20 +371,22 @@ class WorkerProgram:
         """Deliver the oldest results to the cluster. Results that arrive too late are dropped."""
         results = self._journal.undelivered(REPORT_MAX)
         response = await self._link.call(
-            "POST", f"{self._path}/report", Report(ended=tuple(results)), Taken
+            "POST", f"{self._path}/report", Report(ended=tuple(results)), ReportResponse
         )
         if response.late:
             log.info("results discarded as duplicate or reassigned", count=response.late)
         self._journal.delivered(results)
 
-    async def _tell_output(self) -> None:
+    async def _send_output(self) -> None:
         wrote = []
         for attempt, running in list(self._running.items())[:REPORT_MAX]:
             if running.said:
-                wrote.append(Wrote(attempt.execution_id, attempt.attempt, running.said))
+                wrote.append(CommandOutput(attempt.execution_id, attempt.attempt, running.said))
                 running.said = ""
         if wrote:
-            await self._link.call("POST", f"{self._path}/report", Report(wrote=tuple(wrote)), Taken)
+            await self._link.call(
+                "POST", f"{self._path}/report", Report(wrote=tuple(wrote)), ReportResponse
+            )
 
 
 def _cancel_once(task: asyncio.Task[None]) -> None:
@@ -387,6 +395,6 @@ def _cancel_once(task: asyncio.Task[None]) -> None:
         task.cancel()
 
 
-def _add(running: _Running, text: str) -> None:
-    running.said = (running.said + text)[-SAID_MAX:]
-    running.end = (running.end + text)[-SAID_MAX:]
+def _append_output(running: _Running, text: str) -> None:
+    running.said = (running.said + text)[-OUTPUT_CHARS_MAX:]
+    running.end = (running.end + text)[-OUTPUT_CHARS_MAX:]

@@ -19,16 +19,16 @@ from engine.core.errors import ChronosError
 from engine.core.version import VERSION
 
 PREFIX: Final = "chronos."
-OURS: Final = "chronos-cron"
-_UNREAD: Final = "is in an entry-point group that this process does not load"
+DISTRIBUTION_NAME: Final = "chronos-cron"
+_UNUSED_GROUP: Final = "is in an entry-point group that this process does not load"
 _problems: Final[dict[EntryPoint, str]] = {}
 
 
-class Unfit(ChronosError):
+class UnusableExtension(ChronosError):
     """An extension cannot be used. The message is written to follow its package's name."""
 
 
-class Addition(NamedTuple):
+class InstalledExtension(NamedTuple):
     """An extension from an installed package. `problem` is empty if it can be used."""
 
     name: str
@@ -46,7 +46,7 @@ def load(group: str, known: dict[str, Any], add: Callable[[str, Any], None]) -> 
         known: the registry's contents. Anything that a failing extension added is removed again.
         add: registers an object under a name, or raises an exception if it cannot.
     """
-    for point in _points():
+    for point in _entry_points():
         if point.group != group:
             continue
         before = frozenset(known)
@@ -56,24 +56,24 @@ def load(group: str, known: dict[str, Any], add: Callable[[str, Any], None]) -> 
         except (Exception, SystemExit) as error:  # importing a package can raise anything
             for name in known.keys() - before:
                 del known[name]
-            _problems[point] = _words(error)
+            _problems[point] = _describe_load_error(error)
         else:
             _problems[point] = ""
 
 
-def names_in(group: str) -> list[str]:
+def extension_names(group: str) -> list[str]:
     """Return the names of all extensions in an entry-point group, usable or not."""
-    return sorted({point.name for point in _points() if point.group == group})
+    return sorted({point.name for point in _entry_points() if point.group == group})
 
 
-def refuse(group: str, name: str, problem: str) -> None:
+def reject_extension(group: str, name: str, problem: str) -> None:
     """Record why the extensions with a given group and name cannot be used."""
-    for point in _points():
+    for point in _entry_points():
         if (point.group, point.name) == (group, name):
             _problems[point] = problem
 
 
-def problem_of(group: str, name: str) -> str:
+def extension_problem(group: str, name: str) -> str:
     """Return why the named extension cannot be used, or "" if there is no problem."""
     matches = (
         extension
@@ -90,22 +90,22 @@ def problem_of(group: str, name: str) -> str:
     )
 
 
-def installed() -> list[Addition]:
+def installed() -> list[InstalledExtension]:
     """Return all installed extensions, with any problems found while loading them."""
     extensions = []
-    for point in _points():
+    for point in _entry_points():
         package = version = ""
         with suppress(Exception):  # an interrupted installation has no metadata
             assert point.dist is not None
             package, version = point.dist.name, point.dist.version
-        problem = _problems.get(point, _UNREAD)
+        problem = _problems.get(point, _UNUSED_GROUP)
         adds = point.group.removeprefix(PREFIX)
-        extensions.append(Addition(point.name, adds, package, version, problem))
+        extensions.append(InstalledExtension(point.name, adds, package, version, problem))
     return sorted(extensions)
 
 
 @cache
-def _points() -> tuple[EntryPoint, ...]:
+def _entry_points() -> tuple[EntryPoint, ...]:
     """Return all Chronos entry points, in the same order on every node.
 
     The result is cached, so packages that are installed later need a restart.
@@ -117,7 +117,9 @@ def _points() -> tuple[EntryPoint, ...]:
 
 
 def _check_version(point: EntryPoint) -> None:
-    requirements = [text for text in (point.dist and point.dist.requires) or () if OURS in text]
+    requirements = [
+        text for text in (point.dist and point.dist.requires) or () if DISTRIBUTION_NAME in text
+    ]
     if not requirements:
         return
     from packaging.requirements import Requirement  # only needed if such packages are installed
@@ -126,14 +128,16 @@ def _check_version(point: EntryPoint) -> None:
         holds = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
         if (
             holds
-            and requirement.name == OURS
+            and requirement.name == DISTRIBUTION_NAME
             and not requirement.specifier.contains(VERSION, prereleases=True)
         ):
-            raise Unfit(f"requires {OURS} {requirement.specifier}, but this is version {VERSION}")
+            raise UnusableExtension(
+                f"requires {DISTRIBUTION_NAME} {requirement.specifier}, but this is version {VERSION}"
+            )
 
 
-def _words(error: BaseException) -> str:
-    if isinstance(error, Unfit):
+def _describe_load_error(error: BaseException) -> str:
+    if isinstance(error, UnusableExtension):
         return str(error)
     if isinstance(error, ModuleNotFoundError):
         return f"needs {error.name}, which is not installed here"

@@ -10,7 +10,7 @@ from engine.core.ids import Instant
 _MARK = ".corrupt-"
 
 
-def set_aside(folder: Path, pattern: str, now_us: Instant) -> list[str]:
+def quarantine_files(folder: Path, pattern: str, now_us: Instant) -> list[str]:
     """Quarantine the files that match a pattern, and return their new paths.
 
     Files that are already quarantined are skipped. The new name includes the time:

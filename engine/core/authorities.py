@@ -11,18 +11,18 @@ from typing import Final
 
 import certifi
 
-FILES: Final = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE")
+CA_BUNDLE_VARIABLES: Final = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE")
 """Environment variables that name a CA bundle file."""
-DIRECTORIES: Final = "SSL_CERT_DIR"
+CA_DIR_VARIABLE: Final = "SSL_CERT_DIR"
 """Variable with a colon-separated list of CA directories in `openssl rehash` format."""
 
-OWN: Final = "CHRONOS_CA_FILE"
+CA_FILE_VARIABLE: Final = "CHRONOS_CA_FILE"
 """Environment variable that names a file of additional trusted authorities."""
 CERTIFICATE: Final = "CHRONOS_CLIENT_CERT"
 KEY: Final = "CHRONOS_CLIENT_KEY"
 """Environment variables that name the client's own certificate and key files."""
 
-SYSTEM: Final = (
+SYSTEM_CA_BUNDLES: Final = (
     "/etc/ssl/certs/ca-certificates.crt",  # Debian, Alpine, Arch
     "/etc/pki/tls/certs/ca-bundle.crt",  # Fedora, Red Hat
     "/etc/ssl/ca-bundle.pem",  # SUSE
@@ -48,7 +48,7 @@ def trusted_certificates(*more: Path, environment: Mapping[str, str] = os.enviro
         OSError: a file in `more` cannot be read.
         ValueError: a file in `more` contains no certificate.
     """
-    certificates = dict.fromkeys(_named(environment)) or dict.fromkeys(_system())
+    certificates = dict.fromkeys(_from_environment(environment)) or dict.fromkeys(_system())
     for path in more:
         extra = _certificates(path.read_bytes())
         if not extra:
@@ -66,12 +66,16 @@ def client_context(environment: Mapping[str, str] = os.environ) -> ssl.SSLContex
         ValueError: a file named by an environment variable cannot be used.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    authority, certificate, key = (environment.get(name, "") for name in (OWN, CERTIFICATE, KEY))
+    authority, certificate, key = (
+        environment.get(name, "") for name in (CA_FILE_VARIABLE, CERTIFICATE, KEY)
+    )
     try:
         extra_files = [Path(authority)] if authority else []
         context.load_verify_locations(cadata=trusted_certificates(*extra_files))
     except OSError as error:
-        raise ValueError(f"{OWN} names {authority}: {error.strerror or error}") from None
+        raise ValueError(
+            f"{CA_FILE_VARIABLE} names {authority}: {error.strerror or error}"
+        ) from None
     if certificate:
         try:
             context.load_cert_chain(certificate, key or None, password="")
@@ -84,9 +88,9 @@ def client_context(environment: Mapping[str, str] = os.environ) -> ssl.SSLContex
     return context
 
 
-def _named(environment: Mapping[str, str]) -> Iterator[bytes]:
-    paths = [Path(environment[name]) for name in FILES if environment.get(name)]
-    for directory in filter(None, environment.get(DIRECTORIES, "").split(":")):
+def _from_environment(environment: Mapping[str, str]) -> Iterator[bytes]:
+    paths = [Path(environment[name]) for name in CA_BUNDLE_VARIABLES if environment.get(name)]
+    for directory in filter(None, environment.get(CA_DIR_VARIABLE, "").split(":")):
         paths += sorted(Path(directory).glob("*.[0-9]"))
     for path in paths:
         if path.is_file():  # a variable may be left over from another machine
@@ -94,7 +98,7 @@ def _named(environment: Mapping[str, str]) -> Iterator[bytes]:
 
 
 def _system() -> list[bytes]:
-    files = [path for path in map(Path, SYSTEM) if path.is_file()]
+    files = [path for path in map(Path, SYSTEM_CA_BUNDLES) if path.is_file()]
     return _certificates((files or [Path(certifi.where())])[0].read_bytes())
 
 

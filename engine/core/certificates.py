@@ -20,7 +20,7 @@ _ROUNDS: Final = 4
 """Round trips allowed for an in-memory TLS handshake, which needs at most three."""
 
 
-class Files(NamedTuple):
+class TlsFiles(NamedTuple):
     """A listener's TLS files. `asks` is whether clients must present a certificate."""
 
     cert: Path
@@ -29,7 +29,7 @@ class Files(NamedTuple):
     asks: ssl.VerifyMode = ssl.CERT_NONE
 
 
-def listening(files: Files) -> ssl.SSLContext:
+def listener_context(files: TlsFiles) -> ssl.SSLContext:
     """Create a server TLS context that requires TLS 1.2 or later.
 
     Raises:
@@ -44,13 +44,13 @@ def listening(files: Files) -> ssl.SSLContext:
     return context
 
 
-def shown_by(files: Files) -> str:
+def leaf_certificate(files: TlsFiles) -> str:
     """Return a listener's own certificate as PEM, without the rest of its chain."""
     match = _CERTIFICATE.search(files.cert.read_text(encoding="ascii", errors="replace"))
     return match.group() if match else ""
 
 
-def knowing(certificate: str, own: Files | None = None) -> ssl.SSLContext:
+def pinned_client_context(certificate: str, own: TlsFiles | None = None) -> ssl.SSLContext:
     """Create a client TLS context that accepts only one pinned server certificate.
 
     The certificate's name, validity dates and issuer are not checked, so nodes can reach each other
@@ -69,7 +69,7 @@ def knowing(certificate: str, own: Files | None = None) -> ssl.SSLContext:
     return context
 
 
-def refusal(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
+def handshake_error(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
     """Try a TLS handshake in memory, and return why it fails, or "" if it succeeds."""
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
     sides = (
@@ -86,14 +86,16 @@ def refusal(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
     return ""
 
 
-def shows_to_others(files: Files) -> bool:
+def accepts_own_certificate(files: TlsFiles) -> bool:
     """Return whether nodes with these TLS settings accept this node as a TLS client."""
     if files.asks is ssl.CERT_NONE:
         return False
-    return not refusal(listening(files), knowing(shown_by(files), files))
+    return not handshake_error(
+        listener_context(files), pinned_client_context(leaf_certificate(files), files)
+    )
 
 
-def faults(files: Files) -> Iterator[Problem]:
+def certificate_file_problems(files: TlsFiles) -> Iterator[Problem]:
     """Yield the problems that make a listener's TLS files unusable, by setting name."""
     named = {"cert_file": files.cert, "key_file": files.key, "client_ca_file": files.client_ca}
     texts = {}
@@ -117,10 +119,10 @@ def faults(files: Files) -> Iterator[Problem]:
             yield Problem(field, f"{path} contains no certificate", _HINT)
 
 
-def mismatch(files: Files) -> Problem | None:
+def certificate_key_problem(files: TlsFiles) -> Problem | None:
     """Return the problem with loading a certificate and its key together, or None."""
     try:
-        listening(files)
+        listener_context(files)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
             return Problem(

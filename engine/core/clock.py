@@ -12,7 +12,7 @@ from engine.core.ids import Instant
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 SECOND_US = 1_000_000
 MINUTE_US = 60 * SECOND_US
-SECONDS_KEPT = 4_096
+FORMAT_CACHE_SIZE = 4_096
 """How many formatted seconds are cached. Thousands of jobs often share the same second."""
 _FIRST = -62_135_596_800 * SECOND_US  # 0001-01-01
 _LAST = 253_402_300_800 * SECOND_US - 1  # the end of 9999
@@ -79,6 +79,6 @@ def rfc3339(instant: Instant | None) -> str | None:
     return f"{text}.{fraction:06}Z" if fraction else f"{text}Z"
 
 
-@lru_cache(maxsize=SECONDS_KEPT)
+@lru_cache(maxsize=FORMAT_CACHE_SIZE)
 def _second_text(second: int) -> str:
     return to_datetime(second * SECOND_US).isoformat().removesuffix("+00:00")

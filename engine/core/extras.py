@@ -48,11 +48,11 @@ LIBRARIES: Final = {
 """The libraries of each extra. A shared library is attributed to the first extra listed."""
 
 
-def lacks(extra: str) -> str | None:
+def missing_extra(extra: str) -> str | None:
     """Return an install hint if a library of an extra is missing, or None otherwise."""
     for library in LIBRARIES[extra]:
         if find_spec(library) is None:
-            return _sentence(library, extra)
+            return _install_hint(library, extra)
     return None
 
 
@@ -61,9 +61,9 @@ def explain(error: ModuleNotFoundError) -> str | None:
     library = (error.name or "").partition(".")[0]
     for extra, libraries in LIBRARIES.items():
         if library in libraries:
-            return _sentence(library, extra)
+            return _install_hint(library, extra)
     return None
 
 
-def _sentence(library: str, extra: str) -> str:
+def _install_hint(library: str, extra: str) -> str:
     return f"{library} is not installed here; pip install 'chronos-cron[{extra}]' brings it"

@@ -73,7 +73,7 @@ def ping_key(job: JobId) -> str:
 
     The UUID and the job ID can each be computed from the other.
 
-    >>> pinged_job(ping_key("job_0123456789abcdef0123"))
+    >>> job_id_from_ping_key(ping_key("job_0123456789abcdef0123"))
     'job_0123456789abcdef0123'
     """
     digits = job.removeprefix("job_") + _digest("ping", job)[:10]
@@ -81,7 +81,7 @@ def ping_key(job: JobId) -> str:
     return f"{digits[:8]}-{digits[8:12]}-8{digits[12:15]}-8{digits[15:18]}-{digits[18:]}"
 
 
-def pinged_job(key: str) -> JobId:
+def job_id_from_ping_key(key: str) -> JobId:
     """Return the job ID encoded in a derived ping UUID, or "" if it is not such a UUID."""
     digits = key.replace("-", "").lower()
     job = "job_" + digits[:12] + digits[13:16] + digits[17:22]
@@ -165,13 +165,13 @@ def imported_job_id(label: str, namespace: str, name: str) -> JobId:
     return "job_" + _digest("import", label, namespace, name)
 
 
-class CallersKey(str):
+class IdempotentRequestId(str):
     """A request ID chosen by the caller, with a digest of the request that it was sent with."""
 
     __slots__ = ("sent",)
     sent: str
 
-    def __new__(cls, request_id: RequestId, sent: str) -> CallersKey:
+    def __new__(cls, request_id: RequestId, sent: str) -> IdempotentRequestId:
         """Create the request ID and attach the digest of the request's content."""
         key = super().__new__(cls, request_id)
         key.sent = sent
@@ -180,17 +180,21 @@ class CallersKey(str):
 
 def sent_under(request_id: RequestId) -> str:
     """Return the content digest attached to a caller-chosen request ID, or "" for others."""
-    return request_id.sent if isinstance(request_id, CallersKey) else ""
+    return request_id.sent if isinstance(request_id, IdempotentRequestId) else ""
 
 
-def part_of(request_id: RequestId, part: object) -> RequestId:
+def sub_request_id(request_id: RequestId, part: object) -> RequestId:
     """Derive the request ID for one write of a multi-write request, keeping any digest.
 
-    >>> part_of("req_1", "job_2"), sent_under(part_of(CallersKey("req_1", "digest"), "job_2"))
+    >>> sub_request_id("req_1", "job_2"), sent_under(sub_request_id(IdempotentRequestId("req_1", "digest"), "job_2"))
     ('req_1:job_2', 'digest')
     """
     name = f"{request_id}:{part}"
-    return CallersKey(name, request_id.sent) if isinstance(request_id, CallersKey) else name
+    return (
+        IdempotentRequestId(name, request_id.sent)
+        if isinstance(request_id, IdempotentRequestId)
+        else name
+    )
 
 
 def new_query_id() -> str:

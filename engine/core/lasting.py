@@ -12,13 +12,13 @@ from typing import Final, Generic, TypeVar
 from engine.core.clock import SECOND_US, SystemClock
 
 T = TypeVar("T")
-_MACHINE: Final = SystemClock()
+_SYSTEM_CLOCK: Final = SystemClock()
 
-LASTS_US: Final = 4 * SECOND_US
+FAULT_TTL_US: Final = 4 * SECOND_US
 """How long an injected fault lasts unless renewed. With delivery time it is under 5 s."""
 
 
-class Lasting(Generic[T]):
+class ExpiringValue(Generic[T]):
     """A value that expires unless it is renewed. Set it in one thread and read it in any.
 
     Args:
@@ -30,7 +30,7 @@ class Lasting(Generic[T]):
 
     __slots__ = ("_held", "_monotonic_us", "hits")
 
-    def __init__(self, monotonic_us: Callable[[], int] = _MACHINE.monotonic_us):
+    def __init__(self, monotonic_us: Callable[[], int] = _SYSTEM_CLOCK.monotonic_us):
         self._monotonic_us = monotonic_us
         self._held: tuple[T, int] | None = None
         self.hits = 0

@@ -15,7 +15,7 @@ from importlib.util import find_spec
 from pkgutil import iter_modules
 from typing import Any, Final, Generic, TypeVar
 
-from engine.core.additions import Unfit, load, problem_of, refuse
+from engine.core.additions import UnusableExtension, extension_problem, load, reject_extension
 from engine.core.errors import ChronosError
 
 T = TypeVar("T")
@@ -58,11 +58,11 @@ class Registry(Generic[T]):
         self._package = package
         self._group = group
         self._modules = modules or {}
-        self._has = has
+        self._required_attributes = has
         self._known: dict[str, T] = {}
         self._added: frozenset[str] = frozenset()
-        self._absent: dict[str, str] = {}
-        self._scanned = self._looked = False
+        self._missing_libraries: dict[str, str] = {}
+        self._scanned = self._extensions_loaded = False
         # Other threads wait until a scan is complete; a module that it imports may query again.
         self._lock = threading.RLock()
         _REGISTRIES.append(self)
@@ -80,7 +80,7 @@ class Registry(Generic[T]):
                     raise ValueError(f"the {self._noun} {name} is registered twice")
                 # a built-in component overrides an extension that was loaded earlier
                 self._added -= {name}
-                refuse(self._group, name, self._taken(name))
+                reject_extension(self._group, name, self._duplicate_message(name))
             self._known[name] = thing
             return thing
 
@@ -102,11 +102,11 @@ class Registry(Generic[T]):
             self._scan()
         if name in self._known:
             return self._known[name]
-        if name in self._absent:
-            missing = f"needs {self._absent[name]}, which is not installed here"
+        if name in self._missing_libraries:
+            missing = f"needs {self._missing_libraries[name]}, which is not installed here"
             bring = f"pip install 'chronos-cron[{name}]' brings it"
             raise UnknownName(f"the {self._noun} {name} {missing}; {bring}")
-        if problem := problem_of(self._group, name):
+        if problem := extension_problem(self._group, name):
             raise UnknownName(f"the {self._noun} {name} cannot be used here: {problem}")
         close = difflib.get_close_matches(name, self._known, n=1)
         hint = f"did you mean {close[0]}?" if close else f"one of {', '.join(self.names())}"
@@ -124,8 +124,8 @@ class Registry(Generic[T]):
     def add_installed(self) -> None:
         """Load the components from installed extension packages, if not already done."""
         with self._lock:
-            if not self._looked:
-                self._looked = True
+            if not self._extensions_loaded:
+                self._extensions_loaded = True
                 self._load_entry_points()
 
     def _load_entry_points(self) -> None:
@@ -135,14 +135,16 @@ class Registry(Generic[T]):
             module = f"{self._package}.{self._modules.get(name, name)}"
             existing = before.get(name, component)
             if existing is not component or (name.isidentifier() and find_spec(module)):
-                raise Unfit(self._taken(name))
+                raise UnusableExtension(self._duplicate_message(name))
             if name not in self._known:  # it may have registered itself
                 self.register(name)(component)
             before[name] = component
             if missing := [
-                attribute for attribute in self._has if not hasattr(self._known[name], attribute)
+                attribute
+                for attribute in self._required_attributes
+                if not hasattr(self._known[name], attribute)
             ]:
-                raise Unfit(
+                raise UnusableExtension(
                     f"cannot be loaded: it is not a valid {self._noun} because it has no "
                     f"{missing[0]}"
                 )
@@ -150,7 +152,7 @@ class Registry(Generic[T]):
         load(self._group, self._known, add)
         self._added = frozenset(self._known) - built_in
 
-    def _taken(self, name: str) -> str:
+    def _duplicate_message(self, name: str) -> str:
         return f"cannot be loaded: the {self._noun} {name} already exists"
 
     def _load(self, module: str) -> None:
@@ -160,7 +162,7 @@ class Registry(Generic[T]):
             import_module(path)
         except ModuleNotFoundError as error:
             if error.name != path:
-                self._absent[module] = error.name or "a library"
+                self._missing_libraries[module] = error.name or "a library"
 
     def _scan(self) -> None:
         with self._lock:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 
 
-class WrongClock:
+class SkewedClock:
     """Wraps a clock and adds a deliberate, expiring offset to its wall time.
 
     Attributes:
@@ -17,7 +17,7 @@ class WrongClock:
     def __init__(self, clock: Clock):
         self._now_us = clock.now_us
         self.monotonic_us = clock.monotonic_us
-        self.ahead_us: Lasting[int] = Lasting(clock.monotonic_us)
+        self.ahead_us: ExpiringValue[int] = ExpiringValue(clock.monotonic_us)
 
     def now_us(self) -> Instant:
         """Return the wall time in microseconds since the Unix epoch, plus any injected offset."""

@@ -14,8 +14,8 @@ from typing import Final
 
 import msgspec
 
-from engine.dispatch.notes import Notes, notes_of
-from engine.dispatch.prepared import shown_headers
+from engine.dispatch.notes import ResponseMetadata, parse_response_metadata
+from engine.dispatch.prepared import trace_headers
 
 READ_BYTES_MAX: Final = 1 << 20
 """Longer response bodies are cut off. The status code has been read by then."""
@@ -24,11 +24,11 @@ HEAD_BYTES_MAX: Final = 256 << 10
 LINE_BYTES_MAX: Final = 4096
 """Maximum length of a chunk-size line, including its extensions."""
 
-SWITCHED: Final = 101
-BODILESS: Final = (SWITCHED, 204, 304)
+SWITCHING_PROTOCOLS: Final = 101
+BODILESS: Final = (SWITCHING_PROTOCOLS, 204, 304)
 
 _HEAD_CACHED_MAX: Final = 2048
-_MARGIN_US: Final = 1_000_000
+_IDLE_MARGIN_US: Final = 1_000_000
 """An idle connection is retired this long before the target would close it."""
 
 _END: Final = re.compile(rb"\n\r?\n")
@@ -38,12 +38,12 @@ _IDLE: Final = re.compile(r"(?:^|[ ,])timeout=(\d{1,6})")
 _encode = msgspec.json.Encoder().encode
 
 
-class BadAnswer(Exception):
+class MalformedResponse(Exception):
     """A target's response is not valid HTTP. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
-class Head:
+class ResponseHead:
     """The status line and headers of an HTTP response.
 
     Attributes:
@@ -63,23 +63,23 @@ class Head:
     keeps: bool
     idle_us: int
     shown: str
-    notes: Notes
+    notes: ResponseMetadata
 
 
-def read_head(data: bytes) -> Head:
+def read_head(data: bytes) -> ResponseHead:
     """Parse the status line and headers of an HTTP response.
 
     Raises:
-        BadAnswer: the bytes are not a valid response head.
+        MalformedResponse: the bytes are not a valid response head.
     """
-    return _cached(data) if len(data) <= _HEAD_CACHED_MAX else _read(data)
+    return _cached(data) if len(data) <= _HEAD_CACHED_MAX else _parse_head_bytes(data)
 
 
-def _read(data: bytes) -> Head:
+def _parse_head_bytes(data: bytes) -> ResponseHead:
     lines = data.split(b"\n")
     status = _STATUS.fullmatch(lines[0])
     if status is None:
-        raise BadAnswer("the response is not HTTP/1")
+        raise MalformedResponse("the response is not HTTP/1")
     headers: dict[str, str] = {}
     lengths: set[str] = set()
     codings = connection = ""
@@ -97,28 +97,30 @@ def _read(data: bytes) -> Head:
             connection += f",{value.lower()}"
     version, code = f"1.{status[1].decode()}", int(status[2])
     chunked = codings.split(",")[-1].strip() == "chunked"
-    length = None if codings else _length(lengths)
+    length = None if codings else _content_length(lengths)
     options = {option.strip() for option in connection.split(",")}
     keeps = "close" not in options and (version == "1.1" or "keep-alive" in options)
     idle = _IDLE.search(next((headers[n] for n in headers if n.lower() == "keep-alive"), ""))
-    idle_us = max(1, int(idle[1]) * 1_000_000 - _MARGIN_US) if idle else 0
-    redacted = _encode(shown_headers(headers)).decode()
-    return Head(version, code, length, chunked, keeps, idle_us, redacted, notes_of(headers))
+    idle_us = max(1, int(idle[1]) * 1_000_000 - _IDLE_MARGIN_US) if idle else 0
+    redacted = _encode(trace_headers(headers)).decode()
+    return ResponseHead(
+        version, code, length, chunked, keeps, idle_us, redacted, parse_response_metadata(headers)
+    )
 
 
-_cached = lru_cache(maxsize=1024)(_read)
+_cached = lru_cache(maxsize=1024)(_parse_head_bytes)
 
 
-def _length(values: set[str]) -> int | None:
+def _content_length(values: set[str]) -> int | None:
     if not values:
         return None
     text = values.pop()
     if values or not text.isascii() or not text.isdigit() or len(text) > 18:
-        raise BadAnswer("the response has an invalid Content-Length")
+        raise MalformedResponse("the response has an invalid Content-Length")
     return int(text)
 
 
-class _Chunk(Enum):
+class _ChunkState(Enum):
     """The part of a chunked HTTP response that the parser expects next."""
 
     SIZE = 1
@@ -127,7 +129,7 @@ class _Chunk(Enum):
     TRAILER = 4
 
 
-class Answer:
+class ResponseParser:
     """Incremental HTTP response parser. Pass received bytes to `take` until it returns True.
 
     Args:
@@ -158,9 +160,9 @@ class Answer:
         self._kept_max = kept_max
         self._bodiless = bodiless
         self._buffer = b""
-        self._chunk: _Chunk | None = None
+        self._chunk: _ChunkState | None = None
         self._left: int | None = 0
-        self.head: Head | None = None
+        self.head: ResponseHead | None = None
         self.body = b""
         self.total = 0
         self.cut = self.clean = False
@@ -169,18 +171,18 @@ class Answer:
         """Parse newly received bytes, and return whether the response is complete.
 
         Raises:
-            BadAnswer: the bytes are not a valid HTTP response.
+            MalformedResponse: the bytes are not a valid HTTP response.
         """
         if self.head is None:
-            data = self._take_head(self._buffer + data if self._buffer else data)
+            data = self._parse_head(self._buffer + data if self._buffer else data)
             if self.head is None:
                 return False
         if self._chunk is not None:
-            return self._take_chunks(self._buffer + data)
+            return self._parse_chunks(self._buffer + data)
         if self._left is None:
-            self._keep(data)
+            self._append_body(data)
             return self.cut
-        self._keep(data[: self._left])
+        self._append_body(data[: self._left])
         self._left -= len(data)
         self.clean = self._left == 0
         return self._left <= 0 or self.cut
@@ -190,12 +192,12 @@ class Answer:
         """Whether the response body ends only when the connection closes."""
         return self.head is not None and self._chunk is None and self._left is None
 
-    def _take_head(self, data: bytes) -> bytes:
+    def _parse_head(self, data: bytes) -> bytes:
         """Parse the final response's head if it is complete, and return the bytes after it."""
         while (end := _END.search(data)) is not None:
             head = read_head(data[: end.start()])
             data = data[end.end() :]
-            if head.status // 100 == 1 and head.status != SWITCHED:
+            if head.status // 100 == 1 and head.status != SWITCHING_PROTOCOLS:
                 continue  # an interim response; the final one follows
             self._buffer = b""
             self.head = head
@@ -203,33 +205,33 @@ class Answer:
                 self._left = 0
             else:
                 self._left = head.length
-                self._chunk = _Chunk.SIZE if head.chunked else None
+                self._chunk = _ChunkState.SIZE if head.chunked else None
             return data
         if len(data) > HEAD_BYTES_MAX:
-            raise BadAnswer(f"the response headers are longer than {HEAD_BYTES_MAX} bytes")
+            raise MalformedResponse(f"the response headers are longer than {HEAD_BYTES_MAX} bytes")
         self._buffer = data
         return b""
 
-    def _take_chunks(self, data: bytes) -> bool:
+    def _parse_chunks(self, data: bytes) -> bool:
         while data:
-            if self._chunk is _Chunk.DATA:
+            if self._chunk is _ChunkState.DATA:
                 assert self._left is not None
-                self._keep(data[: self._left])
+                self._append_body(data[: self._left])
                 consumed = min(self._left, len(data))
                 self._left -= consumed
                 data = data[consumed:]
                 if self.cut:
                     return True
                 if not self._left:
-                    self._chunk = _Chunk.END
+                    self._chunk = _ChunkState.END
                 continue
             line, mark, behind = data.partition(b"\n")
             if not mark or len(line) > LINE_BYTES_MAX:
                 if len(line) > LINE_BYTES_MAX:
-                    raise BadAnswer("the response contains a malformed chunk")
+                    raise MalformedResponse("the response contains a malformed chunk")
                 break
             data = behind
-            if self._chunk is _Chunk.TRAILER and not line.strip():
+            if self._chunk is _ChunkState.TRAILER and not line.strip():
                 self.clean = not data
                 return True
             self._turn(line.strip())
@@ -238,18 +240,18 @@ class Answer:
 
     def _turn(self, line: bytes) -> None:
         """Parse a chunk-size line, or the line break that ends a chunk's data."""
-        if self._chunk is _Chunk.SIZE:
+        if self._chunk is _ChunkState.SIZE:
             size = _SIZE.match(line)
             if size is None:
-                raise BadAnswer("the response contains a malformed chunk")
+                raise MalformedResponse("the response contains a malformed chunk")
             self._left = int(size[0], 16)
-            self._chunk = _Chunk.DATA if self._left else _Chunk.TRAILER
-        elif self._chunk is _Chunk.END:
+            self._chunk = _ChunkState.DATA if self._left else _ChunkState.TRAILER
+        elif self._chunk is _ChunkState.END:
             if line:
-                raise BadAnswer("a chunk of the response is longer than its declared size")
-            self._chunk = _Chunk.SIZE
+                raise MalformedResponse("a chunk of the response is longer than its declared size")
+            self._chunk = _ChunkState.SIZE
 
-    def _keep(self, data: bytes) -> None:
+    def _append_body(self, data: bytes) -> None:
         self.total += len(data)
         if self.total > READ_BYTES_MAX:
             self.cut = True

@@ -18,8 +18,8 @@ from engine.dispatch.headers import USER_AGENT
 from engine.dispatch.http_client import http_client
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.vaults.calls import Answer
-from engine.dispatch.ways import Ways
+from engine.dispatch.vaults.calls import StoreResponse
+from engine.dispatch.ways import CurlNetwork
 from engine.model.connection import Connection
 from engine.model.targets.server import Server, hosts_of
 
@@ -27,7 +27,7 @@ NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
 """Errors that guarantee that the request was never sent."""
 IDLE_MAX: Final = 10
 """Maximum idle connections. It is low because httpx checks each one before every call."""
-_KEPT_ALIVE: Final = (
+_KEEPALIVE_OPTIONS: Final = (
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
     (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60),
     (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 60),
@@ -51,7 +51,7 @@ class Api:
 
     async def call(
         self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
-    ) -> Answer:
+    ) -> StoreResponse:
         """Send a request and return the response, truncated if the body is very long.
 
         Raises:
@@ -64,7 +64,7 @@ class Api:
                 content += part
                 if len(content) > READ_BYTES_MAX:
                     break
-        return Answer(response.status_code, bytes(content), response.headers)
+        return StoreResponse(response.status_code, bytes(content), response.headers)
 
     async def close(self) -> None:
         """Close the client's connections."""
@@ -88,7 +88,7 @@ class ApiCarrier(Carrier[Wanted]):
     ):
         self.clock = clock
         settings = settings or HttpSettings()
-        self.ways = Ways(settings, clock)
+        self.ways = CurlNetwork(settings, clock)
         self._route = Route(replace(settings, ca_file=limits.ca_file))
         super().__init__(reactor, limits, clock, may_send)
 
@@ -111,7 +111,7 @@ class ApiCarrier(Carrier[Wanted]):
                 max_keepalive_connections=IDLE_MAX,
                 keepalive_expiry=self.limits.idle_connection_us_max / 1e6,
             ),
-            socket_options=_KEPT_ALIVE,
+            socket_options=_KEEPALIVE_OPTIONS,
             timeout=httpx.Timeout(answer_s, connect=self.limits.connect_us_max / 1e6),
             headers={"User-Agent": USER_AGENT},
         )

@@ -8,17 +8,17 @@ from typing import Final
 from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.dispatch.api import NOT_CONNECTED, Api
-from engine.dispatch.notes import asked_wait_us, notes_of
-from engine.dispatch.recording import LASTING
+from engine.dispatch.notes import parse_response_metadata, retry_after_wait_us
+from engine.dispatch.recording import PERMANENT_STATUS_CODES
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.signing import aws_headers
-from engine.dispatch.vaults.calls import Answer
+from engine.dispatch.vaults.calls import StoreResponse
 from engine.model.connection import Connection
 
 REQUEST_ID: Final = "x-amzn-requestid"
-_NOT_SET_UP: Final = 502
+_FUNCTION_NOT_STARTED: Final = 502
 """With a named error, this status means that a Lambda function could not be started."""
-_PASSES: Final = re.compile(r"Throttl|Exceeded|OverLimit|Unavailable")
+_TRANSIENT_ERRORS: Final = re.compile(r"Throttl|Exceeded|OverLimit|Unavailable")
 """Names of errors that are retryable, although some services return them with a 400."""
 _XML: Final = re.compile(r"<Code>([^<]*)</Code>\s*<Message>([^<]*)</Message>")
 
@@ -35,7 +35,9 @@ class AwsClient:
         """Whether the client is still usable."""
         return self._api.is_open
 
-    async def ask(self, path: str, headers: dict[str, str], body: bytes, scope: str = "") -> Answer:
+    async def ask(
+        self, path: str, headers: dict[str, str], body: bytes, scope: str = ""
+    ) -> StoreResponse:
         """Send a signed POST to AWS and return the response. `scope` is `region/service`.
 
         Raises:
@@ -71,7 +73,7 @@ def check_key(server: Connection) -> None:
         raise ValueError("the connection has no access key; set auth: aws, username and password")
 
 
-def refusal_of(response: Answer, now_us: Instant) -> Refusal:
+def refusal_of(response: StoreResponse, now_us: Instant) -> Refusal:
     """Convert an AWS error response to a `Refusal` that records if it may have taken effect."""
     status, headers = response.status, response.headers
     xml_error = _XML.search(response.content.decode(errors="replace"))
@@ -82,12 +84,12 @@ def refusal_of(response: Answer, now_us: Instant) -> Refusal:
         or (xml_error or [""] * 2)[1]
     )
     message = response.reason or " ".join((xml_error or [""] * 3)[2].split())
-    is_doubtful = status >= 500 and not (status == _NOT_SET_UP and name)
+    is_doubtful = status >= 500 and not (status == _FUNCTION_NOT_STARTED and name)
     detail = {"status": status, "request_id": headers.get(REQUEST_ID, "")}
     return Refusal(
         ": ".join(filter(None, (name or f"HTTP {status}", message))),
         Reply(response.content, 0 if is_doubtful else status, detail),
-        is_final=status in LASTING and not _PASSES.search(name),
+        is_final=status in PERMANENT_STATUS_CODES and not _TRANSIENT_ERRORS.search(name),
         is_doubtful=is_doubtful,
-        wait_us=asked_wait_us(notes_of(headers), now_us),
+        wait_us=retry_after_wait_us(parse_response_metadata(headers), now_us),
     )

@@ -12,7 +12,7 @@ from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.execution import AttemptResult
 
 
-class Between(Protocol):
+class DispatchHooks(Protocol):
     """Hooks that run before an attempt is sent and after its response arrives.
 
     They are called in the dispatch thread, and return immediately for attempts without hooks.
@@ -37,7 +37,7 @@ class Between(Protocol):
         ...
 
 
-class Nothing:
+class NoHooks:
     """Dispatch hooks that do nothing, used when no plugins are configured."""
 
     def prepares(self, request: Request) -> bool:

@@ -1,8 +1,8 @@
 """Base classes for protocols with an asyncio client library, with one client per server.
 
 A protocol defines how to connect to a server and how to send an attempt. Timeouts and client reuse
-are handled here. A protocol whose attempts do not end with a single reply subclasses `Keeper`
-directly.
+are handled here. A protocol whose attempts do not end with a single reply subclasses
+`PooledDispatcher` directly.
 """
 
 from __future__ import annotations
@@ -20,31 +20,38 @@ from msgspec import structs
 from engine.core.clock import Clock
 from engine.core.supervisor import Work, spawn
 from engine.dispatch.cloudevents import message_event
-from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits
+from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits
 from engine.dispatch.egress import Route
-from engine.dispatch.headers import named_identity
+from engine.dispatch.headers import identity_headers
 from engine.dispatch.looped import Looped
 from engine.dispatch.outbound import HostRefused, HttpSettings
-from engine.dispatch.reached import reached_by
+from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.replies import NOTHING, NotSent, Progress, Refusal, Reply, reason_of
+from engine.dispatch.replies import (
+    EMPTY_REPLY,
+    AttemptProgress,
+    NotSent,
+    Refusal,
+    Reply,
+    describe_error,
+)
 from engine.model.connection import Connection
 from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.reach import Reach
-from engine.model.targets.server import HEADERS_BYTES_MAX, Server, bytes_of
+from engine.model.reach import EgressPolicy
+from engine.model.targets.server import HEADERS_BYTES_MAX, Server, headers_size
 
 log = structlog.get_logger(__name__)
 
-CLOSE_S: Final = 2.0
+CLOSE_TIMEOUT_S: Final = 2.0
 """How long clients have to close cleanly when the node stops."""
-SWEEP_S: Final = 5.0
+IDLE_SWEEP_INTERVAL_S: Final = 5.0
 
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 """The type of a protocol's target options."""
 T = TypeVar("T")
 
 
-class Kept(Protocol):
+class PooledClient(Protocol):
     """A client for one server, shared by concurrent attempts."""
 
     @property
@@ -55,10 +62,10 @@ class Kept(Protocol):
         """Close the client and release its resources."""
 
 
-K = TypeVar("K", bound=Kept)
+K = TypeVar("K", bound=PooledClient)
 
 
-class Client(Kept, Protocol[Wanted]):
+class Client(PooledClient, Protocol[Wanted]):
     """A client through which a `Carrier` sends attempts."""
 
     async def send(self, options: Wanted, headers: dict[str, str], request: Request) -> Reply:
@@ -76,7 +83,7 @@ class Client(Kept, Protocol[Wanted]):
         """
 
 
-class _Used(Generic[K]):
+class _PoolEntry(Generic[K]):
     """A pooled client or its pending connection, with its user count and idle time."""
 
     __slots__ = ("idle_since_us", "making", "users")
@@ -87,7 +94,7 @@ class _Used(Generic[K]):
         self.idle_since_us = 0
 
 
-class Keeper(Looped, Generic[K]):
+class PooledDispatcher(Looped, Generic[K]):
     """A `Dispatcher` that pools one client per server. Subclasses define how to send."""
 
     SHARES: ClassVar[bool] = True
@@ -97,8 +104,8 @@ class Keeper(Looped, Generic[K]):
         self.limits = limits
         self._clock = clock
         self._may_send = may_send
-        self._clients: dict[tuple[Connection, str], _Used[K]] = {}
-        self._replaced: list[_Used[K]] = []
+        self._clients: dict[tuple[Connection, str], _PoolEntry[K]] = {}
+        self._replaced: list[_PoolEntry[K]] = []
         """Disconnected clients that may still have attempts waiting for a reply."""
         self._closing: set[asyncio.Task[None]] = set()
         super().__init__(reactor)
@@ -122,9 +129,9 @@ class Keeper(Looped, Generic[K]):
         Raises:
             NotSent: the connection or login failed.
         """
-        return asyncio.run_coroutine_threadsafe(self._looked_at(server), self._loop).result()
+        return asyncio.run_coroutine_threadsafe(self._test_login(server), self._loop).result()
 
-    async def _looked_at(self, server: Connection) -> str:
+    async def _test_login(self, server: Connection) -> str:
         client = await self._connected(server)
         # the login succeeded, which is all that is being tested
         with contextlib.suppress(Exception):
@@ -133,17 +140,17 @@ class Keeper(Looped, Generic[K]):
 
     def target(self, request: Request) -> str:
         """Return the name of the server that an attempt is sent to."""
-        return reached_by(request.job.spec)
+        return job_target_name(request.job.spec)
 
     # ---- on the event loop --------------------------------------------------------------------
 
     async def leave(self) -> None:
         """Close the clients of all servers."""
         for entry in (*self._clients.values(), *self._replaced):
-            self._let_go(entry)
+            self._close_in_background(entry)
         self._clients.clear()
         if self._closing:
-            await asyncio.wait(self._closing, timeout=CLOSE_S)
+            await asyncio.wait(self._closing, timeout=CLOSE_TIMEOUT_S)
 
     @asynccontextmanager
     async def client(self, request: Request) -> AsyncIterator[K]:
@@ -168,7 +175,7 @@ class Keeper(Looped, Generic[K]):
             entry.users -= 1
             entry.idle_since_us = self._clock.monotonic_us()
             if not self.SHARES and key in self._clients:
-                self._let_go(self._clients.pop(key))
+                self._close_in_background(self._clients.pop(key))
 
     def check_lease(self) -> None:
         """Confirm that this node is still the leader, just before an attempt is sent.
@@ -179,18 +186,18 @@ class Keeper(Looped, Generic[K]):
         if not self._may_send():
             raise NotSent("leadership was in doubt once it was connected")
 
-    def _kept(self, key: tuple[Connection, str]) -> _Used[K]:
+    def _kept(self, key: tuple[Connection, str]) -> _PoolEntry[K]:
         """Return the pool entry for a server, starting a new connection if necessary."""
         entry = self._clients.get(key)
         if entry is not None:
             if not entry.making.done() or _is_open(entry.making):
                 return entry
-            if _is_made(entry.making):
+            if _has_connected(entry.making):
                 self._replaced.append(entry)
-        entry = self._clients[key] = _Used(self._loop.create_task(self._connected(key[0])))
+        entry = self._clients[key] = _PoolEntry(self._loop.create_task(self._connected(key[0])))
         return entry
 
-    async def _check_addresses(self, reach: Reach, server: Connection) -> None:
+    async def _check_addresses(self, reach: EgressPolicy, server: Connection) -> None:
         """Raise `Refusal` if any address of the server is not allowed."""
         try:
             await Route(self._proxy_settings(), reach).check_server(server)
@@ -209,45 +216,47 @@ class Keeper(Looped, Generic[K]):
             waited_s = self.limits.connect_us_max / 1e6
             raise NotSent(f"no connection within {waited_s:.1f} s") from None
         except Exception as error:
-            raise NotSent(f"not connected: {reason_of(error)}") from error
+            raise NotSent(f"not connected: {describe_error(error)}") from error
 
     async def tend(self) -> None:
         """Periodically close idle clients, and replaced clients that are no longer in use."""
-        self._loop.set_exception_handler(_note)
+        self._loop.set_exception_handler(_log_task_error)
         while True:
-            await asyncio.sleep(SWEEP_S)
+            await asyncio.sleep(IDLE_SWEEP_INTERVAL_S)
             since_us = self._clock.monotonic_us() - self.limits.idle_connection_us_max
             for key, entry in tuple(self._clients.items()):
                 if not entry.users and entry.idle_since_us < since_us:
                     del self._clients[key]
-                    self._let_go(entry)
+                    self._close_in_background(entry)
             for entry in [replaced for replaced in self._replaced if not replaced.users]:
                 self._replaced.remove(entry)
-                self._let_go(entry)
+                self._close_in_background(entry)
 
-    def _let_go(self, entry: _Used[K]) -> None:
+    def _close_in_background(self, entry: _PoolEntry[K]) -> None:
         """Close a client in a background task."""
         closing = self._loop.create_task(self._close(entry))
         self._closing.add(closing)
         closing.add_done_callback(self._closing.discard)
 
-    async def _close(self, entry: _Used[K]) -> None:
+    async def _close(self, entry: _PoolEntry[K]) -> None:
         entry.making.cancel()
         await asyncio.wait((entry.making,))
-        if _is_made(entry.making):
+        if _has_connected(entry.making):
             try:
                 await entry.making.result().close()
             except Exception as error:
                 log.debug("failed to close a client", error=str(error))
 
 
-class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
+class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
     """A pooled dispatcher for protocols in which each attempt is one request and reply."""
 
     async def carry(self, request: Request) -> AttemptResult:
         """Send an attempt and return its result."""
         request = message_event(request)
-        attempt = Progress(request, self._clock, self.limits.kept_of(request.execution))
+        attempt = AttemptProgress(
+            request, self._clock, self.limits.response_limit(request.execution)
+        )
         try:
             async with asyncio.timeout(request.job.spec.timeout_us / 1e6):
                 result = attempt.ended(await self._sent(request, attempt))
@@ -259,38 +268,38 @@ class Carrier(Keeper[Client[Wanted]], Generic[Wanted]):
                 refusal.reply, str(refusal), is_final=refusal.is_final, wait_us=refusal.wait_us
             )
             if not refusal.is_doubtful:
-                result = Answered(**structs.asdict(result))
+                result = TargetRejection(**structs.asdict(result))
         except NotSent as error:
             attempt.reached = False
-            result = attempt.ended(NOTHING, str(error))
+            result = attempt.ended(EMPTY_REPLY, str(error))
         except Exception as error:  # any library exception is reported as a failure of the target
-            result = attempt.ended(NOTHING, reason_of(error))
+            result = attempt.ended(EMPTY_REPLY, describe_error(error))
         return result
 
-    def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
+    def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result of an attempt that timed out."""
         waited_s = request.job.spec.timeout_us / 1e6
         awaited = "answer" if attempt.reached else "connection"
         reason = f"no {awaited} within {waited_s:.1f} s"
-        return attempt.ended(NOTHING, reason, AttemptOutcome.TIMEOUT)
+        return attempt.ended(EMPTY_REPLY, reason, AttemptOutcome.TIMEOUT)
 
-    async def _sent(self, request: Request, attempt: Progress) -> Reply:
+    async def _sent(self, request: Request, attempt: AttemptProgress) -> Reply:
         options = request.options
         assert options is not None
         async with self.client(request) as client:
-            attempt.is_connected()
+            attempt.mark_connected()
             option_headers: dict[str, str] = getattr(options, "headers", {})
-            if bytes_of(option_headers) > HEADERS_BYTES_MAX:
+            if headers_size(option_headers) > HEADERS_BYTES_MAX:
                 raise NotSent(
                     f"the headers exceed {HEADERS_BYTES_MAX} bytes once their secrets are filled in"
                 )
             attempt.reached = True
-            headers = option_headers | named_identity(request)
+            headers = option_headers | identity_headers(request)
             # the options match the protocol
             return await client.send(options, headers, request)  # type: ignore[arg-type]
 
 
-async def first_of(
+async def connect_to_first_host(
     hosts: Sequence[tuple[str, int]], reach: Callable[[str, int], Awaitable[T]], within_us: int
 ) -> T:
     """Try the hosts in order and return the first successful result.
@@ -338,18 +347,18 @@ def spawn_connection_task(
     return spawn(name, run_once, may_return=True)
 
 
-def _note(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+def _log_task_error(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
     """Log an error from a library's own task without a traceback. Attempts report it too."""
     error = context.get("exception")
     log.debug(
         "background task of a client failed",
-        error=reason_of(error) if error else context["message"],
+        error=describe_error(error) if error else context["message"],
     )
 
 
-def _is_made(making: asyncio.Task[Any]) -> bool:
+def _has_connected(making: asyncio.Task[Any]) -> bool:
     return not making.cancelled() and making.exception() is None
 
 
 def _is_open(making: asyncio.Task[Any]) -> bool:
-    return _is_made(making) and making.result().is_open
+    return _has_connected(making) and making.result().is_open

@@ -14,7 +14,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.redactor import credentials_of, redact
 from engine.dispatch.replies import NotSent
 from engine.dispatch.tls import tls_context
-from engine.dispatch.ways import Ways
+from engine.dispatch.ways import CurlNetwork
 from engine.model.connection import Connection
 from engine.model.targets.server import WEB, hosts_of, protocol_of
 
@@ -29,14 +29,14 @@ _ONLY_PROXY_CHECKED: Final = (
 
 
 @runtime_checkable
-class Checks(Protocol):
+class ConnectionChecker(Protocol):
     """A dispatcher that can test a connection to a server. Every `Carrier` can."""
 
     def check(self, server: Connection) -> str | None:
         """Connect, log in and disconnect, or raise `NotSent`. Return a warning if there is one."""
 
 
-class Tried(NamedTuple):
+class ConnectionCheckResult(NamedTuple):
     """The duration and any error of a connection test, with credentials redacted."""
 
     took_us: int
@@ -44,9 +44,9 @@ class Tried(NamedTuple):
     warning: str = ""
 
 
-def try_server(
+def check_server_connection(
     server: Connection, limits: WorkerLimits, clock: Clock, route: Route | None = None
-) -> Tried:
+) -> ConnectionCheckResult:
     """Test a connection by logging in to its server. This blocks for up to about 10 seconds.
 
     `route` is the one that `Egress.open` returned with the server.
@@ -61,7 +61,7 @@ def try_server(
     except (ChronosError, NotSent, OSError, ValueError) as error:
         failure = str(error) or type(error).__name__
     took_us, secrets = clock.monotonic_us() - begun_us, credentials_of(server)
-    return Tried(took_us, redact(failure, secrets), redact(warning, secrets))
+    return ConnectionCheckResult(took_us, redact(failure, secrets), redact(warning, secrets))
 
 
 def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
@@ -73,7 +73,7 @@ def _log_in(server: Connection, limits: WorkerLimits, clock: Clock) -> str:
     reactor = Reactor(clock)
     dispatcher = make(reactor, limits, clock, lambda: False)
     try:
-        if not isinstance(dispatcher, Checks):
+        if not isinstance(dispatcher, ConnectionChecker):
             raise NotSent(f"{protocol} connections can only be tested by running a job")
         return dispatcher.check(server) or ""
     finally:
@@ -87,7 +87,7 @@ def _connect(server: Connection, route: Route, limits: WorkerLimits, clock: Cloc
     warning = _WEB_LOGIN_UNCHECKED if server.password else ""
     for endpoint in hosts_of(server):
         if route.proxy_for(server.scheme, endpoint.host):
-            with closing(Ways(route.settings, clock)) as ways:
+            with closing(CurlNetwork(route.settings, clock)) as ways:
                 ways.connect(f"{server.scheme}://{endpoint}/", server, route.reach, timeout_s)
             warning = warning if server.scheme == "https" else _ONLY_PROXY_CHECKED
             continue

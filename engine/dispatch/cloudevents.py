@@ -20,7 +20,7 @@ from engine.model.targets.server import Message
 TYPE: Final = "chronos.job.fired"
 """The CloudEvents type that is used if the job does not set one."""
 FORMAT: Final = "application/cloudevents+json; charset=UTF-8"
-_PLAIN: Final = "!#$&'()*+,-./:;<=>?@[\\]^_`{|}~"
+_UNESCAPED_CHARACTERS: Final = "!#$&'()*+,-./:;<=>?@[\\]^_`{|}~"
 """Characters, besides letters and digits, that are not percent-encoded in headers."""
 _encode = msgspec.json.Encoder().encode
 _raw = msgspec.json.Decoder(msgspec.Raw).decode
@@ -54,7 +54,7 @@ def event_of(
             event_headers[binding.data_type] = data_type
         for name, value in attributes.items():
             event_headers[binding.prefix + name] = (
-                quote(value, _PLAIN) if binding.is_encoded else value
+                quote(value, _UNESCAPED_CHARACTERS) if binding.is_encoded else value
             )
         return event_headers, body
     event: dict[str, Any] = dict(attributes)

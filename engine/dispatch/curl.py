@@ -13,13 +13,13 @@ from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.dispatch import transfer
 from engine.dispatch.dispatcher import Ended, Request, Unsendable, WorkerLimits
-from engine.dispatch.notes import notes_of
+from engine.dispatch.notes import parse_response_metadata
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.prepared import Prepared
 from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
-from engine.dispatch.redirects import REDIRECTS, ended, follows
-from engine.dispatch.silence import Silence
-from engine.dispatch.ways import Ways
+from engine.dispatch.redirects import REDIRECTS, ended_or_redirected, follows_redirects_for
+from engine.dispatch.silence import SilentTargets
+from engine.dispatch.ways import CurlNetwork
 from engine.model.execution import AttemptOutcome, AttemptResult
 
 log = structlog.get_logger(__name__)
@@ -34,7 +34,7 @@ class _Transfer:
     request: Request
     prepared: Prepared
     handle: Any
-    answer: transfer.Answer
+    answer: transfer.ResponseBuffer
     started_us: Instant
 
 
@@ -47,7 +47,7 @@ class CurlHttp:
         limits: WorkerLimits,
         clock: Clock,
         settings: HttpSettings,
-        ways: Ways,
+        ways: CurlNetwork,
     ):
         self._reactor = reactor
         self._settings = settings
@@ -56,7 +56,7 @@ class CurlHttp:
         self._clock = clock
         self._running: dict[Any, _Transfer] = {}
         self._idle_handles: list[Any] = []
-        self._silence = Silence(clock, limits.idle_connection_us_max)
+        self._silence = SilentTargets(clock, limits.idle_connection_us_max)
         self._multi: Any = pycurl.CurlMulti()
         # libcurl's limit includes connections in use. If it covered only idle ones, a burst would
         # close each connection after one request.
@@ -73,8 +73,9 @@ class CurlHttp:
         """
         started_us = self._clock.now_us()
         handle = self._idle_handles.pop() if self._idle_handles else pycurl.Curl()
-        response = transfer.Answer(
-            self._limits.kept_of(request.execution), is_poll=request.execution.lease is not None
+        response = transfer.ResponseBuffer(
+            self._limits.response_limit(request.execution),
+            is_poll=request.execution.lease is not None,
         )
         try:
             transfer.prepare(
@@ -102,21 +103,23 @@ class CurlHttp:
             for handle, error in over:
                 running = self._running.get(handle)
                 if running is not None:
-                    self._listen(running, error)
+                    self._track_responsiveness(running, error)
                     result = self._conclude(running, error)
-                    if result.status_code in REDIRECTS and follows(
+                    if result.status_code in REDIRECTS and follows_redirects_for(
                         running.prepared.webhook, self._settings
                     ):
-                        location = notes_of(running.answer.headers()).location
+                        location = parse_response_metadata(running.answer.headers()).location
                         make = partial(_itself, result)
-                        results.append(ended(running.request, result.status_code, location, make))
+                        results.append(
+                            ended_or_redirected(running.request, result.status_code, location, make)
+                        )
                     else:
                         results.append(result)
                     self._release(handle)
             if not queued:
                 return results
 
-    def _listen(self, running: _Transfer, error: tuple[int, str] | None) -> None:
+    def _track_responsiveness(self, running: _Transfer, error: tuple[int, str] | None) -> None:
         url, timeout_us = running.prepared.url, running.request.job.spec.timeout_us
         if error is None:
             self._silence.heard(url)
@@ -125,7 +128,7 @@ class CurlHttp:
 
     def _conclude(self, running: _Transfer, curl_error: tuple[int, str] | None) -> AttemptResult:
         try:
-            return transfer.conclude(
+            return transfer.transfer_result(
                 running.handle,
                 running.request,
                 running.prepared,

@@ -10,7 +10,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.reactor import Reactor
 
 SLOT_US: Final = 20_000
-AHEAD_US: Final = 60 * SECOND_US
+HORIZON_US: Final = 60 * SECOND_US
 """Later deadlines are rechecked after this long, which limits the number of buckets."""
 
 T = TypeVar("T")
@@ -33,7 +33,7 @@ class Deadlines(Generic[T]):
 
     def add(self, item: T, now_us: int, at_us: int) -> int:
         """Schedule an item for a monotonic time, and return the bucket to pass to `remove`."""
-        slot = min(at_us, now_us + AHEAD_US) // SLOT_US + 1
+        slot = min(at_us, now_us + HORIZON_US) // SLOT_US + 1
         items = self._slots.get(slot)
         if items is not None:
             items.add(item)

@@ -23,9 +23,9 @@ from engine.core.value import Record
 from engine.dispatch.reactor import Reactor
 from engine.model.connection import Connection
 from engine.model.execution import AttemptResult, Execution
-from engine.model.hosts import Bound
+from engine.model.hosts import SecretHostRestriction
 from engine.model.job import Job
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from engine.model.step_output import OUTPUT_BYTES_MAX
 from engine.model.targets import Options
 
@@ -52,10 +52,10 @@ class Request(Record, frozen=True, kw_only=True):
 
     execution: Execution
     job: Job
-    bounds: tuple[Bound, ...] = ()
+    bounds: tuple[SecretHostRestriction, ...] = ()
     server: Connection | None = None
     options: Options | None = None
-    reach: Reach | None = None
+    reach: EgressPolicy | None = None
     lines: str = ""
     own: Mapping[str, Any] = MappingProxyType({})
     secrets: Mapping[str, str] = MappingProxyType({})
@@ -83,7 +83,7 @@ class WorkerLimits:
     proxy: str = field(default="", repr=False)
     no_proxy: str = ""
 
-    def kept_of(self, execution: Execution) -> int:
+    def response_limit(self, execution: Execution) -> int:
         """Return how many bytes of a response to read into memory for a run."""
         if execution.part is None:
             return self.response_bytes_max
@@ -99,7 +99,7 @@ class Ended(msgspec.Struct, frozen=True, gc=False):
     make: Callable[[], AttemptResult]
 
 
-class Answered(AttemptResult, frozen=True, kw_only=True):
+class TargetRejection(AttemptResult, frozen=True, kw_only=True):
     """A failed attempt whose target did respond, so other attempts to it may succeed."""
 
 
@@ -176,7 +176,7 @@ dispatchers: Registry[MakeDispatcher] = Registry(
 """The dispatcher factory of every protocol, by the name that jobs use."""
 
 
-def with_more(name: str, **extra: Any) -> MakeDispatcher:
+def dispatcher_with_options(name: str, **extra: Any) -> MakeDispatcher:
     """Return a factory that creates a protocol's dispatcher with extra keyword arguments.
 
     As with other protocols, its library is imported only when a job first needs it.

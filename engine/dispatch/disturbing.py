@@ -15,7 +15,7 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
-from engine.core.lasting import LASTS_US
+from engine.core.lasting import FAULT_TTL_US
 from engine.dispatch.dispatcher import Ended, Request, result_of
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult, Effect, Injection
@@ -36,7 +36,7 @@ class Fault(NamedTuple):
     period: range = range(0)
     """The scheduled times of the runs that the experiment's verdict counts."""
 
-    def meets(self, request: Request) -> bool:
+    def affects(self, request: Request) -> bool:
         """Return whether this fault applies to an attempt. The result is deterministic."""
         spec, run = request.job.spec, request.execution
         return (
@@ -50,7 +50,7 @@ class Fault(NamedTuple):
         return Injection(experiment=self.experiment, effect=effect, is_held=is_held)
 
 
-class _Held(NamedTuple):
+class _HeldAttempt(NamedTuple):
     """A held attempt: the timer that ends it, and its result if the fault ends first."""
 
     fault: Fault
@@ -58,7 +58,7 @@ class _Held(NamedTuple):
     early: Callable[[], AttemptResult]
 
 
-class Disturber:
+class FaultInjector:
     """Injects faults between the dispatch worker and its dispatchers, in the worker's thread.
 
     Args:
@@ -76,7 +76,7 @@ class Disturber:
         self._on_held = on_held
         self._faults: tuple[Fault, ...] = ()
         self._until_us = 0
-        self._held: dict[tuple[ExecutionId, int], _Held] = {}
+        self._held: dict[tuple[ExecutionId, int], _HeldAttempt] = {}
         self._ended: list[AttemptResult] = []
         self.affected: dict[str, Instant] = {}
         """By experiment, the start of the latest period in which one of its runs was affected."""
@@ -84,8 +84,8 @@ class Disturber:
     def obey(self, faults: Iterable[Fault]) -> None:
         """Inject these faults for the next few seconds, and release attempts held by any others."""
         self._faults = tuple(faults)
-        self._until_us = self._clock.monotonic_us() + LASTS_US
-        self._reactor.call_after(LASTS_US if self._faults else None, self._expire)
+        self._until_us = self._clock.monotonic_us() + FAULT_TTL_US
+        self._reactor.call_after(FAULT_TTL_US if self._faults else None, self._expire)
         for attempt, held in [*self._held.items()]:
             if held.fault not in self._faults:
                 self._end(attempt, held.early)
@@ -184,7 +184,7 @@ class Disturber:
         if self._clock.monotonic_us() >= self._until_us:
             return None
         faults = (fault for fault in self._faults if (fault.kind == SLOW) is is_slow)
-        return next((fault for fault in faults if fault.meets(request)), None)
+        return next((fault for fault in faults if fault.affects(request)), None)
 
     def _hold(
         self,
@@ -199,7 +199,7 @@ class Disturber:
         """End an attempt with `due` after `wait_us`, or with `early` when its fault ends."""
         run, now = request.execution, self._clock.now_us()
         timer = partial(self._end, (run.id, run.attempt), due)
-        self._held[run.id, run.attempt] = _Held(fault, timer, early)
+        self._held[run.id, run.attempt] = _HeldAttempt(fault, timer, early)
         self._reactor.call_after(wait_us, timer)
         notice = AttemptResult(
             execution_id=run.id,

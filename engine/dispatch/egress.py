@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.outbound import HostRefused, HttpSettings, Proxies, is_direct, proxies_of
-from engine.dispatch.secrets import OpenConnection, no_connections, settled
-from engine.dispatch.tls import authorities
+from engine.dispatch.secrets import OpenConnection, await_secrets, no_connections
+from engine.dispatch.tls import trusted_ca_pem
 from engine.model.connection import Connection
-from engine.model.reach import Reach, reach_through
+from engine.model.reach import EgressPolicy, combined_egress_policy
 from engine.model.targets.server import WEB, hosts_of
 
 
@@ -32,7 +32,7 @@ class Route:
     """
 
     settings: HttpSettings = field(default_factory=HttpSettings)
-    reach: Reach | None = None
+    reach: EgressPolicy | None = None
 
     @classmethod
     def of_node(cls, limits: WorkerLimits) -> Route:
@@ -62,7 +62,7 @@ class Route:
 
     def authorities(self, server: Connection) -> str:
         """Return the certificate authorities that are trusted for a server, as PEM."""
-        return authorities(server, self.settings.ca_file)
+        return trusted_ca_pem(server, self.settings.ca_file)
 
     def check_host(self, host: str, port: int, address: str = "") -> None:
         """Raise `HostRefused` if a name, or an address that it resolved to, is not allowed."""
@@ -126,7 +126,7 @@ class Egress:
     def __init__(
         self,
         settings: HttpSettings,
-        reach_of: Callable[[str], Reach | None],
+        reach_of: Callable[[str], EgressPolicy | None],
         open_connection: OpenConnection = no_connections,
     ):
         self._settings = settings
@@ -138,7 +138,7 @@ class Egress:
 
         The rules of both the resource's namespace and its connection's namespace apply.
         """
-        return Route(self._settings, reach_through(self._reach_of, namespace, connection))
+        return Route(self._settings, combined_egress_policy(self._reach_of, namespace, connection))
 
     async def open(
         self, connection: str, namespace: str = "", *, check: bool = True
@@ -153,7 +153,7 @@ class Egress:
         Raises:
             ChronosError: the connection cannot be opened, or one of its hosts is not allowed.
         """
-        server = await settled(lambda: self._open_connection(connection))
+        server = await await_secrets(lambda: self._open_connection(connection))
         route = self.route(namespace, connection)
         if check:
             await route.check_server(server)
@@ -164,4 +164,4 @@ class Egress:
 
         These may call any host: restricting a namespace's jobs must not stop them.
         """
-        return await settled(lambda: self._open_connection(connection)), self.route()
+        return await await_secrets(lambda: self._open_connection(connection)), self.route()

@@ -13,21 +13,21 @@ from typing import Final, Generic, TypeVar
 
 import structlog
 
-from engine.dispatch.replies import NotSent, Refusal, Reply, reason_of
+from engine.dispatch.replies import NotSent, Refusal, Reply, describe_error
 from engine.model.execution import Execution
 
 log = structlog.get_logger(__name__)
 
-GONE_S: Final = 10.0
+UNREACHABLE_TIMEOUT_S: Final = 10.0
 """How long a server running our work may be unreachable before the attempt is in doubt."""
-AGAIN_S: Final = 0.5
-STOP_S: Final = 3.0
+RETRY_DELAY_S: Final = 0.5
+STOP_TIMEOUT_S: Final = 3.0
 
 Handle = TypeVar("Handle")
 T = TypeVar("T")
 
 
-class Work(ABC, Generic[Handle]):
+class RemoteWork(ABC, Generic[Handle]):
     """One attempt's work on a remote server, which identifies the work by a handle.
 
     Each method may raise `Refusal` and `NotSent` as `Client.send` does. Any other error means that
@@ -43,7 +43,7 @@ class Work(ABC, Generic[Handle]):
 
     @abstractmethod
     async def start(self) -> Handle:
-        """Start the work under its `name_of` name, or adopt existing work with that name."""
+        """Start the work under its `remote_work_name` name, or adopt existing work with that name."""
 
     @abstractmethod
     async def outcome(self, handle: Handle) -> Reply:
@@ -58,21 +58,23 @@ class Work(ABC, Generic[Handle]):
         """Stop the remote work because it timed out or its run was cancelled."""
 
 
-def name_of(execution: Execution) -> str:
+def remote_work_name(execution: Execution) -> str:
     """Return the name of an attempt's remote work, in a format that servers accept.
 
     The name changes after a failed attempt, but not after a lost one.
 
     >>> from engine.model.execution import Status, Trigger
     >>> run = {"job_id": "", "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
-    >>> name_of(Execution(id="exe_01AB", status=Status.RUNNING, attempt=5, failures=1, **run))
+    >>> remote_work_name(Execution(id="exe_01AB", status=Status.RUNNING, attempt=5, failures=1, **run))
     'chronos-exe-01ab-2'
     """
     run = execution.id.lower().replace("_", "-")
     return f"chronos-{run}-{execution.failures + 1}"
 
 
-async def follow(work: Work[Handle], execution: Execution, is_leaving: Callable[[], bool]) -> Reply:
+async def run_remote_work(
+    work: RemoteWork[Handle], execution: Execution, is_leaving: Callable[[], bool]
+) -> Reply:
     """Start remote work unless it already exists, and wait for its result.
 
     Args:
@@ -84,30 +86,30 @@ async def follow(work: Work[Handle], execution: Execution, is_leaving: Callable[
     handle = None
     try:
         if execution.attempt > 1:
-            handle = await _reached(work.find)
+            handle = await _retry_until_reachable(work.find)
         if handle is None:
-            handle = await _reached(work.start)
+            handle = await _retry_until_reachable(work.start)
         begun = handle
-        return await _reached(lambda: work.outcome(begun))
+        return await _retry_until_reachable(lambda: work.outcome(begun))
     except asyncio.CancelledError:
         if not is_leaving():
-            await _end(work, handle)
+            await _stop_work(work, handle)
         raise
 
 
-async def _end(work: Work[Handle], handle: Handle | None) -> None:
+async def _stop_work(work: RemoteWork[Handle], handle: Handle | None) -> None:
     """Stop any remote work that the attempt may have started."""
     try:
-        async with asyncio.timeout(STOP_S):
-            handle = handle if handle is not None else await _reached(work.find)
+        async with asyncio.timeout(STOP_TIMEOUT_S):
+            handle = handle if handle is not None else await _retry_until_reachable(work.find)
             if handle is not None:
                 begun = handle
-                await _reached(lambda: work.stop(begun))
+                await _retry_until_reachable(lambda: work.stop(begun))
     except Exception as error:
-        log.warning("failed to stop abandoned remote work", error=reason_of(error))
+        log.warning("failed to stop abandoned remote work", error=describe_error(error))
 
 
-async def _reached(call: Callable[[], Awaitable[T]]) -> T:
+async def _retry_until_reachable(call: Callable[[], Awaitable[T]]) -> T:
     """Return the result of a call, retrying for a while if the server is unreachable."""
     loop = asyncio.get_running_loop()
     until = 0.0
@@ -119,9 +121,9 @@ async def _reached(call: Callable[[], Awaitable[T]]) -> T:
             raise
         except Exception as error:
             # A call that blocked for a long time had reached the server, so restart the timeout.
-            if not until or loop.time() - began > GONE_S:
-                until = loop.time() + GONE_S
+            if not until or loop.time() - began > UNREACHABLE_TIMEOUT_S:
+                until = loop.time() + UNREACHABLE_TIMEOUT_S
             if loop.time() >= until:
                 raise
-            log.debug("server running remote work is unreachable", error=reason_of(error))
-        await asyncio.sleep(AGAIN_S)
+            log.debug("server running remote work is unreachable", error=describe_error(error))
+        await asyncio.sleep(RETRY_DELAY_S)

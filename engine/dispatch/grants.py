@@ -14,16 +14,16 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.model.connection import Connection
 
-LASTS_S: Final = 300.0
+DEFAULT_TOKEN_LIFETIME_S: Final = 300.0
 """How long a token is used if the server does not state its lifetime."""
-ASSERTION_S: Final = 3600
-SHOWN: Final = 300
+ASSERTION_LIFETIME_S: Final = 3600
+ERROR_CHARS_MAX: Final = 300
 AZURE: Final = "https://login.microsoftonline.com"
 GOOGLE_SCOPE: Final = "https://www.googleapis.com/auth/cloud-platform"
 GOOGLE_APIS: Final = (".googleapis.com",)
 """Google hosts that need an access token. All others need an identity token."""
 _JWT: Final = "urn:ietf:params:oauth:grant-type:jwt-bearer"
-_ABOUT_CLIENT: Final = ("invalid_client", "invalid_request", None)
+_CLIENT_AUTH_ERRORS: Final = ("invalid_client", "invalid_request", None)
 """OAuth2 errors that may mean the server expects client credentials in another format."""
 
 
@@ -31,7 +31,7 @@ class NoToken(ChronosError):
     """No access token could be obtained. The message gives the reason."""
 
 
-class Call(NamedTuple):
+class TokenRequest(NamedTuple):
     """An HTTP request for a token: a POST of `form`, or a GET if there is no form."""
 
     url: str
@@ -46,18 +46,20 @@ class Token(NamedTuple):
     lasts_s: float
 
 
-class Own(NamedTuple):
+class MetadataEndpoints(NamedTuple):
     """URLs of the cloud metadata servers that give this node's identity. Empty disables one."""
 
     google: str = ""
     azure: str = ""
 
 
-Send = Callable[[Call], tuple[int, bytes]]
+Send = Callable[[TokenRequest], tuple[int, bytes]]
 """A blocking function that sends a token request and returns the status and body."""
 
 
-def token_of(server: Connection, metadata: Own, send: Send, now_us: Instant) -> Token:
+def fetch_token(
+    server: Connection, metadata: MetadataEndpoints, send: Send, now_us: Instant
+) -> Token:
     """Obtain a bearer token for a connection's credentials.
 
     Raises:
@@ -71,26 +73,26 @@ def token_of(server: Connection, metadata: Own, send: Send, now_us: Instant) -> 
 
 
 def _oauth2(server: Connection, send: Send) -> Token:
-    form = {"grant_type": "client_credentials"} | _named(server, "scope", "audience")
+    form = {"grant_type": "client_credentials"} | _nonempty_fields(server, "scope", "audience")
     client = server.username, server.password
     # RFC 6749 puts both URL-encoded in a header, but many servers expect them raw or in the form.
     basic_calls = [
-        Call(server.token_url, form, {"Authorization": f"Basic {_base64(text)}"})
+        TokenRequest(server.token_url, form, {"Authorization": f"Basic {_base64(text)}"})
         for text in dict.fromkeys([":".join(map(quote_plus, client)), ":".join(client)])
     ]
     secret = {"client_id": server.username, "client_secret": server.password}
-    for call in (*basic_calls, Call(server.token_url, form | secret)):
+    for call in (*basic_calls, TokenRequest(server.token_url, form | secret)):
         status, body = send(call)
-        if status not in (400, 401) or _said(body).get("error") not in _ABOUT_CLIENT:
+        if status not in (400, 401) or _json_object(body).get("error") not in _CLIENT_AUTH_ERRORS:
             break
-    return _read(server.token_url, status, body)
+    return _parse_token_response(server.token_url, status, body)
 
 
 def _base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-def _azure(server: Connection, metadata: Own, send: Send) -> Token:
+def _azure(server: Connection, metadata: MetadataEndpoints, send: Send) -> Token:
     scope = server.scope or f"{server.origin}/.default"
     if server.password:
         url = server.token_url or f"{AZURE}/{server.tenant or 'common'}/oauth2/v2.0/token"
@@ -100,14 +102,14 @@ def _azure(server: Connection, metadata: Own, send: Send) -> Token:
             "client_secret": server.password,
             "scope": scope,
         }
-        return _read(url, *send(Call(url, form)))
+        return _parse_token_response(url, *send(TokenRequest(url, form)))
     query = {"api-version": "2018-02-01", "resource": scope.removesuffix("/.default")}
     query |= {"client_id": server.username} if server.username else {}
-    url = f"{_allowed(metadata.azure, 'azure')}/metadata/identity/oauth2/token?{urlencode(query)}"
-    return _read(url, *send(Call(url, headers={"Metadata": "true"})))
+    url = f"{_require_metadata_endpoint(metadata.azure, 'azure')}/metadata/identity/oauth2/token?{urlencode(query)}"
+    return _parse_token_response(url, *send(TokenRequest(url, headers={"Metadata": "true"})))
 
 
-def _google(server: Connection, metadata: Own, send: Send, now_us: Instant) -> Token:
+def _google(server: Connection, metadata: MetadataEndpoints, send: Send, now_us: Instant) -> Token:
     host = urlsplit(server.url).hostname or ""
     scope = server.scope or (
         GOOGLE_SCOPE if not server.audience and host.endswith(GOOGLE_APIS) else ""
@@ -116,9 +118,13 @@ def _google(server: Connection, metadata: Own, send: Send, now_us: Instant) -> T
         {"scope": scope} if scope else {"target_audience": server.audience or server.origin}
     )
     if not server.password:
-        return _google_itself(server, _allowed(metadata.google, "google"), token_claims, send)
+        return _google_metadata_token(
+            server, _require_metadata_endpoint(metadata.google, "google"), token_claims, send
+        )
     url, assertion = _assertion(server.password, token_claims, now_us // SECOND_US)
-    return _read(url, *send(Call(url, {"grant_type": _JWT, "assertion": assertion})))
+    return _parse_token_response(
+        url, *send(TokenRequest(url, {"grant_type": _JWT, "assertion": assertion}))
+    )
 
 
 def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tuple[str, str]:
@@ -133,7 +139,7 @@ def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tu
             "sub": account,
             "aud": url,
             "iat": now_s,
-            "exp": now_s + ASSERTION_S,
+            "exp": now_s + ASSERTION_LIFETIME_S,
             **token_claims,
         }
         named = {"kid": key.get("private_key_id", "")}
@@ -144,7 +150,7 @@ def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tu
         raise NoToken(f"{reason} ({type(error).__name__})") from None
 
 
-def _google_itself(
+def _google_metadata_token(
     server: Connection, endpoint: str, token_claims: Mapping[str, str], send: Send
 ) -> Token:
     account = (
@@ -153,27 +159,27 @@ def _google_itself(
     headers = {"Metadata-Flavor": "Google"}
     if scope := token_claims.get("scope"):
         url = f"{account}/token?{urlencode({'scopes': ','.join(scope.split())})}"
-        return _read(url, *send(Call(url, headers=headers)))
+        return _parse_token_response(url, *send(TokenRequest(url, headers=headers)))
     query = urlencode({"audience": token_claims["target_audience"], "format": "full"})
     url = f"{account}/identity?{query}"
-    status, body = send(Call(url, headers=headers))
+    status, body = send(TokenRequest(url, headers=headers))
     if status != 200:
-        return _read(url, status, body)
-    return Token(body.decode(errors="replace").strip(), LASTS_S)
+        return _parse_token_response(url, status, body)
+    return Token(body.decode(errors="replace").strip(), DEFAULT_TOKEN_LIFETIME_S)
 
 
-def _allowed(endpoint: str, provider: str) -> str:
+def _require_metadata_endpoint(endpoint: str, provider: str) -> str:
     if not endpoint:
         hint = f"set a password on the connection, or configure dispatcher.http.{provider}_identity"
         raise NoToken(f"this node is not allowed to use its own cloud identity: {hint}")
     return endpoint.rstrip("/")
 
 
-def _named(server: Connection, *fields: str) -> dict[str, str]:
+def _nonempty_fields(server: Connection, *fields: str) -> dict[str, str]:
     return {field: value for field in fields if (value := getattr(server, field))}
 
 
-def _said(body: bytes) -> dict[str, Any]:
+def _json_object(body: bytes) -> dict[str, Any]:
     try:
         document = msgspec.json.decode(body)
     except msgspec.DecodeError:
@@ -181,9 +187,9 @@ def _said(body: bytes) -> dict[str, Any]:
     return document if isinstance(document, dict) else {}
 
 
-def _read(url: str, status: int, body: bytes) -> Token:
+def _parse_token_response(url: str, status: int, body: bytes) -> Token:
     """Extract the access token or identity token from a token server's response."""
-    document = _said(body)
+    document = _json_object(body)
     token = document.get("access_token") or document.get("id_token")
     if 200 <= status < 300 and isinstance(token, str) and token.isprintable():
         return Token(token, _seconds(document.get("expires_in")))
@@ -191,11 +197,13 @@ def _read(url: str, status: int, body: bytes) -> Token:
         str(document[name]) for name in ("error", "error_description") if name in document
     )
     host = urlsplit(url).netloc.rpartition("@")[2]
-    raise NoToken(f"{host} returned no token: HTTP {status}{detail and ': '}{detail[:SHOWN]}")
+    raise NoToken(
+        f"{host} returned no token: HTTP {status}{detail and ': '}{detail[:ERROR_CHARS_MAX]}"
+    )
 
 
 def _seconds(value: Any) -> float:
     try:  # some servers send it as a string
         return max(0.0, float(value))
     except (TypeError, ValueError):
-        return LASTS_S
+        return DEFAULT_TOKEN_LIFETIME_S

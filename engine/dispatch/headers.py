@@ -14,7 +14,7 @@ from engine.dispatch.dispatcher import Request
 from engine.model.job import WebhookAuth
 
 USER_AGENT = f"chronos/{VERSION}"
-_OURS: Final = (
+_IDENTITY_HEADERS: Final = (
     "Idempotency-Key",
     "X-Chronos-Job",
     "X-Chronos-Job-ID",
@@ -24,10 +24,10 @@ _OURS: Final = (
     "X-Chronos-Scheduled-Time",
     "traceparent",
 )
-_TAKEN: Final = frozenset(map(str.lower, _OURS))
+_RESERVED_NAMES: Final = frozenset(map(str.lower, _IDENTITY_HEADERS))
 
 
-def identity(request: Request) -> str:
+def identity_header_lines(request: Request) -> str:
     """Return the headers that identify a run, as CRLF-separated `Name: value` lines.
 
     Each fire time has one `Idempotency-Key`, even across failovers. The job and run IDs are each
@@ -44,19 +44,23 @@ def identity(request: Request) -> str:
         f"X-Chronos-Execution: {execution_id}\r\n"
         f"X-Chronos-Execution-ID: {execution_id}\r\n"
         f"X-Chronos-Attempt: {attempt}\r\n"
-        f"X-Chronos-Scheduled-Time: {_written(execution.scheduled_us)}\r\n"
+        f"X-Chronos-Scheduled-Time: {_format_time(execution.scheduled_us)}\r\n"
         f"traceparent: {context}{request.lines}"
     )
 
 
-def named_identity(request: Request) -> dict[str, str]:
+def identity_headers(request: Request) -> dict[str, str]:
     """Return the headers that identify a run as a dict, for protocols other than HTTP."""
     execution = request.execution
     run, job, attempt = execution.id, execution.job_id, execution.attempt
-    scheduled_time = _written(execution.scheduled_us)
+    scheduled_time = _format_time(execution.scheduled_us)
     trace = traceparent(run, attempt, request.is_sampled, execution.root)
     return dict(
-        zip(_OURS, (run, job, job, run, run, str(attempt), str(scheduled_time), trace), strict=True)
+        zip(
+            _IDENTITY_HEADERS,
+            (run, job, job, run, run, str(attempt), str(scheduled_time), trace),
+            strict=True,
+        )
     )
 
 
@@ -75,7 +79,7 @@ def with_content_type(headers: Mapping[str, str]) -> tuple[str, dict[str, str]]:
     return content_type, remaining
 
 
-_written = lru_cache(maxsize=1024)(rfc3339)
+_format_time = lru_cache(maxsize=1024)(rfc3339)
 """Cached because thousands of attempts share the same fire time."""
 
 # Copying a hash object costs half as much as creating one.
@@ -119,7 +123,7 @@ def span_id(execution_id: str, part: object) -> bytes:
     return span.digest()
 
 
-def own_headers(
+def job_header_lines(
     headers: Mapping[str, str], auth: WebhookAuth | None, *, has_body: bool
 ) -> list[str]:
     """Return a job's configured headers and credentials as `Name: value` lines.
@@ -130,7 +134,7 @@ def own_headers(
     Raises:
         ValueError: a header contains a line break or NUL, which would allow header injection.
     """
-    reserved = set(_TAKEN)
+    reserved = set(_RESERVED_NAMES)
     if auth is not None:
         reserved.add(auth_header(auth).partition(":")[0].lower())
     allowed = {name: value for name, value in headers.items() if name.lower() not in reserved}

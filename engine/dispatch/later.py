@@ -17,7 +17,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
 from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
-from engine.dispatch.notes import Notes, asked_wait_us
+from engine.dispatch.notes import ResponseMetadata, retry_after_wait_us
 from engine.dispatch.redirects import SEE_OTHER, next_webhook
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 
@@ -26,10 +26,10 @@ RESULT_CODES: Final = (201, 303)
 """The status codes that mean success without a state. A 302 may lead to a login page instead."""
 URL_HEADER: Final = "X-Chronos-Callback"
 TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a header name, not a secret
-ASK_US: Final = 10 * SECOND_US
+POLL_INTERVAL_US: Final = 10 * SECOND_US
 """How often a status URL is polled if the target sends no `Retry-After`."""
-ASK_US_MIN, ASK_US_MAX = SECOND_US, 3600 * SECOND_US
-QUESTION_US_MAX: Final = 30 * SECOND_US
+POLL_INTERVAL_US_MIN, POLL_INTERVAL_US_MAX = SECOND_US, 3600 * SECOND_US
+POLL_TIMEOUT_US_MAX: Final = 30 * SECOND_US
 URL_MAX: Final = 8_000
 UNREADABLE: Final = (
     f"the status response cannot be read: it is not valid JSON, or is over {READ_BYTES_MAX:,} bytes"
@@ -119,17 +119,17 @@ def with_callback(request: Request, callbacks: Callbacks) -> tuple[Request, str]
             raise Unsendable(f"the status URL cannot be polled: {error}") from error
         codes = (*webhook.success_codes, "200-299")
         webhook = structs.replace(webhook, method="GET", body="", success_codes=codes)
-        spec = structs.replace(spec, timeout_us=min(spec.timeout_us, QUESTION_US_MAX))
+        spec = structs.replace(spec, timeout_us=min(spec.timeout_us, POLL_TIMEOUT_US_MAX))
         execution = structs.replace(execution, asks_first=False)
     # Prepared requests are cached by job version, so these use the negated version.
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook), version=-job.version)
     return structs.replace(request, execution=execution, job=job), secret
 
 
-def judged(
+def interpret_async_response(
     request: Request,
     status: int,
-    notes: Notes,
+    notes: ResponseMetadata,
     body: bytes,
     ended: tuple[AttemptOutcome, str],
     *,
@@ -150,7 +150,7 @@ def judged(
     is_success, lease = ended[0] is AttemptOutcome.SUCCESS, request.execution.lease
     if status == ACCEPTED or (lease is None and is_success and notes.operation):
         url = notes.operation or notes.location
-        return _running(request, notes, now_us, url, expects_state=bool(notes.operation))
+        return _still_running(request, notes, now_us, url, expects_state=bool(notes.operation))
     if lease is None:
         return Verdict(*ended)
     if not is_success and status not in SEE_OTHER:
@@ -161,12 +161,12 @@ def judged(
                 is_ambiguous=True,
             )
         # The work may go on although its status is not available.
-        return _running(request, notes, now_us, notes.location, is_heard=False)
+        return _still_running(request, notes, now_us, notes.location, is_heard=False)
     from engine.dispatch.operation_status import OperationState, operation_state
 
     state, state_name = operation_state(body, notes)
     if state is OperationState.RUNNING:  # a `Location` here is that of the future result
-        return _running(request, notes, now_us, notes.operation, expects_state=True)
+        return _still_running(request, notes, now_us, notes.operation, expects_state=True)
     if state is OperationState.FAILED:
         return Verdict(AttemptOutcome.FAILED, f"the target reported the state: {state_name}")
     if state is OperationState.UNREADABLE:
@@ -177,9 +177,9 @@ def judged(
     return Verdict(AttemptOutcome.SUCCESS)
 
 
-def _running(
+def _still_running(
     request: Request,
-    notes: Notes,
+    notes: ResponseMetadata,
     now_us: Instant,
     status_url: str,
     *,
@@ -196,19 +196,21 @@ def _running(
         expects_state = expects_state or execution.lease.expects_state
     if urlsplit(location).scheme not in ("http", "https") or len(location) > URL_MAX:
         location = ""
-    wait_us = asked_wait_us(notes, now_us) or ASK_US
+    wait_us = retry_after_wait_us(notes, now_us) or POLL_INTERVAL_US
     lease = Lease(
         until_us=execution.attempt_started_us + webhook.accepted.timeout_us,
         silence_us=webhook.accepted.silence_us,
         heard_us=now_us if is_heard else 0,
         status_url=location,
-        ask_us=now_us + min(max(wait_us, ASK_US_MIN), ASK_US_MAX) if location else 0,
+        ask_us=now_us + min(max(wait_us, POLL_INTERVAL_US_MIN), POLL_INTERVAL_US_MAX)
+        if location
+        else 0,
         expects_state=expects_state,
     )
     return Verdict(AttemptOutcome.SUCCESS, lease=lease)
 
 
-def sealed(result: AttemptResult, callbacks: Callbacks) -> AttemptResult:
+def seal_status_url(result: AttemptResult, callbacks: Callbacks) -> AttemptResult:
     """Return an attempt's result with its status URL encrypted for the Raft log."""
     lease = result.lease
     if lease is UNSET or not lease.status_url:

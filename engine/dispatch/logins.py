@@ -11,19 +11,19 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
-from engine.dispatch.asking import remaining
+from engine.dispatch.asking import with_remaining_timeout
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, MaySend, Request, Unsendable, result_of
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.redactor import redact_result
-from engine.dispatch.redirects import joined
-from engine.dispatch.tokens import Ask, Tokens, Wanted
+from engine.dispatch.redirects import merge_redirected_results
+from engine.dispatch.tokens import TokenCache, TokenFetcher, Wanted
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import WebhookAuth
 
-BY_TOKEN: Final = frozenset({"oauth2", "google", "azure"})
+TOKEN_AUTH_TYPES: Final = frozenset({"oauth2", "google", "azure"})
 """Authentication types whose credentials are exchanged for a token, not sent directly."""
-REFUSED: Final = 401
+UNAUTHORIZED: Final = 401
 
 Key = tuple[ExecutionId, int]
 
@@ -56,16 +56,16 @@ class Logins:
         self,
         reactor: Reactor,
         clock: Clock,
-        fetch: Ask,
+        fetch: TokenFetcher,
         may_send: MaySend,
         carry: Callable[[Request], None],
     ):
         self._reactor = reactor
         self._clock = clock
-        self._tokens = Tokens(reactor.order, clock, fetch)
+        self._tokens = TokenCache(reactor.order, clock, fetch)
         self._may_send = may_send
-        self._carry = carry
-        self._deadlines: Deadlines[_Login] = Deadlines(reactor, clock, self._due)
+        self._send_request = carry
+        self._deadlines: Deadlines[_Login] = Deadlines(reactor, clock, self._on_deadline)
         self._waiting: dict[Key, _Login] = {}
         self._sent: dict[Key, _Login] = {}
         self._ended: list[AttemptResult] = []
@@ -75,7 +75,7 @@ class Logins:
         """Return whether an attempt needs a token, and so must be sent through `send`."""
         server = request.server
         has_own = request.job.spec.webhook.auth is not None
-        return server is not None and server.auth in BY_TOKEN and not has_own
+        return server is not None and server.auth in TOKEN_AUTH_TYPES and not has_own
 
     @property
     def is_idle(self) -> bool:
@@ -95,8 +95,8 @@ class Logins:
             self._start(login, token)
             return
         self._waiting[_key(request)] = login
-        self._await(login, now_us)
-        self._tokens.find(token_key, partial(self._found, login))
+        self._set_deadline(login, now_us)
+        self._tokens.find(token_key, partial(self._on_token, login))
 
     def collect(self) -> list[AttemptResult]:
         """Return the results of the attempts that ended without being sent."""
@@ -110,14 +110,14 @@ class Logins:
             return ended
         result = redact_result(result_of(ended), (login.token,))
         if login.first is not None:
-            return joined(login.first, result)
-        is_refused = result.status_code == REFUSED and result.outcome is AttemptOutcome.FAILED
+            return merge_redirected_results(login.first, result)
+        is_refused = result.status_code == UNAUTHORIZED and result.outcome is AttemptOutcome.FAILED
         if not is_refused or not self._may_send():
             return result
         self._tokens.refuse(login.wanted, login.token)
         spent_us = result.finished_us - result.started_us
         try:
-            self.send(remaining(login.request, spent_us), result)
+            self.send(with_remaining_timeout(login.request, spent_us), result)
         except Unsendable:
             return result
         return None
@@ -139,10 +139,10 @@ class Logins:
         spec = request.job.spec
         auth = WebhookAuth(type="bearer", token=token)
         spec = structs.replace(spec, webhook=structs.replace(spec.webhook, auth=auth))
-        self._carry(structs.replace(request, job=structs.replace(request.job, spec=spec)))
+        self._send_request(structs.replace(request, job=structs.replace(request.job, spec=spec)))
         self._sent[key] = login
 
-    def _found(self, login: _Login, token: str, token_error: str) -> None:
+    def _on_token(self, login: _Login, token: str, token_error: str) -> None:
         if self._waiting.get(_key(login.request)) is not login:
             return  # the attempt ended while it waited
         self._forget(login)
@@ -152,21 +152,21 @@ class Logins:
             self._end(login, "leadership was in doubt once there was a token: not sent")
         else:
             spent_us = self._clock.monotonic_us() - login.begun_us
-            login.request = remaining(login.request, spent_us)
+            login.request = with_remaining_timeout(login.request, spent_us)
             try:
                 self._start(login, token)
             except Unsendable as error:
                 self._end(login, f"the request cannot be sent: {error}", is_final=error.is_final)
 
-    def _await(self, login: _Login, now_us: int) -> None:
+    def _set_deadline(self, login: _Login, now_us: int) -> None:
         at_us = login.begun_us + login.request.job.spec.timeout_us
         login.slot = self._deadlines.add(login, now_us, at_us)
 
-    def _due(self, login: _Login) -> None:
+    def _on_deadline(self, login: _Login) -> None:
         now_us = self._clock.monotonic_us()
         waited_us = now_us - login.begun_us
         if waited_us < login.request.job.spec.timeout_us:
-            self._await(login, now_us)
+            self._set_deadline(login, now_us)
             return
         self._forget(login)
         reason = f"not logged in within {waited_us / 1e6:.1f} s"

@@ -15,7 +15,7 @@ from engine.dispatch.redactor import log_protocol_failure, secrets_of
 from engine.model.execution import AttemptResult
 from engine.model.job import Job
 
-LEAVE_S: Final = 4.0
+SHUTDOWN_TIMEOUT_S: Final = 4.0
 """How long cancelled tasks have to finish when the node stops."""
 
 
@@ -84,7 +84,7 @@ class Looped(ABC):
     def close(self) -> None:
         """Cancel all attempts, release resources and stop the event loop."""
         self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join(LEAVE_S)
+        self._thread.join(SHUTDOWN_TIMEOUT_S)
 
     # ---- on the event loop --------------------------------------------------------------------
 
@@ -103,14 +103,14 @@ class Looped(ABC):
         for task in running:
             task.cancel()
         await self.leave()
-        await asyncio.wait((*running, tending), timeout=LEAVE_S)
+        await asyncio.wait((*running, tending), timeout=SHUTDOWN_TIMEOUT_S)
         other_tasks = asyncio.all_tasks() - {asyncio.current_task()}
         for other_task in other_tasks:
             other_task.cancel()
         await asyncio.gather(*other_tasks, return_exceptions=True)
         # cleanup tasks started by the cancelled ones
         if closing := asyncio.all_tasks() - {asyncio.current_task()}:
-            await asyncio.wait(closing, timeout=LEAVE_S)
+            await asyncio.wait(closing, timeout=SHUTDOWN_TIMEOUT_S)
         for transport in [*getattr(self._loop, "_transports", {}).values()]:
             transport.abort()  # closing would wait to flush data to a hung server
         await asyncio.sleep(0)  # a transport is released one loop iteration after it is closed

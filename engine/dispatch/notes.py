@@ -24,7 +24,7 @@ _ZLIB: Final = {"gzip": 47, "x-gzip": 47, "deflate": 47}
 """zlib window bits for each content encoding. 47 accepts both gzip and zlib formats."""
 _ARROW: Final = {"br": "brotli", "zstd": "zstd"}
 """Arrow's codec name for each content encoding. Nodes already have Arrow for history."""
-_PIECE: Final = 512
+_READ_CHUNK_BYTES: Final = 512
 _ASCII: Final = "".join(map(chr, range(33, 127)))
 _RAW_DEFLATE: Final = -15
 _SECONDS: Final = re.compile(r"[0-9]{1,9}(?:\.[0-9]*)?")
@@ -32,7 +32,7 @@ _SECONDS: Final = re.compile(r"[0-9]{1,9}(?:\.[0-9]*)?")
 _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
-class Notes(msgspec.Struct, frozen=True, gc=False):
+class ResponseMetadata(msgspec.Struct, frozen=True, gc=False):
     """The response headers that Chronos acts on. A field is empty if its header is absent.
 
     Attributes:
@@ -52,19 +52,19 @@ class Notes(msgspec.Struct, frozen=True, gc=False):
     operation: str = ""
 
 
-NOTHING_NOTED: Final = Notes()
+NO_METADATA: Final = ResponseMetadata()
 
 
-def notes_of(headers: Mapping[str, str]) -> Notes:
+def parse_response_metadata(headers: Mapping[str, str]) -> ResponseMetadata:
     """Extract the headers that Chronos acts on from an HTTP response.
 
-    >>> notes_of({"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"})
+    >>> parse_response_metadata({"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"})
     Notes(charset='iso-8859-1', coding='', location='/b', retry_after='', date='', operation='')
     """
     by_name = {name.strip().lower(): value for name, value in headers.items()}
     retry_after = by_name.get("retry-after", "")
     operation = by_name.get("azure-asyncoperation") or by_name.get("operation-location", "")
-    notes = Notes(
+    notes = ResponseMetadata(
         charset=_charset(by_name.get("content-type", "")),
         coding=by_name.get("content-encoding", "").strip().lower().replace("identity", ""),
         # Some servers send this in UTF-8, although headers are Latin-1.
@@ -73,7 +73,7 @@ def notes_of(headers: Mapping[str, str]) -> Notes:
         date=by_name.get("date", "") if retry_after else "",
         operation=operation and quote(operation.encode("latin-1", "replace"), safe=_ASCII),
     )
-    return NOTHING_NOTED if notes == NOTHING_NOTED else notes
+    return NO_METADATA if notes == NO_METADATA else notes
 
 
 def _charset(content_type: str) -> str:
@@ -84,7 +84,7 @@ def _charset(content_type: str) -> str:
     return ""
 
 
-def text_of(body: bytes, notes: Notes, most: int) -> str:
+def response_text(body: bytes, notes: ResponseMetadata, most: int) -> str:
     """Decompress and decode a response body, which may be truncated, for display.
 
     Args:
@@ -93,17 +93,17 @@ def text_of(body: bytes, notes: Notes, most: int) -> str:
         most: the maximum number of bytes to decompress.
     """
     if notes.coding:
-        plain = unpacked(body, notes.coding, most)
+        plain = decompress_body(body, notes.coding, most)
         if plain is None:
             coding = notes.coding[:40].replace("\x00", "\ufffd")
             return f"({len(body)} bytes, compressed as {coding})" if body else ""
         body = plain
-    return decoded(body, notes.charset).replace("\x00", "\ufffd")
+    return decode_body(body, notes.charset).replace("\x00", "\ufffd")
 
 
-def decoded(body: bytes, charset: str) -> str:
+def decode_body(body: bytes, charset: str) -> str:
     """Decode a body with its declared character set, or with a guessed one."""
-    charset = charset or _guessed(body)
+    charset = charset or _guess_charset(body)
     if charset != UTF_8:
         if charset in ("iso-8859-1", "latin1", "us-ascii"):
             charset = "cp1252"  # as browsers do, since many servers mislabel cp1252
@@ -116,7 +116,7 @@ def decoded(body: bytes, charset: str) -> str:
     return body.removeprefix(codecs.BOM_UTF8).decode(UTF_8, "replace")
 
 
-def _guessed(body: bytes) -> str:
+def _guess_charset(body: bytes) -> str:
     """Guess the character set of a body that does not declare one."""
     if body.startswith(_UTF_16):
         return "utf-16"
@@ -128,11 +128,11 @@ def _guessed(body: bytes) -> str:
     return UTF_8
 
 
-def unpacked(body: bytes, coding: str, most: int) -> bytes | None:
+def decompress_body(body: bytes, coding: str, most: int) -> bytes | None:
     """Decompress up to `most` bytes of a body, or return None if that is not possible."""
     bits = _ZLIB.get(coding)
     if bits is None:
-        return _by_arrow(body, _ARROW[coding], most) if coding in _ARROW else None
+        return _decompress_with_arrow(body, _ARROW[coding], most) if coding in _ARROW else None
     for window in (bits, _RAW_DEFLATE):  # some servers send `deflate` without the zlib wrapper
         try:
             return zlib.decompressobj(window).decompress(body, most)
@@ -141,14 +141,14 @@ def unpacked(body: bytes, coding: str, most: int) -> bytes | None:
     return None
 
 
-def _by_arrow(body: bytes, codec: str, most: int) -> bytes | None:
+def _decompress_with_arrow(body: bytes, codec: str, most: int) -> bytes | None:
     import pyarrow as pa
 
     plain = bytearray()
     with pa.CompressedInputStream(pa.BufferReader(body), codec) as stream:
         while len(plain) < most:
             try:
-                piece = stream.read(min(_PIECE, most - len(plain)))
+                piece = stream.read(min(_READ_CHUNK_BYTES, most - len(plain)))
             except OSError:  # truncated, or not in this format
                 break
             if not piece:
@@ -157,15 +157,15 @@ def _by_arrow(body: bytes, codec: str, most: int) -> bytes | None:
     return bytes(plain) or None
 
 
-def asked_wait_us(notes: Notes, now_us: Instant) -> int:
+def retry_after_wait_us(notes: ResponseMetadata, now_us: Instant) -> int:
     """Return the delay that a target requests with `Retry-After` in microseconds, or 0.
 
     A date is measured against the response's `Date` header, if it has one.
 
-    >>> asked_wait_us(Notes(retry_after="8"), 0)
+    >>> retry_after_wait_us(ResponseMetadata(retry_after="8"), 0)
     8000000
     >>> date = "Fri, 01 Jan 2027 00:00:00 GMT"
-    >>> asked_wait_us(Notes(retry_after="Fri, 01 Jan 2027 00:02:00 GMT", date=date), 0)
+    >>> retry_after_wait_us(ResponseMetadata(retry_after="Fri, 01 Jan 2027 00:02:00 GMT", date=date), 0)
     120000000
     """
     text = notes.retry_after.strip()

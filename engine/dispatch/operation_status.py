@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from engine.dispatch.answer import READ_BYTES_MAX
-from engine.dispatch.notes import Notes, decoded, unpacked
+from engine.dispatch.notes import ResponseMetadata, decode_body, decompress_body
 
 FIELDS: Final = frozenset({"status", "runtimestatus", "state", "provisioningstate"})
 SUCCESS_WORDS: Final = frozenset(
@@ -40,12 +40,12 @@ class OperationState(Enum):
     ABSENT = auto()
 
 
-def operation_state(body: bytes, notes: Notes) -> tuple[OperationState, str]:
+def operation_state(body: bytes, notes: ResponseMetadata) -> tuple[OperationState, str]:
     """Return the operation state in a status response, and the service's name for a failure."""
-    plain = unpacked(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
+    plain = decompress_body(body, notes.coding, READ_BYTES_MAX) if notes.coding and body else body
     if plain is None:
         return OperationState.UNREADABLE, ""
-    text = decoded(plain, notes.charset)
+    text = decode_body(plain, notes.charset)
     if not text.lstrip().startswith("{"):
         return OperationState.ABSENT, ""
     try:

@@ -95,10 +95,10 @@ def is_direct(host: str, direct: str) -> bool:
         address = ip_address(host)
     except ValueError:
         return any(host == entry or host.endswith(f".{entry}") for entry in entries)
-    return any(_holds(entry, address) for entry in entries)
+    return any(_network_contains(entry, address) for entry in entries)
 
 
-def _holds(network: str, address: object) -> bool:
+def _network_contains(network: str, address: object) -> bool:
     try:
         return address in ip_network(network, strict=False)
     except ValueError:  # a host name, not a network

@@ -25,9 +25,9 @@ BATCH_MAX = 1_000
 BATCH_BYTES_MAX = 4 << 20
 """Maximum batch size, well below the size at which a whole log entry is rejected."""
 
-GATHER_S = 0.02
+BATCH_DELAY_S = 0.02
 """How long results are collected into a batch, unless something is waiting for one."""
-BUSY_GATHER_S = 0.4
+BUSY_BATCH_DELAY_S = 0.4
 """The longer batching delay that applies while attempts are waiting to be sent.
 
 Sending takes priority, and one entry with many results is cheaper for every node.
@@ -41,7 +41,7 @@ class Batches:
 
     def __init__(self) -> None:
         self._batches: deque[list[AttemptResult]] = deque()
-        self._room = 0
+        self._bytes_left = 0
         """The number of bytes that can still be added to the last batch."""
         self._count = 0
 
@@ -57,7 +57,7 @@ class Batches:
             self._append(results, size)
         else:
             for result in results:
-                self._append([result], bytes_max(result))
+                self._append([result], encoded_size_max(result))
 
     def pop(self) -> list[AttemptResult]:
         """Remove and return the oldest batch of results, or an empty list if there is none."""
@@ -69,19 +69,19 @@ class Batches:
         return (
             bool(self._batches)
             and len(self._batches[-1]) + count <= BATCH_MAX
-            and size <= self._room
+            and size <= self._bytes_left
         )
 
     def _append(self, results: list[AttemptResult], size: int) -> None:
         if not self._fits(len(results), size):
             self._batches.append([])
-            self._room = BATCH_BYTES_MAX
+            self._bytes_left = BATCH_BYTES_MAX
         self._batches[-1].extend(results)
-        self._room -= size
+        self._bytes_left -= size
         self._count += len(results)
 
 
-def bytes_max(result: AttemptResult) -> int:
+def encoded_size_max(result: AttemptResult) -> int:
     """Return an upper bound on a result's encoded size. JSON uses up to 6 bytes a character."""
     texts = len(result.response) + len(result.trace) + len(result.error)
     return 6 * (texts if result.output is UNSET else texts + len(result.output)) + 256
@@ -100,7 +100,7 @@ class Outbox:
         self._store = store
         self._arriving: deque[tuple[list[AttemptResult], int]] = deque()
         """Results handed over by the dispatch thread, with their maximum encoded size."""
-        self._is_called = False
+        self._is_wakeup_pending = False
         self._batches = Batches()
         self._arrived = asyncio.Event()
         self._idle = asyncio.Event()
@@ -125,9 +125,9 @@ class Outbox:
         """Queue results from the dispatch thread without blocking."""
         if self._loop is not None:
             # Measure them here, while they are still in this CPU's cache.
-            self._arriving.append((results, sum(map(bytes_max, results))))
-            if not self._is_called:  # otherwise a wakeup is already pending
-                self._is_called = True
+            self._arriving.append((results, sum(map(encoded_size_max, results))))
+            if not self._is_wakeup_pending:  # otherwise a wakeup is already pending
+                self._is_wakeup_pending = True
                 self._loop.call_soon_threadsafe(self._call)
 
     def put_held(self, notice: AttemptResult) -> None:
@@ -144,7 +144,7 @@ class Outbox:
 
     def _take(self) -> None:
         # reset first, so that results arriving from now on trigger a wakeup
-        self._is_called = False
+        self._is_wakeup_pending = False
         is_awaited = self._store.view.is_awaited
         while self._arriving:
             results, size = self._arriving.popleft()
@@ -159,16 +159,16 @@ class Outbox:
         """
         self._loop = asyncio.get_running_loop()
         if self._flushing:  # this task failed while it proposed them; the log ignores repeats
-            self._arriving.appendleft((self._flushing, sum(map(bytes_max, self._flushing))))
+            self._arriving.appendleft((self._flushing, sum(map(encoded_size_max, self._flushing))))
             self._flushing = []
             self._call()
         while True:
             await self._arrived.wait()
             self._take()
-            for _ in range(round(BUSY_GATHER_S / GATHER_S)):
+            for _ in range(round(BUSY_BATCH_DELAY_S / BATCH_DELAY_S)):
                 if self._is_awaited:
                     break
-                await asyncio.sleep(GATHER_S)
+                await asyncio.sleep(BATCH_DELAY_S)
                 self._take()
                 if not is_busy():
                     break
@@ -178,7 +178,7 @@ class Outbox:
                 self._arrived.clear()
             # The batch is empty if the results that woke this loop were taken earlier.
             if batch and (rejected := await self._propose(batch)):
-                await self._propose([_failed(result, error) for result, error in rejected])
+                await self._propose([_as_failure(result, error) for result, error in rejected])
             self._flushing = []
             if not self.size:
                 self._idle.set()
@@ -207,7 +207,7 @@ class Outbox:
                 return rejected
 
 
-def _failed(result: AttemptResult, error: Exception) -> AttemptResult:
+def _as_failure(result: AttemptResult, error: Exception) -> AttemptResult:
     """Return a failure to record in place of a result that the Raft log rejected.
 
     The attempt is not retried, because its target may have done the work.

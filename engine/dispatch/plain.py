@@ -21,16 +21,23 @@ import structlog
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import ExecutionId, Instant
-from engine.dispatch.answer import READ_BYTES_MAX, Answer, BadAnswer
+from engine.dispatch.answer import READ_BYTES_MAX, MalformedResponse, ResponseParser
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
-from engine.dispatch.headers import identity
-from engine.dispatch.lookup import Address, Lookup
+from engine.dispatch.headers import identity_header_lines
+from engine.dispatch.lookup import Address, DnsCache
 from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.prepared import Place, Prepared
+from engine.dispatch.prepared import HostPort, Prepared
 from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
-from engine.dispatch.recording import NOTHING, Fault, Received, Times, attempt_result, timed_out
-from engine.dispatch.redirects import ended, follows
+from engine.dispatch.recording import (
+    NO_RESPONSE,
+    AttemptFailure,
+    HttpTimings,
+    ReceivedResponse,
+    attempt_result,
+    timed_out,
+)
+from engine.dispatch.redirects import ended_or_redirected, follows_redirects_for
 from engine.model.execution import AttemptOutcome
 from engine.model.job import Guarantee
 
@@ -39,12 +46,12 @@ log = structlog.get_logger(__name__)
 NEXT_ADDRESS_US: Final = 250_000
 """Delay before a host's next address is tried in parallel with earlier ones (RFC 8305)."""
 
-CLOSING_US: Final = SECOND_US
+IDLE_CLOSE_MARGIN_US: Final = SECOND_US
 """Idle connections are retired this long before the target was seen to close them."""
-CLOSINGS_KEPT: Final = 10_000
+IDLE_TIMEOUTS_MAX: Final = 10_000
 
 READ_BYTES: Final = 65_536
-SHORT: Final = (errno.EMFILE, errno.ENFILE)
+OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE)
 """Error numbers that mean the process or machine has run out of file descriptors."""
 _READABLE: Final = READ | FAULT
 _AT_LEAST_ONCE: Final = Guarantee.AT_LEAST_ONCE
@@ -62,7 +69,7 @@ class Exchange(msgspec.Struct, eq=False):
     request: Request
     prepared: Prepared
     key: tuple[ExecutionId, int]
-    answer: Answer
+    answer: ResponseParser
     started_us: Instant
     begun_us: int
     connect_from_us: int = 0
@@ -101,7 +108,7 @@ class Connection:
     def __init__(
         self,
         client: PlainHttp,
-        place: Place,
+        place: HostPort,
         address: Address,
         own: socket.socket,
         exchange: Exchange,
@@ -133,7 +140,7 @@ class Connection:
         else:
             self._client.connected(self.exchange, self)
 
-    def watch_answers(self) -> None:
+    def watch_responses(self) -> None:
         """Start reading whatever the target sends."""
         self._client.reactor.watch(self.descriptor, READ, self.ready)
 
@@ -174,14 +181,14 @@ class Connection:
         except OSError as error:
             # The server may have responded before it stopped reading.
             self._unsent = b""
-            self.watch_answers()
+            self.watch_responses()
             if not exchange.sent_us:
-                self._client.broke(exchange, _broken("sending", error))
+                self._client.broke(exchange, _connection_error("sending", error))
             return
         self._client.note_sent(exchange)
         self._unsent = self._unsent[sent:]
         if not self._unsent:
-            self.watch_answers()
+            self.watch_responses()
 
     def _receive(self, exchange: Exchange) -> None:
         try:
@@ -189,7 +196,7 @@ class Connection:
         except BlockingIOError:
             return
         except OSError as error:
-            self._client.broke(exchange, _broken("reading", error))
+            self._client.broke(exchange, _connection_error("reading", error))
             return
         if data:
             self._client.received(exchange, data)
@@ -213,15 +220,15 @@ class PlainHttp:
         self._limits = limits
         self._clock = clock
         self._running: dict[tuple[ExecutionId, int], Exchange] = {}
-        self._idle: defaultdict[Place, list[Connection]] = defaultdict(list)
+        self._idle: defaultdict[HostPort, list[Connection]] = defaultdict(list)
         self._idle_count = 0
-        self._closings: dict[Place, int] = {}
+        self._observed_idle_timeouts: dict[HostPort, int] = {}
         """For each target, how long it was seen to keep idle connections, in microseconds."""
         # If the limit covered only idle connections, a burst would close each after one request.
         self._idle_max = limits.in_flight_max + limits.idle_connections_max
         self._ended: list[Ended] = []
-        self._deadlines: Deadlines[Exchange] = Deadlines(reactor, clock, self._due)
-        self._lookup = Lookup(reactor, clock)
+        self._deadlines: Deadlines[Exchange] = Deadlines(reactor, clock, self._on_deadline)
+        self._lookup = DnsCache(reactor, clock)
 
     def begin(self, request: Request, prepared: Prepared) -> None:
         """Send an attempt on a pooled connection, or open a new connection first."""
@@ -230,15 +237,17 @@ class PlainHttp:
         bodiless = prepared.webhook.method == "HEAD"
         # a status response is parsed, so it is needed in full
         is_poll = request.execution.lease is not None
-        kept_max = READ_BYTES_MAX if is_poll else self._limits.kept_of(request.execution)
-        response = Answer(kept_max, bodiless=bodiless)
+        kept_max = READ_BYTES_MAX if is_poll else self._limits.response_limit(request.execution)
+        response = ResponseParser(kept_max, bodiless=bodiless)
         key, started_us = _key(request), self.reactor.wall_us(now_us)
         exchange = Exchange(request, prepared, key, response, started_us, now_us)
         self._running[key] = exchange
         idle = self._idle[prepared.place]
         # A request on a closing connection is in doubt, and only these jobs may be resent.
         while idle and request.job.spec.guarantee is _AT_LEAST_ONCE:
-            if request.reach is not None and _bars(request, prepared.place, idle[-1].address):
+            if request.reach is not None and _address_refusal(
+                request, prepared.place, idle[-1].address
+            ):
                 break
             connection = idle.pop()
             self._idle_count -= 1
@@ -248,7 +257,7 @@ class PlainHttp:
                 if sent is not None:
                     exchange.reused = True
                     exchange.sent_us = now_us if sent else 0
-                    self._await(exchange, now_us)
+                    self._set_deadline(exchange, now_us)
                     return
                 exchange.connection = None
             connection.close()
@@ -286,12 +295,12 @@ class PlainHttp:
         assert endpoint is not None
         exchange.connect_from_us = now_us
         exchange.connect_by_us = now_us + self._limits.connect_us_max
-        self._await(exchange, now_us)
+        self._set_deadline(exchange, now_us)
         self._lookup.find(
-            endpoint, lambda addresses, fault: self._found(exchange, addresses, fault)
+            endpoint, lambda addresses, fault: self._on_resolved(exchange, addresses, fault)
         )
 
-    def _found(self, exchange: Exchange, addresses: list[Address], error: str) -> None:
+    def _on_resolved(self, exchange: Exchange, addresses: list[Address], error: str) -> None:
         if self._running.get(exchange.key) is not exchange:
             return  # the attempt ended while its host was being resolved
         exchange.found_us = self._clock.monotonic_us()
@@ -310,7 +319,7 @@ class PlainHttp:
         """Return the addresses that the job's namespace may call. If none, fail the exchange."""
         endpoint, request = exchange.prepared.place, exchange.request
         assert endpoint is not None
-        reasons = [_bars(request, endpoint, address) for address in addresses]
+        reasons = [_address_refusal(request, endpoint, address) for address in addresses]
         if all(reasons):
             exchange.is_barred = True
             self.failed(exchange, (_FAILED, reasons[0]))
@@ -324,7 +333,7 @@ class PlainHttp:
             now_us = self._clock.monotonic_us()
             exchange.next_address_us = now_us + NEXT_ADDRESS_US
             self._deadlines.remove(exchange, exchange.slot)
-            self._await(exchange, now_us)
+            self._set_deadline(exchange, now_us)
         family, socket_address = address
         try:
             sock = self._socket(family)
@@ -351,7 +360,7 @@ class PlainHttp:
             try:
                 return socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
             except OSError as error:
-                if error.errno not in SHORT or not self._idle_count:
+                if error.errno not in OUT_OF_DESCRIPTORS or not self._idle_count:
                     raise
                 self.drop_idle(next(chain.from_iterable(self._idle.values())))
 
@@ -365,7 +374,7 @@ class PlainHttp:
             self._lookup.prefer(connection.place, connection.address)
         now_us = exchange.connected_us = self._clock.monotonic_us()
         exchange.connect_by_us = 0
-        connection.watch_answers()
+        connection.watch_responses()
         sent = connection.send(_message(exchange.request, exchange.prepared))
         if sent:
             exchange.sent_us = now_us
@@ -381,7 +390,7 @@ class PlainHttp:
             self._dial(exchange)
         elif not exchange.connecting:
             reason = f"connection refused or not reachable: {os.strerror(error)}"
-            if error in SHORT:
+            if error in OUT_OF_DESCRIPTORS:
                 reason = _NO_DESCRIPTORS
             self.failed(exchange, (_FAILED, reason))
 
@@ -393,7 +402,7 @@ class PlainHttp:
             exchange.first_us = self.reactor.woke_us
         try:
             over = exchange.answer.take(data)
-        except BadAnswer as error:
+        except MalformedResponse as error:
             self.failed(exchange, (_FAILED, str(error)))
             return
         if over:
@@ -403,7 +412,7 @@ class PlainHttp:
         """Record the time at which the first bytes of the request were sent."""
         exchange.sent_us = exchange.sent_us or self._clock.monotonic_us()
 
-    def broke(self, exchange: Exchange, error: Fault) -> None:
+    def broke(self, exchange: Exchange, error: AttemptFailure) -> None:
         """Handle a connection that closed before the response was complete."""
         if exchange.reused and not exchange.first_us:
             # The server was closing the idle connection as the request arrived (RFC 9112, 9.3.1).
@@ -417,11 +426,11 @@ class PlainHttp:
         else:
             self.failed(exchange, error)
 
-    def failed(self, exchange: Exchange, fault: Fault) -> None:
+    def failed(self, exchange: Exchange, fault: AttemptFailure) -> None:
         """End an exchange that did not receive a complete response."""
         self.finished(exchange, fault, self._clock.monotonic_us())
 
-    def finished(self, exchange: Exchange, error: Fault | None, now_us: int) -> None:
+    def finished(self, exchange: Exchange, error: AttemptFailure | None, now_us: int) -> None:
         """End an exchange: pool or close its connection, and queue its result."""
         self._forget(exchange)
         response, head = exchange.answer, exchange.answer.head
@@ -435,12 +444,12 @@ class PlainHttp:
             and connection.is_quiet
             and exchange.request.job.spec.guarantee is _AT_LEAST_ONCE
         ):
-            self._keep(connection, now_us, head.idle_us)
+            self._return_to_pool(connection, now_us, head.idle_us)
         else:
             self._close(exchange)
-        received = NOTHING
+        received = NO_RESPONSE
         if head is not None:
-            received = Received(
+            received = ReceivedResponse(
                 head.version,
                 head.status,
                 head.shown,
@@ -448,10 +457,10 @@ class PlainHttp:
                 response.total,
                 response.cut,
                 head.notes,
-                self._limits.kept_of(exchange.request.execution),
+                self._limits.response_limit(exchange.request.execution),
             )
         begun_us = exchange.begun_us
-        times = Times(
+        times = HttpTimings(
             lookup_us=exchange.found_us - begun_us if exchange.found_us else 0,
             connected_us=exchange.connected_us - begun_us if exchange.connected_us else 0,
             secured_us=0,
@@ -473,17 +482,19 @@ class PlainHttp:
             is_final=exchange.is_barred,
         )
         location = received.notes.location
-        if location and follows(exchange.prepared.webhook, self._settings):
-            self._ended.append(ended(exchange.request, received.status, location, result))
+        if location and follows_redirects_for(exchange.prepared.webhook, self._settings):
+            self._ended.append(
+                ended_or_redirected(exchange.request, received.status, location, result)
+            )
         else:
             self._ended.append(Ended(*exchange.key, result))
 
     # ---- connection pool ------------------------------------------------------------------------
 
-    def _keep(self, connection: Connection, now_us: int, idle_us: int) -> None:
+    def _return_to_pool(self, connection: Connection, now_us: int, idle_us: int) -> None:
         connection.exchange = None
         longest = self._limits.idle_connection_us_max
-        most = self._closings.get(connection.place, longest)
+        most = self._observed_idle_timeouts.get(connection.place, longest)
         connection.idle_us_max = min(idle_us or longest, longest, most)
         connection.idle_since_us = now_us
         if self._idle_count >= self._idle_max:
@@ -502,10 +513,10 @@ class PlainHttp:
     def _note_closing(self, connection: Connection, at_us: int) -> None:
         """Record how long a target keeps idle connections, if this closure was an idle timeout."""
         idle_us = at_us - connection.idle_since_us
-        if idle_us > CLOSING_US:
-            if len(self._closings) >= CLOSINGS_KEPT:
-                self._closings.clear()
-            self._closings[connection.place] = idle_us - CLOSING_US
+        if idle_us > IDLE_CLOSE_MARGIN_US:
+            if len(self._observed_idle_timeouts) >= IDLE_TIMEOUTS_MAX:
+                self._observed_idle_timeouts.clear()
+            self._observed_idle_timeouts[connection.place] = idle_us - IDLE_CLOSE_MARGIN_US
 
     def drop_idle(self, connection: Connection) -> None:
         """Remove an idle connection from the pool and close it."""
@@ -528,7 +539,7 @@ class PlainHttp:
 
     # ---- deadlines and cleanup ------------------------------------------------------------------
 
-    def _await(self, exchange: Exchange, now_us: int) -> None:
+    def _set_deadline(self, exchange: Exchange, now_us: int) -> None:
         at_us = exchange.begun_us + exchange.request.job.spec.timeout_us
         if exchange.connect_by_us:
             at_us = min(at_us, exchange.connect_by_us)
@@ -536,7 +547,7 @@ class PlainHttp:
                 at_us = min(at_us, exchange.next_address_us)
         exchange.slot = self._deadlines.add(exchange, now_us, at_us)
 
-    def _due(self, exchange: Exchange) -> None:
+    def _on_deadline(self, exchange: Exchange) -> None:
         now_us = self._clock.monotonic_us()
         total_us = now_us - exchange.begun_us
         is_over = total_us >= exchange.request.job.spec.timeout_us
@@ -546,7 +557,7 @@ class PlainHttp:
         elif exchange.addresses and now_us >= exchange.next_address_us:
             self._dial(exchange)
         else:
-            self._await(exchange, now_us)
+            self._set_deadline(exchange, now_us)
 
     def _forget(self, exchange: Exchange) -> None:
         del self._running[exchange.key]
@@ -566,14 +577,14 @@ def _key(request: Request) -> tuple[ExecutionId, int]:
 
 
 def _message(request: Request, prepared: Prepared) -> bytes:
-    return prepared.head + identity(request).encode() + prepared.rest
+    return prepared.head + identity_header_lines(request).encode() + prepared.rest
 
 
-def _bars(request: Request, endpoint: Place, address: Address) -> str:
+def _address_refusal(request: Request, endpoint: HostPort, address: Address) -> str:
     """Return why an attempt's namespace may not call an address, or "" if it may."""
     assert request.reach is not None
     return request.reach.refusal(*endpoint, address[1][0])
 
 
-def _broken(doing: str, error: OSError) -> Fault:
+def _connection_error(doing: str, error: OSError) -> AttemptFailure:
     return _FAILED, f"the connection broke while {doing}: {os.strerror(error.errno or 0)}"

@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from engine.dispatch.headers import own_headers
-from engine.model.hosts import place_of
+from engine.dispatch.headers import job_header_lines
+from engine.model.hosts import host_port_of
 from engine.model.job import Job, Webhook, WebhookAuth
 from engine.model.redaction import redacted_body, redacted_headers, redacted_url
 from engine.model.urls import sendable_url
@@ -25,14 +25,14 @@ VALUE_SHOWN: Final = 256
 HTTP_PORT: Final = 80
 PORT_MAX: Final = 0xFFFF
 
-Place = tuple[str, int]
+HostPort = tuple[str, int]
 """A host name and a port."""
 
 _PLAIN_METHODS: Final = frozenset({"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"})
 _WITH_BODY: Final = ("POST", "PUT", "PATCH")
 _PLAIN_URL: Final = re.compile(r"http://([A-Za-z0-9][A-Za-z0-9._-]*)(?::(\d{1,5}))?([/?][!-~]*)?")
-_PECULIAR_PATH: Final = re.compile(r"[#\\]|/\.|%2e", re.IGNORECASE)
-_PECULIAR_HEADERS: Final = frozenset(
+_UNUSUAL_PATH: Final = re.compile(r"[#\\]|/\.|%2e", re.IGNORECASE)
+_FRAMING_HEADERS: Final = frozenset(
     {
         "connection",
         "content-length",
@@ -46,7 +46,7 @@ _PECULIAR_HEADERS: Final = frozenset(
 )
 """Headers that affect message framing. Requests that set them are sent by libcurl."""
 
-_HEADERS_KEPT: Final = 1024
+_HEADER_CACHE_SIZE: Final = 1024
 """The number of encoded header sets that are cached. Most jobs use one of a few."""
 
 _encode = msgspec.json.Encoder().encode
@@ -72,13 +72,13 @@ class Prepared(msgspec.Struct, frozen=True, gc=False):
     target: str
     lines: list[bytes]
     body: bytes
-    place: Place | None
+    place: HostPort | None
     head: bytes
     rest: bytes
     shown: str
 
 
-class _Own(msgspec.Struct, frozen=True, gc=False):
+class _JobHeaders(msgspec.Struct, frozen=True, gc=False):
     """A job's configured headers, encoded for sending and for traces.
 
     Attributes:
@@ -96,7 +96,7 @@ class _Own(msgspec.Struct, frozen=True, gc=False):
     shown: msgspec.Raw
 
 
-_kept: dict[tuple[str, int], Prepared] = {}
+_cache: dict[tuple[str, int], Prepared] = {}
 
 
 def prepare_once(job: Job) -> Prepared:
@@ -105,22 +105,22 @@ def prepare_once(job: Job) -> Prepared:
     Raises:
         ValueError: a header cannot be sent, or the URL has no host.
     """
-    prepared = _known(job)
+    prepared = _cached(job)
     if prepared is None:
-        if len(_kept) >= CACHE_SIZE:
-            _kept.clear()
-        prepared = _kept[job.id, job.version] = _prepare(job.spec.webhook)
+        if len(_cache) >= CACHE_SIZE:
+            _cache.clear()
+        prepared = _cache[job.id, job.version] = _prepare(job.spec.webhook)
     return prepared
 
 
 def target_once(job: Job) -> str:
     """Return the host and port that a job connects to, from the cache if possible."""
-    prepared = _known(job)
+    prepared = _cached(job)
     return target_of(job.spec.webhook.url) if prepared is None else prepared.target
 
 
-def _known(job: Job) -> Prepared | None:
-    prepared, webhook = _kept.get((job.id, job.version)), job.spec.webhook
+def _cached(job: Job) -> Prepared | None:
+    prepared, webhook = _cache.get((job.id, job.version)), job.spec.webhook
     # An individual run may send a different request from its job version.
     if prepared is None or prepared.webhook is webhook or prepared.webhook == webhook:
         return prepared
@@ -132,13 +132,13 @@ def sends_body(webhook: Webhook) -> bool:
     return webhook.method != "HEAD" and (bool(webhook.body) or webhook.method in _WITH_BODY)
 
 
-def shown_headers(headers: Mapping[str, str]) -> dict[str, str]:
+def trace_headers(headers: Mapping[str, str]) -> dict[str, str]:
     """Return headers for a trace, with secrets redacted and their number and size limited."""
     first_headers = dict(islice(headers.items(), HEADERS_SHOWN))
     return {name: value[:VALUE_SHOWN] for name, value in redacted_headers(first_headers).items()}
 
 
-def shown_body(body: str) -> str:
+def trace_body(body: str) -> str:
     """Return the redacted beginning of a body for a trace.
 
     For a long body only that beginning is examined, unless it contains escapes: escaped field names
@@ -162,7 +162,7 @@ def target_of(url: str) -> str:
     plain = _PLAIN_URL.fullmatch(url)
     if plain is not None and 0 < (port := _port(plain)) <= PORT_MAX:
         return _name(plain[1], port)
-    if (endpoint := place_of(url)) is not None:
+    if (endpoint := host_port_of(url)) is not None:
         return str(endpoint)
     try:
         parts = urlsplit(url)
@@ -181,16 +181,16 @@ def _port(plain: re.Match[str]) -> int:
 
 
 def _prepare(webhook: Webhook) -> Prepared:
-    job_headers = _own(tuple(webhook.headers.items()), webhook.auth, bool(webhook.body))
+    job_headers = _job_headers(tuple(webhook.headers.items()), webhook.auth, bool(webhook.body))
     # User-written text has no surrogates. In a resent capture they stand for raw bytes.
     url, body = sendable_url(webhook.url), webhook.body.encode(errors="surrogateescape")
     trace_fields = {
         "url": redacted_url(webhook.url),
         "method": webhook.method,
         "headers": job_headers.shown,
-        "body": shown_body(body.decode(errors="replace")),
+        "body": trace_body(body.decode(errors="replace")),
     }
-    plain_parts = _plain(url, webhook.method, job_headers)
+    plain_parts = _plain_request_head(url, webhook.method, job_headers)
     if plain_parts is None:
         endpoint, head, tail, target = None, b"", b"", target_of(url)
     else:
@@ -203,44 +203,48 @@ def _prepare(webhook: Webhook) -> Prepared:
     return Prepared(webhook, url, target, job_headers.lines, body, endpoint, head, tail, text)
 
 
-@lru_cache(maxsize=_HEADERS_KEPT)
-def _own(headers: tuple[tuple[str, str], ...], auth: WebhookAuth | None, has_body: bool) -> _Own:
+@lru_cache(maxsize=_HEADER_CACHE_SIZE)
+def _job_headers(
+    headers: tuple[tuple[str, str], ...], auth: WebhookAuth | None, has_body: bool
+) -> _JobHeaders:
     """Encode a job's headers and credentials for sending.
 
     Raises:
         ValueError: a header cannot be sent.
     """
     named = dict(headers)
-    lines = own_headers(named, auth, has_body=has_body)
+    lines = job_header_lines(named, auth, has_body=has_body)
     names = {re.split("[:;]", line, maxsplit=1)[0].strip().lower() for line in lines}
     if "accept-encoding" not in names:
         lines.append("Accept-Encoding: identity")  # the response is stored for users to read
     sent = [line[:-1] + ":" if line.endswith(";") and ":" not in line else line for line in lines]
     if "accept" not in names:
         sent.insert(0, "Accept: */*")
-    return _Own(
+    return _JobHeaders(
         lines=[line.encode() for line in lines],
         text="".join(line + "\r\n" for line in sent),
         names_host="host" in names,
-        is_plain=not names & _PECULIAR_HEADERS,
-        shown=msgspec.Raw(_encode(shown_headers(named))),
+        is_plain=not names & _FRAMING_HEADERS,
+        shown=msgspec.Raw(_encode(trace_headers(named))),
     )
 
 
-def _plain(url: str, method: str, headers: _Own) -> tuple[Place, bytes] | None:
+def _plain_request_head(
+    url: str, method: str, headers: _JobHeaders
+) -> tuple[HostPort, bytes] | None:
     """Return the host, port and request head for the built-in client, or None for libcurl.
 
-    >>> own = _own((("A", "b"),), None, False)
-    >>> place, head = _plain("http://example.org:81?a", "GET", own)
+    >>> own = _job_headers((("A", "b"),), None, False)
+    >>> place, head = _plain_request_head("http://example.org:81?a", "GET", own)
     >>> place, head.decode().splitlines()[0::3]
     (('example.org', 81), ['GET /?a HTTP/1.1', 'A: b'])
-    >>> _plain("https://example.org", "GET", own)
+    >>> _plain_request_head("https://example.org", "GET", own)
     """
     match = _PLAIN_URL.fullmatch(url)
     if match is None or method not in _PLAIN_METHODS or not headers.is_plain:
         return None
     host, port, path = match[1], _port(match), match[3] or "/"
-    if not 0 < port <= PORT_MAX or _PECULIAR_PATH.search(path):
+    if not 0 < port <= PORT_MAX or _UNUSUAL_PATH.search(path):
         return None
     slash = "" if path[0] == "/" else "/"
     named = f"Host: {host}\r\n" if port == HTTP_PORT else f"Host: {host}:{port}\r\n"

@@ -11,26 +11,26 @@ from typing import Final
 
 from engine.dispatch.prepared import target_of
 from engine.model.connection import Connection
-from engine.model.hosts import place_of
+from engine.model.hosts import host_port_of
 from engine.model.job import JobSpec
 from engine.model.targets import PROTOCOLS
 from engine.model.targets.server import Server, port_of
 
-NAMES_KEPT: Final = 65_536
+NAME_CACHE_SIZE: Final = 65_536
 _SERVER: Final = re.compile(r"[a-z][a-z0-9+.-]*://[^/?#]+")
 _HOST: Final = re.compile(r"[^/]*[.:][^/]*")
 """Matches a host name, which needs a dot or a colon. A bare word is a protocol name."""
 
 
-def reached_by(spec: JobSpec) -> str:
+def job_target_name(spec: JobSpec) -> str:
     """Return the name of the server that a job calls, or its protocol if it calls none.
 
     The result matches `Dispatcher.target` for the same job.
     """
-    return server_reached(spec) or spec.protocol
+    return job_server_name(spec) or spec.protocol
 
 
-def server_reached(spec: JobSpec) -> str:
+def job_server_name(spec: JobSpec) -> str:
     """Return the name of the server that a job calls, or an empty string if there is none.
 
     The name is `namespace/name` for a connection, host and port for an HTTP URL, and the server
@@ -39,10 +39,10 @@ def server_reached(spec: JobSpec) -> str:
     return spec.connection or (_host if spec.calls_a_url else server_of)(spec.url)
 
 
-_host = lru_cache(NAMES_KEPT)(target_of)
+_host = lru_cache(NAME_CACHE_SIZE)(target_of)
 
 
-@lru_cache(NAMES_KEPT)
+@lru_cache(NAME_CACHE_SIZE)
 def server_of(url: str) -> str:
     """Return the server part of a URL without the path, or "" if it names no server.
 
@@ -60,16 +60,16 @@ def server_of(url: str) -> str:
     return f"{server.scheme}://{','.join(map(str, server.hosts(port)))}"
 
 
-def target_named(text: str) -> str:
+def normalize_target_name(text: str) -> str:
     """Normalize a target name that a user typed as a URL or without the HTTPS port.
 
-    >>> target_named("https://api.example/run"), target_named("API.example")
+    >>> normalize_target_name("https://api.example/run"), normalize_target_name("API.example")
     ('api.example:443', 'api.example:443')
-    >>> target_named("nats://one/a"), target_named("etl/mq"), target_named("command")
+    >>> normalize_target_name("nats://one/a"), normalize_target_name("etl/mq"), normalize_target_name("command")
     ('nats://one:4222', 'etl/mq', 'command')
     """
     url = f"https://{text}" if _HOST.fullmatch(text) else text
-    if (address := place_of(url)) is not None:
+    if (address := host_port_of(url)) is not None:
         return str(address)
     try:
         return server_of(text) or text
@@ -78,6 +78,6 @@ def target_named(text: str) -> str:
 
 
 @lru_cache(maxsize=256)
-def reaches_others(protocol: str) -> bool:
+def uses_shared_server(protocol: str) -> bool:
     """Return whether a protocol calls a server whose failure may also affect other jobs."""
     return protocol == "http" or issubclass(PROTOCOLS.get(protocol, object), Server)

@@ -19,7 +19,7 @@ from engine.core.ids import Instant
 
 READ, WRITE, FAULT = select.EPOLLIN, select.EPOLLOUT, select.EPOLLERR | select.EPOLLHUP
 
-Ready = Callable[[int, int], None]
+ReadyCallback = Callable[[int, int], None]
 """Callback that receives a file descriptor and its event mask of READ, WRITE and FAULT."""
 
 
@@ -32,7 +32,7 @@ class Reactor:
     def __init__(self, clock: Clock):
         self._clock = clock
         self._orders: deque[Callable[[], None]] = deque()
-        self._ready: dict[int, Ready] = {}
+        self._ready: dict[int, ReadyCallback] = {}
         self._due: dict[Callable[[], None], int] = {}
         self._wake_lock = threading.Lock()
         self._closed = False
@@ -49,7 +49,7 @@ class Reactor:
         self._epoll.register(self._wake_read, READ)
 
     @property
-    def has_orders(self) -> bool:
+    def has_pending_calls(self) -> bool:
         """Whether any queued call is still waiting for `obey` to run it."""
         return bool(self._orders)
 
@@ -79,7 +79,7 @@ class Reactor:
 
     # ---- only in the reactor's thread ------------------------------------------------------------
 
-    def watch(self, descriptor: int, mask: int, ready: Ready) -> None:
+    def watch(self, descriptor: int, mask: int, ready: ReadyCallback) -> None:
         """Call `ready` when the descriptor is ready, replacing any earlier mask and callback."""
         try:
             self._epoll.modify(descriptor, mask)

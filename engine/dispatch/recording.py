@@ -11,10 +11,10 @@ from msgspec import UNSET, UnsetType
 from engine.core.ids import Instant
 from engine.dispatch import later
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.notes import NOTHING_NOTED, Notes, asked_wait_us, text_of
+from engine.dispatch.notes import NO_METADATA, ResponseMetadata, response_text, retry_after_wait_us
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.prepared import Prepared
-from engine.dispatch.redirects import REDIRECTS, follows
+from engine.dispatch.redirects import REDIRECTS, follows_redirects_for
 from engine.dispatch.step_outputs import http_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease
 from engine.model.job import NO_RETRY_POLICY
@@ -23,11 +23,11 @@ from engine.model.steps import Step, opening_steps
 
 _encode = msgspec.json.Encoder().encode
 
-Fault = tuple[AttemptOutcome, str]
+AttemptFailure = tuple[AttemptOutcome, str]
 
-LOCATION_SHOWN: Final = 300
+LOCATION_LENGTH_MAX: Final = 300
 
-LASTING: Final = frozenset(
+PERMANENT_STATUS_CODES: Final = frozenset(
     {
         *(301, 308, 400, 401, 402, 403, 404, 405, 406, 407, 410, 411, 413, 414, 415, 416, 417),
         *(422, 426, 428, 431, 451, 501, 505),
@@ -40,7 +40,7 @@ error.
 """
 
 
-class Times(msgspec.Struct, frozen=True, gc=False):
+class HttpTimings(msgspec.Struct, frozen=True, gc=False):
     """Timings of an HTTP attempt in microseconds since its start; 0 for phases not reached."""
 
     lookup_us: int
@@ -51,7 +51,7 @@ class Times(msgspec.Struct, frozen=True, gc=False):
     total_us: int
 
 
-class Received(msgspec.Struct, frozen=True, gc=False):
+class ReceivedResponse(msgspec.Struct, frozen=True, gc=False):
     """HTTP response as far as it was received. `status` is 0 if nothing arrived.
 
     `headers` is a JSON object with secrets redacted. `version` is the HTTP version, such as 1.1 or
@@ -64,11 +64,11 @@ class Received(msgspec.Struct, frozen=True, gc=False):
     body: bytes = b""
     total: int = 0
     cut: bool = False
-    notes: Notes = NOTHING_NOTED
+    notes: ResponseMetadata = NO_METADATA
     kept_max: int = 0
 
 
-NOTHING = Received()
+NO_RESPONSE = ReceivedResponse()
 
 
 def attempt_result(
@@ -77,9 +77,9 @@ def attempt_result(
     settings: HttpSettings,
     *,
     started_us: Instant,
-    times: Times,
-    received: Received,
-    fault: Fault | None,
+    times: HttpTimings,
+    received: ReceivedResponse,
+    fault: AttemptFailure | None,
     reached: bool,
     resent: bool = False,
     is_final: bool = False,
@@ -107,23 +107,23 @@ def attempt_result(
     elif succeeded(code, prepared.webhook.success_codes):
         outcome, error = AttemptOutcome.SUCCESS, ""
     else:
-        outcome, error = AttemptOutcome.FAILED, _refusal(received, prepared, settings)
-        retry_after_us = asked_wait_us(received.notes, finished_us)
+        outcome, error = AttemptOutcome.FAILED, _status_error(received, prepared, settings)
+        retry_after_us = retry_after_wait_us(received.notes, finished_us)
         if codes := prepared.webhook.retry_codes:
             retry_after_us = retry_after_us if succeeded(code, codes) else None
-        elif not retry_after_us and code in LASTING:
+        elif not retry_after_us and code in PERMANENT_STATUS_CODES:
             # A job with its own retry policy is retried by that policy, whatever the status code.
             retry_after_us = None if NO_RETRY_POLICY in request.job.spec.written else 0
     lease: Lease | UnsetType = UNSET
     is_ambiguous = fault is not None and code != 0  # the response was cut short
     if prepared.webhook.accepted is not None:
-        outcome, error, lease, is_unknown = later.judged(
+        outcome, error, lease, is_unknown = later.interpret_async_response(
             request,
             code,
             received.notes,
             received.body,
             (outcome, error),
-            is_lasting=code in LASTING,
+            is_lasting=code in PERMANENT_STATUS_CODES,
             now_us=finished_us,
         )
         is_ambiguous = is_ambiguous or is_unknown
@@ -139,7 +139,9 @@ def attempt_result(
         finished_us=finished_us,
         status_code=code,
         error=error,
-        response=text_of(received.body[: received.kept_max], received.notes, received.kept_max),
+        response=response_text(
+            received.body[: received.kept_max], received.notes, received.kept_max
+        ),
         trace=_trace(request, prepared, times, received, error, resent),
         reached=reached,
         retry_after_us=retry_after_us,
@@ -151,20 +153,20 @@ def attempt_result(
     return result
 
 
-def _refusal(received: Received, prepared: Prepared, settings: HttpSettings) -> str:
+def _status_error(received: ReceivedResponse, prepared: Prepared, settings: HttpSettings) -> str:
     """Return the error message for an HTTP response with an unsuccessful status code."""
     code, location = received.status, received.notes.location
     if code not in REDIRECTS or not location:
         return f"HTTP {code}"
-    is_followed = follows(prepared.webhook, settings)
+    is_followed = follows_redirects_for(prepared.webhook, settings)
     followed = "it was not followed" if is_followed else "redirects are not followed"
     location = redacted_url(location)
-    if len(location) > LOCATION_SHOWN:  # a truncated secret is easiest to detect at the end
-        return f"HTTP {code}; {followed}: {location[:LOCATION_SHOWN]}"
+    if len(location) > LOCATION_LENGTH_MAX:  # a truncated secret is easiest to detect at the end
+        return f"HTTP {code}; {followed}: {location[:LOCATION_LENGTH_MAX]}"
     return f"HTTP {code} to {location}; {followed}"
 
 
-def timed_out(total_us: int, *, reached: bool) -> Fault:
+def timed_out(total_us: int, *, reached: bool) -> AttemptFailure:
     """Return the outcome and error message for an HTTP attempt that timed out."""
     awaited = "answer" if reached else "connection"
     return AttemptOutcome.TIMEOUT, f"no {awaited} within {total_us / 1e6:.1f} s"
@@ -191,8 +193,8 @@ def succeeded(code: int, success_codes: tuple[int | str, ...]) -> bool:
 def _trace(
     request: Request,
     prepared: Prepared,
-    times: Times,
-    received: Received,
+    times: HttpTimings,
+    received: ReceivedResponse,
     error: str,
     resent: bool,
 ) -> str:

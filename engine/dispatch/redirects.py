@@ -18,7 +18,7 @@ from engine.model.redaction import is_sensitive
 REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
 SEE_OTHER: Final = (302, 303)
 """Redirect codes with which a target reports that the work is done and the result is elsewhere."""
-FOLLOWED_MAX: Final = 10
+REDIRECTS_MAX: Final = 10
 
 _PORTS: Final = {"http": 80, "https": 443}
 _steps = msgspec.json.Decoder(list[tuple[str, int, dict[str, Any]]])
@@ -33,13 +33,15 @@ class Redirected(Ended, frozen=True, gc=False):
     location: str
 
 
-def follows(webhook: Webhook, settings: HttpSettings) -> bool:
+def follows_redirects_for(webhook: Webhook, settings: HttpSettings) -> bool:
     """Return whether to follow redirects. The job's setting overrides the node's."""
     job_setting = webhook.follow_redirects
     return settings.follows_redirects if job_setting is None else job_setting
 
 
-def ended(request: Request, status: int, location: str, make: Callable[[], AttemptResult]) -> Ended:
+def ended_or_redirected(
+    request: Request, status: int, location: str, make: Callable[[], AttemptResult]
+) -> Ended:
     """Return a finished HTTP attempt, marked as `Redirected` if it received a redirect."""
     key = request.execution.id, request.execution.attempt
     if location and status in REDIRECTS:
@@ -106,7 +108,7 @@ def is_trusted(old: str, new: str) -> bool:
     )
 
 
-def joined(first: AttemptResult, last: AttemptResult) -> AttemptResult:
+def merge_redirected_results(first: AttemptResult, last: AttemptResult) -> AttemptResult:
     """Merge two requests of a redirected attempt: the last outcome and the steps of both.
 
     The first request received a response, so the job may have run even if the last one failed.

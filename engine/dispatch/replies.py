@@ -14,7 +14,7 @@ from engine.dispatch.prepared import BODY_SHOWN
 from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.redaction import redacted_body, redacted_headers
-from engine.model.steps import Step, steps_of
+from engine.model.steps import Step, attempt_trace_json
 
 
 class Reply(NamedTuple):
@@ -29,7 +29,7 @@ class Reply(NamedTuple):
     output: str = ""
 
 
-NOTHING: Final = Reply()
+EMPTY_REPLY: Final = Reply()
 
 
 class Refusal(Exception):
@@ -42,7 +42,7 @@ class Refusal(Exception):
     def __init__(
         self,
         reason: str,
-        reply: Reply = NOTHING,
+        reply: Reply = EMPTY_REPLY,
         *,
         is_final: bool = False,
         is_doubtful: bool = False,
@@ -59,10 +59,10 @@ class NotSent(Exception):
     """The attempt failed before any of its request was sent to the target."""
 
 
-def reason_of(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     """Return a readable message for an OS or library error, or its type if it has none.
 
-    >>> reason_of(ConnectionRefusedError(111, "Connect call failed ('::1', 4222)"))
+    >>> describe_error(ConnectionRefusedError(111, "Connect call failed ('::1', 4222)"))
     'Connection refused'
     """
     if isinstance(error, OSError) and not isinstance(error, ssl.SSLError):
@@ -72,7 +72,7 @@ def reason_of(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
 
 
-class Progress:
+class AttemptProgress:
     """Tracks the progress and timings of an attempt, and builds its result."""
 
     def __init__(self, request: Request, clock: Clock, kept_max: int):
@@ -85,12 +85,12 @@ class Progress:
         self.reached = False
         """Whether any part of the request may have been sent."""
 
-    def _now(self) -> int:
+    def _elapsed_us(self) -> int:
         return self._clock.monotonic_us() - self._begun_us
 
-    def is_connected(self) -> None:
+    def mark_connected(self) -> None:
         """Record the time at which the attempt obtained a connection."""
-        self._connected_us = self._now()
+        self._connected_us = self._elapsed_us()
 
     def ended(
         self,
@@ -102,7 +102,7 @@ class Progress:
         wait_us: int = 0,
     ) -> AttemptResult:
         """Return the result of an attempt that ends now. An empty `error` means success."""
-        took_us, execution = self._now(), self._request.execution
+        took_us, execution = self._elapsed_us(), self._request.execution
         outcome = outcome or (AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS)
         truncated = reply.text[: self._kept_max]
         text = truncated if isinstance(truncated, str) else truncated.decode(errors="replace")
@@ -141,4 +141,4 @@ class Progress:
         steps.append(("request", self._connected_us, request_detail))
         if not error or reply.status_code or reply.detail:
             steps.append(("response", took_us, {"status": reply.status_code, **reply.detail}))
-        return steps_of(request.execution, steps, took_us, error)
+        return attempt_trace_json(request.execution, steps, took_us, error)

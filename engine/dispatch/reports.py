@@ -15,21 +15,21 @@ from engine.dispatch.dispatcher import Ended, Request, Unsendable, result_of
 from engine.dispatch.guards.guard import Guards
 from engine.dispatch.redactor import log_protocol_failure, redact_result
 from engine.dispatch.resolver import Resolver
-from engine.dispatch.waiting import Taken
+from engine.dispatch.waiting import QueuedAttempt
 from engine.model.execution import AttemptOutcome, AttemptResult
 
-REPORT_US: Final = 300_000
+REPORT_DELAY_MAX_US: Final = 300_000
 """Longest time that a result is buffered while other attempts can start. Sending has priority."""
 _SUCCESS: Final = AttemptOutcome.SUCCESS
 
-Attempt = tuple[ExecutionId, int]
+AttemptKey = tuple[ExecutionId, int]
 """Run id and attempt number.
 
 Two attempts of a run can be in flight at once if the node lost leadership and regained it.
 """
 
 
-class Reports:
+class ResultBuffer:
     """Buffer of finished attempts whose results have not been handed over yet.
 
     It is modified only in the dispatch worker's thread.
@@ -52,19 +52,19 @@ class Reports:
         self._resolver = resolver
         self._guards = guards
         self._on_results = on_results
-        self._held: dict[Attempt, tuple[Taken, AttemptResult | Ended]] = {}
+        self._held: dict[AttemptKey, tuple[QueuedAttempt, AttemptResult | Ended]] = {}
         self._due_us = 0
 
     def __len__(self) -> int:
         return len(self._held)
 
-    def __contains__(self, attempt: Attempt) -> bool:
+    def __contains__(self, attempt: AttemptKey) -> bool:
         return attempt in self._held
 
-    def add(self, taken: Taken, ended: AttemptResult | Ended, now_us: int) -> None:
+    def add(self, taken: QueuedAttempt, ended: AttemptResult | Ended, now_us: int) -> None:
         """Add a finished attempt to the buffer. `now_us` is monotonic time."""
         if not self._held:
-            self._due_us = now_us + REPORT_US
+            self._due_us = now_us + REPORT_DELAY_MAX_US
         self._held[ended.execution_id, ended.attempt] = taken, ended
 
     def are_due(self, now_us: int) -> bool:
@@ -80,7 +80,7 @@ class Reports:
         for attempt in attempts:  # remove them only after the callback has them
             del self._held[attempt]
 
-    def _result(self, taken: Taken, ended: AttemptResult | Ended) -> AttemptResult:
+    def _result(self, taken: QueuedAttempt, ended: AttemptResult | Ended) -> AttemptResult:
         try:
             result = self._resolver.shown(taken, result_of(ended))
         except Exception as error:
@@ -98,21 +98,23 @@ class Reports:
     # ---- results that no protocol produces -------------------------------------------------------
 
     def failed(
-        self, taken: Taken, reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED
+        self, taken: QueuedAttempt, reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED
     ) -> AttemptResult:
         """Return the result of an attempt that its protocol failed to run or to finish."""
-        return redact_result(self._ended(taken.request, outcome, reason), taken.secrets)
+        return redact_result(self._error_result(taken.request, outcome, reason), taken.secrets)
 
     def unsendable(
         self, request: Request, error: Exception, secrets: tuple[str, ...] = ()
     ) -> AttemptResult:
         """Return the result of an attempt whose request could not be sent."""
         reason = f"the request cannot be sent: {error}"
-        ended = redact_result(self._ended(request, AttemptOutcome.FAILED, reason), secrets)
+        ended = redact_result(self._error_result(request, AttemptOutcome.FAILED, reason), secrets)
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)
 
-    def _ended(self, request: Request, outcome: AttemptOutcome, reason: str) -> AttemptResult:
+    def _error_result(
+        self, request: Request, outcome: AttemptOutcome, reason: str
+    ) -> AttemptResult:
         now_us = self._clock.now_us()
         return AttemptResult(
             execution_id=request.execution.id,

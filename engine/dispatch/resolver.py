@@ -8,7 +8,7 @@ from typing import Final
 from msgspec import UNSET, structs
 
 from engine.dispatch.dispatcher import Unsendable
-from engine.dispatch.later import Callbacks, NoCallbacks, sealed, with_callback
+from engine.dispatch.later import Callbacks, NoCallbacks, seal_status_url, with_callback
 from engine.dispatch.redactor import redact_result
 from engine.dispatch.secrets import (
     OpenConnection,
@@ -18,13 +18,13 @@ from engine.dispatch.secrets import (
     with_secrets,
     with_server,
 )
-from engine.dispatch.waiting import Taken
+from engine.dispatch.waiting import QueuedAttempt
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
-from engine.model.reach import Reach, reach_through
+from engine.model.reach import EgressPolicy, combined_egress_policy
 
 NO_CALLBACKS: Final = NoCallbacks()
-REFUSED: Final = (401, 403)
+AUTH_FAILURE_CODES: Final = (401, 403)
 """HTTP status codes with which a target rejects credentials."""
 
 
@@ -48,7 +48,7 @@ class Resolver:
         *,
         open_secret: OpenSecret = no_secrets,
         open_connection: OpenConnection = no_connections,
-        reach_of: Callable[[str], Reach | None] = lambda _: None,
+        reach_of: Callable[[str], EgressPolicy | None] = lambda _: None,
         barred: Callable[[Job], str] = lambda _: "",
         callbacks: Callbacks = NO_CALLBACKS,
         doubt: Callable[[Mapping[str, str]], bool] = lambda _: False,
@@ -60,7 +60,7 @@ class Resolver:
         self._callbacks = callbacks
         self._doubt = doubt
 
-    def resolve(self, taken: Taken) -> None:
+    def resolve(self, taken: QueuedAttempt) -> None:
         """Add secrets and the connection to an attempt's request, and record the values used.
 
         Raises:
@@ -73,7 +73,7 @@ class Resolver:
         if spec.target is None and not spec.webhook.connection:
             reach = self._reach_of(spec.namespace)
         else:
-            reach = reach_through(self._reach_of, spec.namespace, spec.connection)
+            reach = combined_egress_policy(self._reach_of, spec.namespace, spec.connection)
         if reach is not None:
             taken.request = structs.replace(taken.request, reach=reach)
         if spec.target is not None:
@@ -88,15 +88,15 @@ class Resolver:
             taken.request, secret = with_callback(taken.request, self._callbacks)
             taken.secrets = (*taken.secrets, secret)
 
-    def shown(self, taken: Taken, result: AttemptResult) -> AttemptResult:
+    def shown(self, taken: QueuedAttempt, result: AttemptResult) -> AttemptResult:
         """Redact a result, and make it retryable if rejected secrets may have been rotated."""
         # Only a success needs its output. It is dropped here, after plugins have set the outcome.
         if result.output and (result.outcome is not AttemptOutcome.SUCCESS or result.lease):
             result = structs.replace(result, output=UNSET)
         result = redact_result(result, taken.secrets)
         if result.lease is not UNSET:
-            return sealed(result, self._callbacks)
-        if taken.secrets and result.status_code in REFUSED:
+            return seal_status_url(result, self._callbacks)
+        if taken.secrets and result.status_code in AUTH_FAILURE_CODES:
             request = taken.request
             sent = dict(zip(request.job.spec.secrets, taken.secrets, strict=False))
             if request.server is not None:

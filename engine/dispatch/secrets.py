@@ -12,11 +12,16 @@ from msgspec import structs
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.redactor import credentials_of
-from engine.dispatch.through import auth_of, through
+from engine.dispatch.through import apply_connection, static_auth_of
 from engine.model.connection import Connection, connection_of
-from engine.model.hosts import Bound, place_of, withheld
+from engine.model.hosts import SecretHostRestriction, host_port_of, host_restriction_error
 from engine.model.job import JobSpec
-from engine.model.references import filled, in_vault, named_in_options, with_values
+from engine.model.references import (
+    parse_vault_reference,
+    resolve_references,
+    resolve_webhook_secrets,
+    secrets_in_options,
+)
 from engine.model.targets import options_of
 from engine.model.targets.server import Server, hosts_of
 
@@ -32,7 +37,7 @@ class Secret(NamedTuple):
     namespaces: tuple[str, ...] = ()
 
 
-class Awaited(Exception):
+class SecretPending(Exception):
     """A secret is still being fetched.
 
     `then` registers a callback. It is called once, in any thread, with the reason why the secret is
@@ -47,8 +52,8 @@ class Awaited(Exception):
 OpenSecret = Callable[[str], Secret]
 """Function that returns a secret by `namespace/name`, or by its name in a job's spec.
 
-It never blocks. It raises `ChronosError` if the secret is unavailable, and `Awaited` if it is still
-being fetched.
+It never blocks. It raises `ChronosError` if the secret is unavailable, and `SecretPending` if it is
+still being fetched.
 """
 
 OpenConnection = Callable[[str], Connection]
@@ -56,7 +61,7 @@ OpenConnection = Callable[[str], Connection]
 
 T = TypeVar("T")
 
-_ANYWHERE: Final = "a job that does not call a known server could send it anywhere"
+_NO_SERVER_REASON: Final = "a job that does not call a known server could send it anywhere"
 
 
 def no_secrets(name: str) -> Secret:
@@ -80,21 +85,29 @@ def with_secrets(
     job, spec = request.job, request.job.spec
     secrets = _secrets_of_job(spec, open_secret)
     values = {name: secret.value for name, secret in secrets.items()}
-    bounds = tuple(Bound(name, secret.hosts) for name, secret in secrets.items() if secret.hosts)
+    bounds = tuple(
+        SecretHostRestriction(name, secret.hosts)
+        for name, secret in secrets.items()
+        if secret.hosts
+    )
     written, server = spec.webhook, None
     if name := written.connection:
-        server = _opened((name,), open_connection)[name]
-        written = through(written, server)
-    webhook = filled(written, spec.namespace, values) if values or spec.has_escapes else written
+        server = _open_all((name,), open_connection)[name]
+        written = apply_connection(written, server)
+    webhook = (
+        resolve_webhook_secrets(written, spec.namespace, values)
+        if values or spec.has_escapes
+        else written
+    )
     # Check this here: the sender's error would name the host, which is part of a secret.
-    is_moved = bounds and place_of(webhook.url) != place_of(written.url)
-    if is_moved and withheld(bounds, webhook.url):
+    is_moved = bounds and host_port_of(webhook.url) != host_port_of(written.url)
+    if is_moved and host_restriction_error(bounds, webhook.url):
         reason = (
             f"a secret in the URL changes it to a host that {bounds[0].secret} is not allowed for"
         )
         raise Unsendable(reason, is_final=True)
     if server is not None and webhook.auth is None:
-        webhook = structs.replace(webhook, auth=auth_of(server))
+        webhook = structs.replace(webhook, auth=static_auth_of(server))
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook))
     request = structs.replace(request, job=job, bounds=bounds, server=server)
     return request, (*values.values(), *credentials_of(server))
@@ -123,29 +136,33 @@ def with_server(
         for name, secret in secrets.items():
             if secret.hosts:
                 raise Unsendable(
-                    f"{name} is restricted to certain hosts, and {_ANYWHERE}", is_final=True
+                    f"{name} is restricted to certain hosts, and {_NO_SERVER_REASON}", is_final=True
                 )
         return request, (*values.values(),)
     if spec.connection:
-        server = _opened((spec.connection,), open_connection)[spec.connection]
+        server = _open_all((spec.connection,), open_connection)[spec.connection]
         if server.scheme not in options.PORTS:
             mismatch = f"{server.scheme}://, which does not work with {spec.protocol}"
             raise Unsendable(f"the connection {spec.connection} uses {mismatch}", is_final=True)
     else:
         server = connection_of(options.url)
         if values or spec.has_escapes:
-            server = server.filled(lambda text: with_values(text, spec.namespace, values))
-    bounds = [Bound(name, secret.hosts) for name, secret in secrets.items() if secret.hosts]
+            server = server.filled(lambda text: resolve_references(text, spec.namespace, values))
+    bounds = [
+        SecretHostRestriction(name, secret.hosts)
+        for name, secret in secrets.items()
+        if secret.hosts
+    ]
     reach = request.reach
     for address in hosts_of(server) if bounds or reach else ():
         if reach is not None and (reason := reach.refusal(*address)):
             raise Unsendable(reason, is_final=True)
-        if reason := withheld(bounds, f"http://{address}/"):
+        if reason := host_restriction_error(bounds, f"http://{address}/"):
             raise Unsendable(reason, is_final=True)
     return structs.replace(request, server=server), (*values.values(), *credentials_of(server))
 
 
-def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Connection:
+def resolve_vault_credentials(server: Connection, name: str, open_secret: OpenSecret) -> Connection:
     """Replace the vault references in a connection's credentials with their values.
 
     Args:
@@ -154,7 +171,7 @@ def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Conne
         open_secret: returns a secret by name.
 
     Raises:
-        Awaited: a secret is still being fetched from a vault.
+        SecretPending: a secret is still being fetched from a vault.
         ChronosError: the secret does not exist, or is not allowed for this namespace or server.
     """
     written = {
@@ -165,19 +182,21 @@ def from_vaults(server: Connection, name: str, open_secret: OpenSecret) -> Conne
     if "${secret:" not in "".join(written.values()):
         return server
     namespace, values = name.partition("/")[0], {}
-    for secret in filter(in_vault, named_in_options(written, namespace)):
+    for secret in filter(parse_vault_reference, secrets_in_options(written, namespace)):
         entry = open_secret(secret)
         if namespace not in (entry.namespaces or (namespace,)):
             raise ChronosError(f"{secret} is not for connections of the namespace {namespace}")
         for address in hosts_of(server) if entry.hosts else ():
-            if reason := withheld([Bound(secret, entry.hosts)], f"http://{address}/"):
+            if reason := host_restriction_error(
+                [SecretHostRestriction(secret, entry.hosts)], f"http://{address}/"
+            ):
                 raise ChronosError(reason)
         values[secret] = entry.value
-    opened = server.filled(lambda text: with_values(text, namespace, values))
+    opened = server.filled(lambda text: resolve_references(text, namespace, values))
     return opened._replace(vaulted=tuple(values.items()))
 
 
-async def settled(open_one: Callable[[], T]) -> T:
+async def await_secrets(open_one: Callable[[], T]) -> T:
     """Call a function that reads secrets, retrying until none is still being fetched.
 
     Return its result. Its other exceptions propagate.
@@ -185,13 +204,13 @@ async def settled(open_one: Callable[[], T]) -> T:
     while True:
         try:
             return open_one()
-        except Awaited as awaited:
-            finished = _told(awaited)
+        except SecretPending as awaited:
+            finished = _fetch_finished(awaited)
         if reason := await finished:
             raise ChronosError(reason)
 
 
-def _told(awaited: Awaited) -> asyncio.Future[str]:
+def _fetch_finished(awaited: SecretPending) -> asyncio.Future[str]:
     loop = asyncio.get_running_loop()
     finished: asyncio.Future[str] = loop.create_future()
 
@@ -209,16 +228,16 @@ def _told(awaited: Awaited) -> asyncio.Future[str]:
 
 def _secrets_of_job(spec: JobSpec, open_secret: OpenSecret) -> dict[str, Secret]:
     """Return the secrets that a job refers to, starting all missing fetches at once."""
-    awaited: list[Awaited] = []
+    awaited: list[SecretPending] = []
 
     def opened(name: str) -> Secret:
         try:
             return open_secret(name)
-        except Awaited as pending:
+        except SecretPending as pending:
             awaited.append(pending)
             return Secret("")
 
-    secrets = _opened(spec.secrets, opened)
+    secrets = _open_all(spec.secrets, opened)
     if awaited:
         raise awaited[0]
     for name, secret in secrets.items():
@@ -228,7 +247,7 @@ def _secrets_of_job(spec: JobSpec, open_secret: OpenSecret) -> dict[str, Secret]
     return secrets
 
 
-def _opened(names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:
+def _open_all(names: Iterable[str], open_one: Callable[[str], T]) -> dict[str, T]:
     try:
         return {name: open_one(name) for name in names}
     except ChronosError as error:

@@ -17,22 +17,22 @@ from engine.core.clock import SECOND_US, to_datetime
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.prepared import Prepared, sends_body
-from engine.dispatch.sigv4 import access_of, authorization
+from engine.dispatch.sigv4 import authorization, aws_credentials_for
 from engine.model.connection import Connection
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 AWS: Final = "aws"
-SECRET: Final = "whsec_"  # noqa: S105  # only the prefix of such secrets
-PRIVATE_KEY: Final = "whsk_"
-_SIGNED: Final = re.compile(r"(?:host|content-type)$|x-amz-")
+HMAC_KEY_PREFIX: Final = "whsec_"  # noqa: S105  # only the prefix of such secrets
+ED25519_KEY_PREFIX: Final = "whsk_"
+_AWS_SIGNED_HEADERS: Final = re.compile(r"(?:host|content-type)$|x-amz-")
 """Matches the headers that an AWS signature covers."""
 _KEY_BYTES: Final = 32
-_FORMS: Final = "must be whsec_ or whsk_ followed by a base64-encoded key"
+_KEY_FORMAT_ERROR: Final = "must be whsec_ or whsk_ followed by a base64-encoded key"
 
 
-def signed(request: Request, prepared: Prepared, now_us: Instant) -> Request:
+def sign_request(request: Request, prepared: Prepared, now_us: Instant) -> Request:
     """Return the request with the signatures that its job or connection requires.
 
     Raises:
@@ -45,7 +45,7 @@ def signed(request: Request, prepared: Prepared, now_us: Instant) -> Request:
         if webhook.signing_keys:
             lines += webhook_lines(webhook.signing_keys, request.execution.id, now_us, body)
         if server is not None and server.auth == AWS and webhook.auth is None:
-            headers = _named(prepared.lines)
+            headers = _parse_header_lines(prepared.lines)
             signature_headers = aws_headers(
                 server, webhook.method, prepared.url, headers, body, now_us
             )
@@ -73,19 +73,19 @@ def webhook_lines(keys: tuple[str, ...], identity: str, now_us: Instant, body: b
 
 
 def _signature(key: str, payload: bytes) -> str:
-    if key.startswith(PRIVATE_KEY):
+    if key.startswith(ED25519_KEY_PREFIX):
         return f"v1a,{b64encode(_private_key(key).sign(payload)).decode()}"
-    return f"v1,{b64encode(hmac.digest(_bytes(key, SECRET), payload, 'sha256')).decode()}"
+    return f"v1,{b64encode(hmac.digest(_decode_key(key, HMAC_KEY_PREFIX), payload, 'sha256')).decode()}"
 
 
-def _bytes(key: str, begins: str) -> bytes:
+def _decode_key(key: str, begins: str) -> bytes:
     text = key.strip().removeprefix(begins)
     try:
         decoded = b64decode(text + "=" * (-len(text) % 4), validate=True)
     except ValueError:
         decoded = b""
     if not decoded:
-        raise ValueError(f"a signing key {_FORMS}")
+        raise ValueError(f"a signing key {_KEY_FORMAT_ERROR}")
     return decoded
 
 
@@ -94,9 +94,11 @@ def _private_key(key: str) -> Ed25519PrivateKey:
     """Parse an Ed25519 private key, which may be followed by its public key."""
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-    seed = _bytes(key, PRIVATE_KEY)
+    seed = _decode_key(key, ED25519_KEY_PREFIX)
     if len(seed) not in (_KEY_BYTES, 2 * _KEY_BYTES):
-        raise ValueError(f"a signing key {_FORMS}: an ed25519 key has {_KEY_BYTES} bytes")
+        raise ValueError(
+            f"a signing key {_KEY_FORMAT_ERROR}: an ed25519 key has {_KEY_BYTES} bytes"
+        )
     return Ed25519PrivateKey.from_private_bytes(seed[:_KEY_BYTES])
 
 
@@ -132,17 +134,17 @@ def aws_headers(
     }
     signed = {
         "host": named if parts.port in (None, usual) else f"{named}:{parts.port}",
-        **{name: value for name, value in headers.items() if _SIGNED.match(name)},
+        **{name: value for name, value in headers.items() if _AWS_SIGNED_HEADERS.match(name)},
         **amz_headers,
     }
-    access = access_of(server.username, server.password, server.scope, host)
+    access = aws_credentials_for(server.username, server.password, server.scope, host)
     path, query = parts.path or "/", parts.query
     return amz_headers | {
         "Authorization": authorization(access, method, path, query, signed, digest)
     }
 
 
-def _named(lines: Iterable[bytes]) -> dict[str, str]:
+def _parse_header_lines(lines: Iterable[bytes]) -> dict[str, str]:
     """Parse HTTP header lines into a dictionary keyed by lower-case name."""
     pairs = (line.decode().partition(":") for line in lines)
     # libcurl needs a trailing semicolon on a header that has no value.

@@ -20,7 +20,7 @@ _SERVICES: Final = {"lambda-url": "lambda"}
 """Signing names of the AWS services whose host names use a different name."""
 
 
-class Access(NamedTuple):
+class AwsCredentials(NamedTuple):
     """An AWS access key, with the region and service that it signs requests for."""
 
     key_id: str
@@ -29,27 +29,32 @@ class Access(NamedTuple):
     service: str
 
 
-def access_of(key_id: str, secret: str, scope: str, host: str) -> Access:
+def aws_credentials_for(key_id: str, secret: str, scope: str, host: str) -> AwsCredentials:
     """Return the AWS credentials, region and service for signing a request to a host.
 
     `scope` gives `region/service` for hosts whose name does not contain them.
 
-    >>> access_of("", "", "", "x1.execute-api.eu-west-1.amazonaws.com")[2:]
+    >>> aws_credentials_for("", "", "", "x1.execute-api.eu-west-1.amazonaws.com")[2:]
     ('eu-west-1', 'execute-api')
 
     Raises:
         ValueError: neither the scope nor the host name gives the region and service.
     """
     if match := _SCOPE.fullmatch(scope):
-        return Access(key_id, secret, match[1], match[2])
+        return AwsCredentials(key_id, secret, match[1], match[2])
     if scope or not (match := _HOST.fullmatch(host)):
         hint = "set them as the connection's scope, such as eu-west-1/sqs"
         raise ValueError(f"cannot determine the AWS region and service of {host}: {hint}")
-    return Access(key_id, secret, match[2], _SERVICES.get(match[1], match[1]))
+    return AwsCredentials(key_id, secret, match[2], _SERVICES.get(match[1], match[1]))
 
 
 def authorization(
-    access: Access, method: str, path: str, query: str, headers: Mapping[str, str], digest: str
+    access: AwsCredentials,
+    method: str,
+    path: str,
+    query: str,
+    headers: Mapping[str, str],
+    digest: str,
 ) -> str:
     """Return the value of the SigV4 Authorization header for a request.
 
@@ -65,7 +70,15 @@ def authorization(
     names = sorted(headers)
     signed = ";".join(names)
     lines = [f"{name}:{' '.join(headers[name].split())}" for name in names]
-    parts = [method, _path(path, access.service), _query(query), *lines, "", signed, digest]
+    parts = [
+        method,
+        _canonical_path(path, access.service),
+        _canonical_query(query),
+        *lines,
+        "",
+        signed,
+        digest,
+    ]
     scope = f"{timestamp[:8]}/{access.region}/{access.service}/aws4_request"
     string_to_sign = "\n".join(
         [ALGORITHM, timestamp, scope, sha256("\n".join(parts).encode()).hexdigest()]
@@ -78,7 +91,7 @@ def authorization(
     return f"{credential}, SignedHeaders={signed}, Signature={signature}"
 
 
-def _path(path: str, service: str) -> str:
+def _canonical_path(path: str, service: str) -> str:
     """Return the canonical SigV4 path: encoded once for S3, and twice for other services."""
     if service == "s3":
         return quote(unquote(path), safe="/~") or "/"
@@ -88,7 +101,7 @@ def _path(path: str, service: str) -> str:
     return quote(normalized, safe="/~")
 
 
-def _query(query: str) -> str:
+def _canonical_query(query: str) -> str:
     pairs = (pair.partition("=") for pair in query.split("&") if pair)
     encoded = [
         (quote(unquote(name), safe="~"), quote(unquote(value), safe="~"))

@@ -6,12 +6,12 @@ from typing import Final
 
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.model.hosts import Place, place_of
+from engine.model.hosts import HostPort, host_port_of
 
-PLACES_MAX: Final = 10_000
+TRACKED_TARGETS_MAX: Final = 10_000
 
 
-class Silence:
+class SilentTargets:
     """Tracks targets that sent no responses at all while a run was waiting for one.
 
     With HTTP/2, many runs share a connection, and libcurl would keep using a dead one. A target
@@ -24,9 +24,9 @@ class Silence:
 
     def __init__(self, clock: Clock, kept_us: int):
         self._clock = clock
-        self._kept_us = kept_us
-        self._heard: dict[Place | None, Instant] = {}
-        self._until: dict[Place | None, Instant] = {}
+        self._idle_timeout_us = kept_us
+        self._heard: dict[HostPort | None, Instant] = {}
+        self._suspect_until: dict[HostPort | None, Instant] = {}
 
     def heard(self, url: str) -> None:
         """Record that the target at this URL has responded."""
@@ -34,15 +34,15 @@ class Silence:
 
     def waited(self, url: str, waited_us: int) -> None:
         """Record that a run waited `waited_us` microseconds for a target without a response."""
-        if self._heard.get(place_of(url), 0) < self._clock.monotonic_us() - waited_us:
-            self._note(self._until, url, self._kept_us)
+        if self._heard.get(host_port_of(url), 0) < self._clock.monotonic_us() - waited_us:
+            self._note(self._suspect_until, url, self._idle_timeout_us)
 
     def has(self, url: str) -> bool:
         """Return whether the existing connections to a target may be dead."""
-        until_us = self._until.get(place_of(url), 0) if self._until else 0
+        until_us = self._suspect_until.get(host_port_of(url), 0) if self._suspect_until else 0
         return self._clock.monotonic_us() < until_us
 
-    def _note(self, times: dict[Place | None, Instant], url: str, ahead_us: int) -> None:
-        if len(times) >= PLACES_MAX:
+    def _note(self, times: dict[HostPort | None, Instant], url: str, ahead_us: int) -> None:
+        if len(times) >= TRACKED_TARGETS_MAX:
             times.clear()
-        times[place_of(url)] = self._clock.monotonic_us() + ahead_us
+        times[host_port_of(url)] = self._clock.monotonic_us() + ahead_us

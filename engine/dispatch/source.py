@@ -20,23 +20,30 @@ from engine.core.registry import Registry
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.cloudevent import BINDINGS, KAFKA, Binding
 from engine.model.connection import Connection
-from engine.model.event import EVENT_BYTES_MAX, OWN, STRUCTURED, Event, data_of, event_of
+from engine.model.event import (
+    CLUSTER_EVENT_PREFIX,
+    EVENT_BYTES_MAX,
+    STRUCTURED,
+    Event,
+    data_of,
+    event_of,
+)
 
-AT_ONCE: Final = 1_000
+READ_BATCH_MAX: Final = 1_000
 """Maximum number of messages read from a source at once, which is what one log entry holds."""
-PUSHED: Final = 200
+PREFETCH_MAX: Final = 200
 """Maximum number of messages that a server may push in advance. Each can be a megabyte."""
-BYTES_AT_ONCE: Final = 4 << 20
+READ_BATCH_BYTES_MAX: Final = 4 << 20
 WAIT_S: Final = 1.0
 """Seconds that a source waits for a message before it lets other work run."""
-BEHIND_S: Final = 0.02
-BACK_US: Final = 7 * 86_400_000_000
+BATCH_LINGER_S: Final = 0.02
+LOOKBACK_MAX_US: Final = 7 * 86_400_000_000
 """How far back in time a source starts, at most, when it is read for the first time."""
-TYPE: Final = f"{OWN}message.received"
+TYPE: Final = f"{CLUSTER_EVENT_PREFIX}message.received"
 """Event type given to a message that is not a CloudEvent."""
-WEB: Final = ("http", "https")
+HTTP_SCHEMES: Final = ("http", "https")
 T = TypeVar("T")
-_NEEDED: Final = frozenset({"specversion", "id", "source", "type"})
+_REQUIRED_ATTRIBUTES: Final = frozenset({"specversion", "id", "source", "type"})
 
 
 class Came(NamedTuple):
@@ -53,7 +60,7 @@ class Came(NamedTuple):
     time: str | None = None
 
 
-def kept(body: bytes) -> bytes:
+def truncate_body(body: bytes) -> bytes:
     """Truncate a message body to one byte more than an event may have.
 
     That is enough to show that it is too large, and saves memory while many messages are queued.
@@ -62,25 +69,25 @@ def kept(body: bytes) -> bytes:
 
 
 class Portion:
-    """Chooses how many messages to fetch so that a batch stays within `BYTES_AT_ONCE`."""
+    """Chooses how many messages to fetch so that a batch stays within `READ_BATCH_BYTES_MAX`."""
 
     def __init__(self) -> None:
         self.count = 20
 
     def learn(self, sizes: Iterable[int]) -> None:
         """Adjust the batch size based on the largest of the messages just received."""
-        fitting = BYTES_AT_ONCE // max((1, *sizes))
-        self.count = max(1, min(AT_ONCE, 2 * self.count, fitting))
+        fitting = READ_BATCH_BYTES_MAX // max((1, *sizes))
+        self.count = max(1, min(READ_BATCH_MAX, 2 * self.count, fitting))
 
 
-async def arrived(queue: asyncio.Queue[T]) -> list[T]:
+async def receive_batch(queue: asyncio.Queue[T]) -> list[T]:
     """Wait up to `WAIT_S` for a pushed message, and return it with any that closely follow."""
     try:
         async with asyncio.timeout(WAIT_S):
             messages = [await queue.get()]
     except TimeoutError:
         return []
-    await asyncio.sleep(BEHIND_S)
+    await asyncio.sleep(BATCH_LINGER_S)
     while not queue.empty():
         messages.append(queue.get_nowait())
     return messages
@@ -120,28 +127,28 @@ class Source(Protocol):
         """Close the connection to the source's server."""
 
 
-Open = Callable[[Wanted], Awaitable[Source]]
+SourceOpener = Callable[[Wanted], Awaitable[Source]]
 """Function that connects to a message source.
 
 Raises:
     Exception: any error if the server is unreachable, rejects the login or has no such topic.
 """
 
-sources: Final[Registry[Open]] = Registry(
+sources: Final[Registry[SourceOpener]] = Registry(
     "source", package="engine.dispatch.sources", group="chronos.sources"
 )
 
 
-def event_in(message: Came, protocol: str, topic: str, now: str) -> Event:
+def event_from_message(message: Came, protocol: str, topic: str, now: str) -> Event:
     """Convert a message to a CloudEvent that can always be stored.
 
     A message that is not itself a CloudEvent becomes the data of a new event.
 
-    >>> event_in(Came("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
+    >>> event_from_message(Came("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
     {'n': 1}
     """
     position, source = message.place or new_request_id(), f"/{protocol}/{topic}"
-    for read in (_written, _data, _text):
+    for read in (_parse_cloud_event, _parse_data, _parse_text):
         with suppress(InvalidDocument, ValueError, TypeError, RecursionError):
             attributes = read(message, BINDINGS.get(protocol, KAFKA))
             return event_of(
@@ -150,7 +157,7 @@ def event_in(message: Came, protocol: str, topic: str, now: str) -> Event:
     raise AssertionError("parsing a message as text cannot fail")
 
 
-def _written(message: Came, binding: Binding) -> dict[str, Any]:
+def _parse_cloud_event(message: Came, binding: Binding) -> dict[str, Any]:
     """Parse a CloudEvent from a message's headers (binary mode) or body (structured mode).
 
     Raises:
@@ -167,21 +174,21 @@ def _written(message: Came, binding: Binding) -> dict[str, Any]:
             if name.startswith(prefixes)
         }
         if message.body:
-            attributes |= ({"datacontenttype": message.kind} if message.kind else {}) | _data(
+            attributes |= ({"datacontenttype": message.kind} if message.kind else {}) | _parse_data(
                 message, binding
             )
-    if not isinstance(attributes, dict) or not attributes.keys() >= _NEEDED:
+    if not isinstance(attributes, dict) or not attributes.keys() >= _REQUIRED_ATTRIBUTES:
         raise ValueError("the message is not a CloudEvent")
     return attributes
 
 
-def _data(message: Came, _: Binding) -> dict[str, Any]:
+def _parse_data(message: Came, _: Binding) -> dict[str, Any]:
     kind = message.kind.partition(";")[0].strip().lower()
     parsed = data_of(kind, message.body)
     # A body without a media type may be plain text.
-    return parsed if kind or "data" in parsed else _text(message, _)
+    return parsed if kind or "data" in parsed else _parse_text(message, _)
 
 
-def _text(message: Came, _: Binding) -> dict[str, Any]:
+def _parse_text(message: Came, _: Binding) -> dict[str, Any]:
     """Treat a message as plain text, for when it wrongly claims to be JSON or an event."""
     return data_of("text/plain", message.body)

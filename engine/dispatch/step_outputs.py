@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX
-from engine.dispatch.notes import Notes, decoded, unpacked
+from engine.dispatch.notes import ResponseMetadata, decode_body, decompress_body
 from engine.model.execution import AttemptResult
 from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
 
@@ -27,18 +27,18 @@ def replaced_output(result: AttemptResult, body: str) -> str:
     return reply_output(body)
 
 
-def http_output(body: bytes, notes: Notes, total_bytes: int) -> str:
+def http_output(body: bytes, notes: ResponseMetadata, total_bytes: int) -> str:
     """Return an HTTP step's output. `body` is the stored part of `total_bytes` received."""
     if total_bytes > len(body):
         return TOO_LARGE
     if notes.coding and body:
-        plain = unpacked(body, notes.coding, OUTPUT_BYTES_MAX + 1)
+        plain = decompress_body(body, notes.coding, OUTPUT_BYTES_MAX + 1)
         if plain is None:
             return unavailable(f"cannot be decompressed (Content-Encoding: {notes.coding[:40]!r})")
         body = plain
     if len(body) > OUTPUT_BYTES_MAX:
         return TOO_LARGE
-    return text_output(decoded(body, notes.charset).replace("\x00", "\ufffd"))
+    return text_output(decode_body(body, notes.charset).replace("\x00", "\ufffd"))
 
 
 def reply_output(reply: str | bytes) -> str:

@@ -13,7 +13,7 @@ from engine.model.job import Webhook, WebhookAuth
 SCHEMES: Final = ("http://", "https://")
 
 
-def through(webhook: Webhook, server: Connection) -> Webhook:
+def apply_connection(webhook: Webhook, server: Connection) -> Webhook:
     """Return the webhook with its paths expanded to full URLs on the connection's server.
 
     Raises:
@@ -38,7 +38,7 @@ def through(webhook: Webhook, server: Connection) -> Webhook:
     )
 
 
-def auth_of(server: Connection) -> WebhookAuth | None:
+def static_auth_of(server: Connection) -> WebhookAuth | None:
     """Return the credentials of a connection that are sent unchanged in HTTP requests.
 
     Return None if it has none, or if they are exchanged for a token.

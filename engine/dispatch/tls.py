@@ -25,11 +25,11 @@ def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
         ValueError: the connection's certificate or key cannot be used.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.load_verify_locations(cadata=authorities(server, ca_file))
+    context.load_verify_locations(cadata=trusted_ca_pem(server, ca_file))
     if server.certificate:
-        with in_memory(server.certificate + "\n" + server.private_key) as file:
+        with memory_file(server.certificate + "\n" + server.private_key) as file:
             try:
-                context.load_cert_chain(path_of(file), password="")
+                context.load_cert_chain(memory_file_path(file), password="")
             except ssl.SSLError as error:
                 raise ValueError(
                     f"the connection's client certificate cannot be used: {error}"
@@ -46,7 +46,7 @@ def shared_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
         "", ca=server.ca, certificate=server.certificate, private_key=server.private_key
     )
     with _context_lock:
-        return _cached_context(identity, ca_file, _trusted(ca_file).text())
+        return _cached_context(identity, ca_file, _trust_store(ca_file).text())
 
 
 @lru_cache(maxsize=64)
@@ -72,17 +72,17 @@ def context_by_scheme(
     return None
 
 
-def authorities(server: Connection, ca_file: Path | None) -> str:
+def trusted_ca_pem(server: Connection, ca_file: Path | None) -> str:
     """Return the certificates of all authorities trusted for a connection, as PEM."""
-    return _trusted(ca_file).text() + server.ca
+    return _trust_store(ca_file).text() + server.ca
 
 
-def path_of(file: IO[str]) -> str:
-    """Return the path of a file created by `in_memory`, valid while the file is open."""
+def memory_file_path(file: IO[str]) -> str:
+    """Return the path of a file created by `memory_file`, valid while the file is open."""
     return f"/proc/self/fd/{file.fileno()}"
 
 
-def in_memory(text: str) -> IO[str]:
+def memory_file(text: str) -> IO[str]:
     """Return a private in-memory file with this text, for libraries that need a path."""
     file = os.fdopen(os.memfd_create("chronos-tls"), "w")
     os.fchmod(file.fileno(), 0o600)  # libpq rejects keys that others can read
@@ -91,7 +91,7 @@ def in_memory(text: str) -> IO[str]:
     return file
 
 
-class Trusted:
+class TrustStore:
     """The certificate authorities that a node trusts, including those in its own CA file.
 
     The file is reloaded when it changes. If it cannot be read, the previous certificates stay in
@@ -110,7 +110,7 @@ class Trusted:
             OSError: the CA file cannot be read and has never been loaded.
             ValueError: the CA file contains no certificate and has never been loaded.
         """
-        version = self._looked_at()
+        version = self._file_version()
         if self._text and version == self._version:
             return self._text
         try:
@@ -124,7 +124,7 @@ class Trusted:
         self._version = version
         return self._text
 
-    def _looked_at(self) -> object:
+    def _file_version(self) -> object:
         """Return a value that changes whenever the CA file changes."""
         if self._ca_file is None:
             return None
@@ -135,4 +135,4 @@ class Trusted:
         return stat.st_mtime_ns, stat.st_ino, stat.st_size
 
 
-_trusted = lru_cache(maxsize=4)(Trusted)
+_trust_store = lru_cache(maxsize=4)(TrustStore)

@@ -15,12 +15,18 @@ import pycurl
 from engine.core.ids import Instant
 from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.headers import identity
-from engine.dispatch.notes import notes_of
+from engine.dispatch.headers import identity_header_lines
+from engine.dispatch.notes import parse_response_metadata
 from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.prepared import Prepared, sends_body, shown_headers
-from engine.dispatch.recording import Fault, Received, Times, attempt_result, timed_out
-from engine.dispatch.ways import Ways
+from engine.dispatch.prepared import Prepared, sends_body, trace_headers
+from engine.dispatch.recording import (
+    AttemptFailure,
+    HttpTimings,
+    ReceivedResponse,
+    attempt_result,
+    timed_out,
+)
+from engine.dispatch.ways import CurlNetwork
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Guarantee
 
@@ -31,7 +37,7 @@ _VERSIONS = {
     pycurl.CURL_HTTP_VERSION_2_0: "2",
     pycurl.CURL_HTTP_VERSION_3: "3",
 }
-_PLAIN = {
+_ERROR_MESSAGES = {
     pycurl.E_COULDNT_CONNECT: "connection refused or not reachable",
     pycurl.E_COULDNT_RESOLVE_HOST: "the host name does not resolve",
     pycurl.E_GOT_NOTHING: "the server disconnected without a response",
@@ -43,11 +49,11 @@ _PLAIN = {
 }
 
 
-class Answer:
+class ResponseBuffer:
     """Collects an HTTP response's headers and the first `kept_max` bytes of its body.
 
     The response to a status poll is parsed, so all of it is kept. The transfer is aborted after
-    `READ_BYTES_MAX` bytes. `refusals` is filled in by `Ways`.
+    `READ_BYTES_MAX` bytes. `refusals` is filled in by `CurlNetwork`.
     """
 
     __slots__ = ("_body_max", "body", "cut", "head", "kept_max", "refusals", "total")
@@ -89,8 +95,8 @@ def prepare(
     handle: Any,
     request: Request,
     prepared: Prepared,
-    answer: Answer,
-    ways: Ways,
+    answer: ResponseBuffer,
+    ways: CurlNetwork,
     *,
     connect_us_max: int,
     idle_us_max: int,
@@ -131,15 +137,15 @@ def prepare(
         handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
     else:
         handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
-    identity_lines = identity(request).encode().split(b"\r\n")
+    identity_lines = identity_header_lines(request).encode().split(b"\r\n")
     handle.setopt(pycurl.HTTPHEADER, [*prepared.lines, *identity_lines, b"Expect:"])
 
 
-def conclude(
+def transfer_result(
     handle: Any,
     request: Request,
     prepared: Prepared,
-    answer: Answer,
+    answer: ResponseBuffer,
     settings: HttpSettings,
     *,
     started_us: Instant,
@@ -161,7 +167,7 @@ def conclude(
         return int(handle.getinfo(moment) * 1e6)
 
     sent_us, first_us = at_us(pycurl.PRETRANSFER_TIME), at_us(pycurl.STARTTRANSFER_TIME)
-    times = Times(
+    times = HttpTimings(
         lookup_us=at_us(pycurl.NAMELOOKUP_TIME),
         connected_us=at_us(pycurl.CONNECT_TIME),
         secured_us=at_us(pycurl.APPCONNECT_TIME),
@@ -174,7 +180,7 @@ def conclude(
         fault = None
     reached = handle.getinfo(pycurl.REQUEST_SIZE) > 0
     is_barred = fault is not None and bool(answer.refusals) and all(answer.refusals)
-    failure = None if fault is None else _fault(*fault, times.total_us, reached=reached)
+    failure = None if fault is None else _describe_failure(*fault, times.total_us, reached=reached)
     headers = answer.headers()
     return attempt_result(
         request,
@@ -182,14 +188,14 @@ def conclude(
         settings,
         started_us=started_us,
         times=times,
-        received=Received(
+        received=ReceivedResponse(
             _VERSIONS.get(handle.getinfo(pycurl.INFO_HTTP_VERSION), ""),
             int(handle.getinfo(pycurl.RESPONSE_CODE)),
-            _encode(shown_headers(headers)).decode(),
+            _encode(trace_headers(headers)).decode(),
             answer.body.getvalue(),
             answer.total,
             answer.cut,
-            notes_of(headers),
+            parse_response_metadata(headers),
             answer.kept_max,
         ),
         fault=(AttemptOutcome.FAILED, answer.refusals[-1]) if is_barred else failure,
@@ -198,8 +204,8 @@ def conclude(
     )
 
 
-def _fault(number: int, text: str, total_us: int, *, reached: bool) -> Fault:
+def _describe_failure(number: int, text: str, total_us: int, *, reached: bool) -> AttemptFailure:
     if number == pycurl.E_OPERATION_TIMEDOUT:
         return timed_out(total_us, reached=reached)
-    plain = _PLAIN.get(number)
+    plain = _ERROR_MESSAGES.get(number)
     return AttemptOutcome.FAILED, f"{plain}: {text}" if plain else text

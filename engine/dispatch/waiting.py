@@ -21,16 +21,16 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.dispatcher import Request
 from engine.model.job import Job
 
-TURN: Final = 16
+ATTEMPTS_PER_TURN: Final = 16
 """Number of attempts that a namespace with weight 1 gets in one turn of the fair queue."""
-CROWD: Final = 4
+FREE_SLOT_FACTOR: Final = 4
 """When several targets are active, each may use this many times the number of free slots.
 
 Each additional slow target therefore gets fewer slots, and some remain for fast targets.
 """
 
 
-class Gate(Protocol):
+class TargetGate(Protocol):
     """Admission control for a target, beyond the queue's fixed concurrency limit."""
 
     @property
@@ -54,19 +54,19 @@ class Gate(Protocol):
         ...
 
 
-class Target:
+class TargetQueue:
     """The running count, concurrency limit and queued attempts of one target."""
 
     __slots__ = ("bound", "guard", "lag", "name", "running", "waiting")
 
-    def __init__(self, name: str, bound: int, guard: Gate | None = None):
+    def __init__(self, name: str, bound: int, guard: TargetGate | None = None):
         self.name = name
         self.bound = bound if guard is None else min(bound, guard.bound)
         self.guard = guard
         self.running = 0
         self.lag = 0
         """Number of turns by which the target is behind because it accepted no attempts."""
-        self.waiting: list[Taken] = []
+        self.waiting: list[QueuedAttempt] = []
         """Heap of the target's queued attempts, with the earliest first."""
 
     def turn_at(self, now: int) -> int:
@@ -79,12 +79,12 @@ class Target:
         return turn + self.lag
 
 
-class Flow:
+class JobFlow:
     """One job's share of the fair queue: its queued count and its virtual finish time."""
 
     __slots__ = ("end", "job_id", "neighbours", "waiting")
 
-    def __init__(self, job_id: JobId, neighbours: dict[JobId, Flow]):
+    def __init__(self, job_id: JobId, neighbours: dict[JobId, JobFlow]):
         self.job_id = job_id
         self.neighbours = neighbours
         """The flows of all jobs in the same namespace, including this one."""
@@ -92,7 +92,7 @@ class Flow:
         self.end = 0.0
 
 
-class Turns:
+class TurnScheduler:
     """Assigns attempts to turns with weighted fair queueing, by namespace and then by job.
 
     Each attempt takes an interval of virtual time, which is longer if more jobs of its namespace
@@ -102,10 +102,10 @@ class Turns:
 
     def __init__(self, weight_of: Callable[[str], float]):
         self._weight_of = weight_of
-        self._flows: dict[str, dict[JobId, Flow]] = {}
+        self._flows: dict[str, dict[JobId, JobFlow]] = {}
         self._now = 0.0
 
-    def enter(self, job: Job) -> Flow:
+    def enter(self, job: Job) -> JobFlow:
         """Count another queued attempt of a job, and return its flow with the new finish time."""
         namespace = job.spec.namespace
         flows = self._flows.get(namespace)
@@ -113,7 +113,7 @@ class Turns:
             flows = self._flows[namespace] = {}
         flow = flows.get(job.id)
         if flow is None:
-            flow = flows[job.id] = Flow(job.id, flows)
+            flow = flows[job.id] = JobFlow(job.id, flows)
         flow.waiting += 1
         now = self._now
         start = flow.end if flow.end > now else now
@@ -123,18 +123,18 @@ class Turns:
     @property
     def turn(self) -> int:
         """The latest turn that has been served."""
-        return int(self._now) // TURN
+        return int(self._now) // ATTEMPTS_PER_TURN
 
-    def leave(self, flow: Flow, turn: int = 0) -> None:
+    def leave(self, flow: JobFlow, turn: int = 0) -> None:
         """Remove one attempt from a flow, and advance virtual time to `turn` if that is later."""
-        if turn * TURN > self._now:
-            self._now = float(turn * TURN)
+        if turn * ATTEMPTS_PER_TURN > self._now:
+            self._now = float(turn * ATTEMPTS_PER_TURN)
         flow.waiting -= 1
         if not flow.waiting:
             del flow.neighbours[flow.job_id]
 
 
-class Taken(msgspec.Struct, order=True, gc=False):
+class QueuedAttempt(msgspec.Struct, order=True, gc=False):
     """A queued or running attempt, ordered by turn, then fire time, then arrival.
 
     The dispatch worker sets its start time, the deadline at which the worker aborts it if its
@@ -146,24 +146,24 @@ class Taken(msgspec.Struct, order=True, gc=False):
     scheduled_us: Instant
     order: int
     request: Request
-    target: Target
-    flow: Flow
+    target: TargetQueue
+    flow: JobFlow
     started_us: Instant = 0
     until_us: int = 0
     secrets: tuple[str, ...] = ()
 
 
-class _Job:
+class _JobSlots:
     """The number of running attempts of a job, and those waiting for a job slot, by target."""
 
     __slots__ = ("running", "waiting")
 
     def __init__(self) -> None:
         self.running = 0
-        self.waiting: dict[str, list[Taken]] = {}
+        self.waiting: dict[str, list[QueuedAttempt]] = {}
 
 
-class Waiting:
+class FairQueue:
     """Queue of attempts that tracks how many are running. It is used by a single thread.
 
     Each target has its own queue, and only the head of a queue whose target has a free slot is
@@ -189,18 +189,18 @@ class Waiting:
         places: int = 0,
     ):
         self._free = places or 1 << 40
-        self.guard_of: Callable[[str], Gate | None] = lambda _: None
-        self._crowding: list[Target] = []
+        self.guard_of: Callable[[str], TargetGate | None] = lambda _: None
+        self._crowded_targets: list[TargetQueue] = []
         """Targets that must wait until more slots are free."""
         self._per_job_max = per_job_max
         self._per_target_max = per_target_max if per_target_max > 0 else sys.maxsize
         self._order = 0
-        self._turns = Turns(weight_of)
-        self._live: dict[ExecutionId, Taken] = {}
+        self._turns = TurnScheduler(weight_of)
+        self._live: dict[ExecutionId, QueuedAttempt] = {}
         # Entries exist while attempts run or wait. Jobs are tracked only if they have a limit.
-        self._targets: dict[str, Target] = {}
-        self._jobs: dict[str, _Job] = {}
-        self._first: list[tuple[int, Taken]] = []
+        self._targets: dict[str, TargetQueue] = {}
+        self._jobs: dict[str, _JobSlots] = {}
+        self._heads: list[tuple[int, QueuedAttempt]] = []
         """Heap of the queue heads of targets that have a free slot, ordered by turn.
 
         Stale entries are skipped.
@@ -212,7 +212,7 @@ class Waiting:
     @property
     def ready(self) -> bool:
         """Whether `take` might return an attempt."""
-        return bool(self._first)
+        return bool(self._heads)
 
     def __contains__(self, execution_id: ExecutionId) -> bool:
         return execution_id in self._live
@@ -231,8 +231,10 @@ class Waiting:
             self.drop(execution.id)
         self._order += 1
         flow = self._turns.enter(request.job)
-        turn, scheduled_us = int(flow.end) // TURN, execution.scheduled_us
-        attempt = Taken(turn, scheduled_us, self._order, request, self._target(target), flow)
+        turn, scheduled_us = int(flow.end) // ATTEMPTS_PER_TURN, execution.scheduled_us
+        attempt = QueuedAttempt(
+            turn, scheduled_us, self._order, request, self._target(target), flow
+        )
         self._live[execution.id] = attempt
         self._queue(attempt)
 
@@ -246,8 +248,8 @@ class Waiting:
         """Remove all queued attempts. Running attempts still count towards the limits."""
         for execution_id in tuple(self._live):
             self.drop(execution_id)
-        self._first.clear()
-        self._crowding.clear()
+        self._heads.clear()
+        self._crowded_targets.clear()
         for target in self._targets.values():
             target.waiting.clear()
         for job in self._jobs.values():
@@ -255,16 +257,16 @@ class Waiting:
         self._targets = {name: target for name, target in self._targets.items() if target.running}
         self._jobs = {job_id: job for job_id, job in self._jobs.items() if job.running}
 
-    def take(self) -> Taken | None:
+    def take(self) -> QueuedAttempt | None:
         """Dequeue the next attempt that the limits allow. It holds its slot until `done`."""
-        while self._first:
-            turn, attempt = heappop(self._first)
+        while self._heads:
+            turn, attempt = heappop(self._heads)
             target = attempt.target
             queue = target.waiting
             if not queue or queue[0] is not attempt or target.running >= target.bound:
                 continue
-            if target.running > CROWD * self._free and len(self._targets) > 1:
-                self._crowding.append(target)
+            if target.running > FREE_SLOT_FACTOR * self._free and len(self._targets) > 1:
+                self._crowded_targets.append(target)
                 continue
             execution = attempt.request.execution
             waits = self._live.get(execution.id) is attempt
@@ -275,7 +277,7 @@ class Waiting:
                 elif not target.guard.lets():
                     continue
             heappop(queue)
-            runs = waits and (self._per_job_max <= 0 or self._enters_job(attempt))
+            runs = waits and (self._per_job_max <= 0 or self._acquire_job_slot(attempt))
             if runs:
                 del self._live[execution.id]
                 self._turns.leave(attempt.flow, turn)
@@ -284,34 +286,36 @@ class Waiting:
             if target.running < target.bound:
                 self._offer(target)
             if self._per_job_max > 0 and (runs or not waits):
-                self._call_back(execution.job_id)  # the job may have a slot for its next attempt
+                self._requeue_for_job(
+                    execution.job_id
+                )  # the job may have a slot for its next attempt
             if runs:
                 return attempt
         return None
 
-    def done(self, taken: Taken) -> None:
+    def done(self, taken: QueuedAttempt) -> None:
         """Release the slots of an attempt that has finished."""
         target = taken.target
         was_full = target.running >= target.bound
         target.running -= 1
         self._free += 1
-        if self._crowding:
-            crowding, self._crowding = self._crowding, []
+        if self._crowded_targets:
+            crowding, self._crowded_targets = self._crowded_targets, []
             for crowded in crowding:
                 if crowded.waiting:
-                    self._line_up(crowded)
+                    self._push_head(crowded)
         if was_full or not target.running:
             self._offer(target)
         if self._per_job_max > 0:
             job_id = taken.request.execution.job_id
             self._jobs[job_id].running -= 1
-            self._call_back(job_id)
+            self._requeue_for_job(job_id)
 
-    def _target(self, name: str) -> Target:
+    def _target(self, name: str) -> TargetQueue:
         target = self._targets.get(name)
         if target is None:
             guard = self.guard_of(name)
-            target = self._targets[name] = Target(name, self._per_target_max, guard)
+            target = self._targets[name] = TargetQueue(name, self._per_target_max, guard)
         return target
 
     # ---- for target guards -----------------------------------------------------------------------
@@ -329,7 +333,7 @@ class Waiting:
         target = self._targets.get(name)
         return len(target.waiting) if target else 0
 
-    def guard(self, name: str, guard: Gate | None) -> None:
+    def guard(self, name: str, guard: TargetGate | None) -> None:
         """Set the guard of a target, or remove it if `guard` is None."""
         target = self._targets.get(name)
         if target is not None:
@@ -342,7 +346,7 @@ class Waiting:
         """Make the first queued attempt of a target eligible for `take` again."""
         target = self._targets.get(name)
         if target is not None and target.waiting and target.running < target.bound:
-            self._line_up(target)
+            self._push_head(target)
 
     def leave(
         self, name: str, most: int, matches: Callable[[Request], bool] = lambda _: True
@@ -362,35 +366,35 @@ class Waiting:
         self._offer(target)
         return removed
 
-    def _queue(self, attempt: Taken) -> None:
+    def _queue(self, attempt: QueuedAttempt) -> None:
         target = attempt.target
         heappush(target.waiting, attempt)
         if target.waiting[0] is attempt and target.running < target.bound:
-            self._line_up(target)
+            self._push_head(target)
 
-    def _line_up(self, target: Target) -> None:
-        heappush(self._first, (target.turn_at(self._turns.turn), target.waiting[0]))
+    def _push_head(self, target: TargetQueue) -> None:
+        heappush(self._heads, (target.turn_at(self._turns.turn), target.waiting[0]))
 
-    def _offer(self, target: Target) -> None:
+    def _offer(self, target: TargetQueue) -> None:
         """Make a free target's first attempt eligible, or delete the target if it is idle."""
         if target.waiting:
-            self._line_up(target)
+            self._push_head(target)
         elif not target.running:
             del self._targets[target.name]
 
-    def _enters_job(self, attempt: Taken) -> bool:
+    def _acquire_job_slot(self, attempt: QueuedAttempt) -> bool:
         """Acquire a job slot for an attempt, or queue it for one and return False."""
         job_id = attempt.request.execution.job_id
         job = self._jobs.get(job_id)
         if job is None:
-            job = self._jobs[job_id] = _Job()
+            job = self._jobs[job_id] = _JobSlots()
         if job.running < self._per_job_max:
             job.running += 1
             return True
         heappush(job.waiting.setdefault(attempt.target.name, []), attempt)
         return False
 
-    def _call_back(self, job_id: str) -> None:
+    def _requeue_for_job(self, job_id: str) -> None:
         """If a job has a free slot, requeue its first waiting attempt at each target."""
         job = self._jobs.get(job_id)
         if job is None or job.running >= self._per_job_max:

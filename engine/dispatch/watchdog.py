@@ -15,7 +15,7 @@ import structlog
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.dispatch.outbox import Outbox
-from engine.dispatch.reports import Attempt
+from engine.dispatch.reports import AttemptKey
 from engine.dispatch.worker import Worker
 from engine.model.execution import Status
 from engine.raft.batches import propose_batch
@@ -24,7 +24,7 @@ from engine.state.messages.executions import LoseAttempts, Lost
 
 log = structlog.get_logger(__name__)
 
-LOOK_S = 5.0
+CHECK_INTERVAL_S = 5.0
 """Seconds between checks for orphaned attempts. A handover between components takes less."""
 
 BATCH_MAX = 1000
@@ -47,14 +47,14 @@ class Watchdog:
         self._worker = worker
         self._outbox = outbox
         self._level = level
-        self._suspects: set[Attempt] = set()
+        self._suspects: set[AttemptKey] = set()
         self._turns = 0
 
     async def run(self, epoch: int) -> None:
         """Check for orphaned attempts periodically under `epoch`, until cancelled."""
         self._suspects.clear()
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             await self.look(epoch)
 
     async def look(self, epoch: int) -> None:
@@ -66,7 +66,7 @@ class Watchdog:
         turns, self._turns = self._turns, self._worker.turns
         if turns == self._turns:
             return
-        unheld = self._unheld(epoch)
+        unheld = self._orphaned_attempts(epoch)
         lost = sorted(unheld & self._suspects)
         self._suspects = unheld
         if not lost:
@@ -88,7 +88,7 @@ class Watchdog:
             if not accepted(response):
                 log.warning("marking attempts as lost was refused", answer=response)
 
-    def _unheld(self, epoch: int) -> set[Attempt]:
+    def _orphaned_attempts(self, epoch: int) -> set[AttemptKey]:
         running = {
             (execution.id, execution.attempt)
             for execution in self._store.view.open_executions()

@@ -13,26 +13,26 @@ import pycurl
 
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
-from engine.dispatch.grants import Call, Own, Token, token_of
+from engine.dispatch.grants import MetadataEndpoints, Token, TokenRequest, fetch_token
 from engine.dispatch.outbound import HostRefused, HttpSettings, is_direct, proxies_of
-from engine.dispatch.tls import Trusted, in_memory, path_of
+from engine.dispatch.tls import TrustStore, memory_file, memory_file_path
 from engine.model.connection import Connection
-from engine.model.hosts import place_of
-from engine.model.reach import Reach
+from engine.model.hosts import host_port_of
+from engine.model.reach import EgressPolicy
 
-ANSWER_MAX: Final = 256 * 1024
-CALL_S: Final = 30
+RESPONSE_BYTES_MAX: Final = 256 * 1024
+TOKEN_TIMEOUT_S: Final = 30
 """Timeout for a token request, in seconds."""
 PEM: Final = "PEM"
 
 
-class Authorities:
+class CaBundleFile:
     """The node's trusted CA certificates, in a file that is private to this process.
 
     libcurl needs a file and caches it for a day, so changed certificates get a new path.
     """
 
-    def __init__(self, trusted: Trusted):
+    def __init__(self, trusted: TrustStore):
         self._trusted = trusted
         self._lock = threading.Lock()
         self._text = ""
@@ -47,9 +47,9 @@ class Authorities:
                     # Keep the previous file, which a connecting transfer may still read.
                     for old in self._files[:-1]:
                         old.close()
-                    self._files = [*self._files[-1:], in_memory(text)]
+                    self._files = [*self._files[-1:], memory_file(text)]
                     self._text = text
-        return path_of(self._files[-1])
+        return memory_file_path(self._files[-1])
 
     def close(self) -> None:
         """Close the CA certificate files."""
@@ -58,14 +58,14 @@ class Authorities:
         self._files, self._text = [], ""
 
 
-class Ways:
+class CurlNetwork:
     """Applies the node's proxy, TLS and allowed-host settings to curl handles. Thread-safe."""
 
     def __init__(self, settings: HttpSettings, clock: Clock):
         self._settings = settings
         self._clock = clock
-        self._trusted = Trusted(settings.ca_file)
-        self._authorities = Authorities(self._trusted)
+        self._trusted = TrustStore(settings.ca_file)
+        self._authorities = CaBundleFile(self._trusted)
         self.proxies = proxies_of(settings)
 
     def set_up(
@@ -73,7 +73,7 @@ class Ways:
         handle: Any,
         url: str,
         server: Connection | None,
-        reach: Reach | None,
+        reach: EgressPolicy | None,
         refusals: list[str],
     ) -> None:
         """Configure a curl handle with a URL and the network settings for reaching it.
@@ -95,14 +95,14 @@ class Ways:
         handle.setopt(pycurl.PROXY, proxy)
         handle.setopt(pycurl.NOPROXY, self.proxies.direct)
         if reach is not None:
-            _guard(handle, url, reach, refusals, self.proxies.direct if proxy else "*")
+            _restrict_addresses(handle, url, reach, refusals, self.proxies.direct if proxy else "*")
         authorities = self._authorities.path()
         handle.setopt(pycurl.CAINFO, authorities)
         handle.setopt(pycurl.PROXY_CAINFO, authorities)
         if secured:
-            self._identify(handle, server)
+            self._configure_certificates(handle, server)
 
-    def _identify(self, handle: Any, server: Connection | None) -> None:
+    def _configure_certificates(self, handle: Any, server: Connection | None) -> None:
         """Configure a curl handle with the client certificate and the connection's own CAs."""
         if server is not None and server.ca:
             pem = self._trusted.text() + server.ca
@@ -117,39 +117,43 @@ class Ways:
             handle.setopt(pycurl.SSLCERT, str(self._settings.cert_file))
             handle.setopt(pycurl.SSLKEY, str(self._settings.key_file or self._settings.cert_file))
 
-    def token(self, server: Connection, reach: Reach | None) -> Token:
+    def token(self, server: Connection, reach: EgressPolicy | None) -> Token:
         """Fetch an access token for a connection, blocking until it arrives.
 
         Raises:
             ChronosError: no token could be obtained.
         """
-        cloud_identity = Own(self._settings.google_identity, self._settings.azure_identity)
-        return token_of(
+        cloud_identity = MetadataEndpoints(
+            self._settings.google_identity, self._settings.azure_identity
+        )
+        return fetch_token(
             server,
             cloud_identity,
             lambda call: self._call(call, server, reach),
             self._clock.now_us(),
         )
 
-    def _call(self, call: Call, server: Connection, reach: Reach | None) -> tuple[int, bytes]:
+    def _call(
+        self, call: TokenRequest, server: Connection, reach: EgressPolicy | None
+    ) -> tuple[int, bytes]:
         """Send a token request, and return the response's status and body."""
         body = None if call.form is None else urlencode(call.form).encode()
         headers = {**call.headers, "Accept": "application/json"}
-        return self.request(call.url, headers, body, reach, CALL_S, server)
+        return self.request(call.url, headers, body, reach, TOKEN_TIMEOUT_S, server)
 
     def request(
         self,
         url: str,
         headers: Mapping[str, str],
         body: bytes | None,
-        reach: Reach | None,
+        reach: EgressPolicy | None,
         timeout_s: float,
         server: Connection | None = None,
     ) -> tuple[int, bytes]:
         """POST a body, or GET without one. Blocks, and does not follow redirects.
 
         Returns:
-            The status and the first `ANSWER_MAX` bytes of the response.
+            The status and the first `RESPONSE_BYTES_MAX` bytes of the response.
 
         Raises:
             HostRefused: the host is not allowed.
@@ -158,7 +162,7 @@ class Ways:
         response = bytearray()
 
         def write(data: bytes) -> None:
-            response.extend(data[: ANSWER_MAX - len(response)])
+            response.extend(data[: RESPONSE_BYTES_MAX - len(response)])
 
         with self._handle(url, server, reach, timeout_s) as handle:
             handle.setopt(pycurl.WRITEFUNCTION, write)
@@ -169,7 +173,9 @@ class Ways:
             handle.perform()
             return int(handle.getinfo(pycurl.RESPONSE_CODE)), bytes(response)
 
-    def connect(self, url: str, server: Connection, reach: Reach | None, timeout_s: float) -> None:
+    def connect(
+        self, url: str, server: Connection, reach: EgressPolicy | None, timeout_s: float
+    ) -> None:
         """Test that a URL accepts connections, without a request. Raises as `request` does."""
         with self._handle(url, server, reach, timeout_s) as handle:
             handle.setopt(pycurl.CONNECT_ONLY, 1)
@@ -177,7 +183,7 @@ class Ways:
 
     @contextmanager
     def _handle(
-        self, url: str, server: Connection | None, reach: Reach | None, timeout_s: float
+        self, url: str, server: Connection | None, reach: EgressPolicy | None, timeout_s: float
     ) -> Iterator[Any]:
         """Provide a curl handle for one blocking call, converting its errors to `ChronosError`."""
         if reach is not None and (reason := reach.refusal_of(url)):
@@ -190,7 +196,7 @@ class Ways:
         except pycurl.error as error:
             if refusals and all(refusals):
                 raise HostRefused(refusals[-1]) from None
-            raise ChronosError(f"no answer from {place_of(url)}: {error.args[1]}") from None
+            raise ChronosError(f"no answer from {host_port_of(url)}: {error.args[1]}") from None
         finally:
             handle.close()
 
@@ -199,20 +205,22 @@ class Ways:
         self._authorities.close()
 
 
-class _Opened(socket.socket):
+class _CurlSocket(socket.socket):
     """Socket that closes when it is dropped, because libcurl duplicates its descriptor."""
 
     def __del__(self) -> None:
         self.close()
 
 
-def _guard(handle: Any, url: str, reach: Reach, refusals: list[str], direct: str) -> None:
+def _restrict_addresses(
+    handle: Any, url: str, reach: EgressPolicy, refusals: list[str], direct: str
+) -> None:
     """Make a curl handle connect only to addresses that are allowed.
 
     A proxied request is checked by host name only, because the proxy resolves the name. Whether to
     use the proxy is decided here, so that a direct connection is never mistaken for a proxied one.
     """
-    endpoint = place_of(url)
+    endpoint = host_port_of(url)
     assert endpoint is not None, "the sender has already checked the URL's host"
     host, port = endpoint
     if not is_direct(host, direct):
@@ -226,7 +234,7 @@ def _guard(handle: Any, url: str, reach: Reach, refusals: list[str], direct: str
 
     def opened(_purpose: int, socket_address: Any) -> Any:
         family, kind, protocol, address = socket_address
-        return pycurl.SOCKET_BAD if is_refused(address[0]) else _Opened(family, kind, protocol)
+        return pycurl.SOCKET_BAD if is_refused(address[0]) else _CurlSocket(family, kind, protocol)
 
     def before(address: str, *_: object) -> int:
         """Check the address before each request, even on a connection that another job opened."""

@@ -20,7 +20,7 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant
 from engine.core.registry import UnknownName
 from engine.core.supervisor import supervised_thread
-from engine.dispatch.between import Between, Nothing
+from engine.dispatch.between import DispatchHooks, NoHooks
 from engine.dispatch.dispatcher import (
     Dispatcher,
     Ended,
@@ -31,14 +31,14 @@ from engine.dispatch.dispatcher import (
     dispatchers,
     result_of,
 )
-from engine.dispatch.disturbing import Disturber, Fault
+from engine.dispatch.disturbing import Fault, FaultInjector
 from engine.dispatch.guards.guard import Guards
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.redactor import log_protocol_failure, redact_result
-from engine.dispatch.reports import Attempt, Reports
+from engine.dispatch.reports import AttemptKey, ResultBuffer
 from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Awaited
-from engine.dispatch.waiting import Taken, Waiting
+from engine.dispatch.secrets import SecretPending
+from engine.dispatch.waiting import FairQueue, QueuedAttempt
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
 
@@ -46,20 +46,20 @@ log = structlog.get_logger(__name__)
 
 IDLE_S = 1.0
 LEASE_S = 0.02
-STARTS_A_TURN = 64
+STARTS_PER_TURN = 64
 """Maximum number of attempts started before the sockets are polled again."""
 FIRST_STARTS = 8
 """Number of attempts started in the first loop turn of a burst. It doubles with each turn.
 
 This lets the first request go out before connections are opened for many others.
 """
-EXPECTED_A_TURN = 20
+PREPARED_JOBS_PER_TURN = 20
 """Number of upcoming jobs prepared per loop turn, while no attempt is waiting to be sent."""
 
-REPORTS_A_TURN = 500
+RESULTS_PER_TURN = 500
 """Maximum number of results built before the sockets are polled again."""
 
-LOOK_US = 1_000_000
+OVERDUE_CHECK_INTERVAL_US = 1_000_000
 OVERRUN_US = 5_000_000
 """Time past a job's timeout after which the worker aborts an attempt itself."""
 
@@ -94,7 +94,7 @@ class Worker:
         own: Mapping[str, MakeDispatcher] = MappingProxyType({}),
         resolver: Resolver | None = None,
         weight_of: Callable[[str], float] = lambda _: 1.0,
-        between: Between | None = None,
+        between: DispatchHooks | None = None,
         on_held: Callable[[AttemptResult], None] = lambda _: None,
     ):
         self._limits = limits
@@ -103,26 +103,26 @@ class Worker:
         self._on_results = on_results
         self._own = own
         self._resolver = resolver or Resolver()
-        self._waiting = Waiting(
+        self._waiting = FairQueue(
             per_job_max=limits.per_job_max,
             per_target_max=limits.per_target_max,
             weight_of=weight_of,
             places=limits.in_flight_max,
         )
-        self._between = between or Nothing()
+        self._hooks = between or NoHooks()
         self._awaiting: dict[ExecutionId, Request] = {}
         """Attempts that are being prepared or are waiting for secrets. They hold no slot."""
-        self._running: dict[Attempt, Taken] = {}
-        self._judged: set[Attempt] = set()
+        self._running: dict[AttemptKey, QueuedAttempt] = {}
+        self._being_checked: set[AttemptKey] = set()
         """Finished attempts whose response is still being checked by the dispatch hooks."""
         self._starts = FIRST_STARTS
-        self._look_us = 0
+        self._next_check_us = 0
         self._since_us: Instant | None = None
         self._expected: deque[Job] = deque()
         self._reactor = Reactor(clock)
         self.guards = Guards(self._waiting, self._reactor, clock)
-        self._reports = Reports(clock, self._resolver, self.guards, on_results)
-        self._disturber = Disturber(self._reactor, clock, on_held)
+        self._reports = ResultBuffer(clock, self._resolver, self.guards, on_results)
+        self._disturber = FaultInjector(self._reactor, clock, on_held)
         self._dispatchers: dict[str, Dispatcher] = {}
         self._stopping = threading.Event()
         self._aborting = threading.Event()
@@ -156,14 +156,14 @@ class Worker:
     @property
     def is_sending(self) -> bool:
         """Whether attempts can be sent now, or may be among the calls that were just queued."""
-        return self._reactor.has_orders or (self._waiting.ready and self._room() > 0)
+        return self._reactor.has_pending_calls or (self._waiting.ready and self._free_slots() > 0)
 
     @property
     def waiting_since_us(self) -> Instant | None:
         """Start time of the longest-waiting attempt, updated once per second."""
         return self._since_us
 
-    def holds(self, attempt: Attempt) -> bool:
+    def holds(self, attempt: AttemptKey) -> bool:
         """Return whether the worker has an attempt, or may have it in a call just queued.
 
         Once its result has been handed over, the receiver is responsible for the attempt.
@@ -174,7 +174,7 @@ class Worker:
             or attempt[0] in self._waiting
             or attempt[0] in self._awaiting
             or self.guards.holds(attempt)
-            or self._reactor.has_orders
+            or self._reactor.has_pending_calls
         )
 
     def start(self) -> None:
@@ -251,16 +251,16 @@ class Worker:
         refused = self._look()
         awaits_lease = self._begin(refused)
         if self._expected and not self._waiting.ready:
-            self._make_ready()
+            self._prepare_expected_jobs()
         self._reactor.wait(0.0 if refused else self._wait_s(awaits_lease))
         self._collect()
         is_time = self._reports.are_due(self._reactor.woke_us) or not self._can_begin(awaits_lease)
-        self._reports.hand_over(refused, REPORTS_A_TURN if is_time else 0)
+        self._reports.hand_over(refused, RESULTS_PER_TURN if is_time else 0)
 
     def _wait_s(self, awaits_lease: bool) -> float:
         """Return how many seconds the loop may sleep. It is always finite; -1 would be forever."""
         if (
-            self._reactor.has_orders
+            self._reactor.has_pending_calls
             or self._expected
             or self._reports
             or self._can_begin(awaits_lease)
@@ -269,23 +269,23 @@ class Worker:
         return LEASE_S if awaits_lease else IDLE_S
 
     def _can_begin(self, awaits_lease: bool) -> bool:
-        return self._waiting.ready and not awaits_lease and self._room() > 0
+        return self._waiting.ready and not awaits_lease and self._free_slots() > 0
 
-    def _room(self) -> int:
+    def _free_slots(self) -> int:
         return self._limits.in_flight_max - len(self._running)
 
     def _take(self, requests: Sequence[Request]) -> None:
         direct = []
         for request in requests:
             try:
-                if self._between.prepares(request):
+                if self._hooks.prepares(request):
                     self._prepare(request)
                 else:
                     direct.append(request)
             except Exception as error:
                 self._awaiting.pop(request.execution.id, None)
                 self._fail(request, error)
-        self._line_up(direct)
+        self._enqueue(direct)
 
     def _fail(self, request: Request, error: Exception) -> None:
         """Fail an attempt that was not sent because of an unexpected error."""
@@ -297,23 +297,23 @@ class Worker:
         self._awaiting[request.execution.id] = request
 
         def told(ready: Request | Unsendable) -> None:
-            self._reactor.order(lambda: self._go_on(request, ready))
+            self._reactor.order(lambda: self._resume_attempt(request, ready))
 
-        self._between.prepare(request, told)
+        self._hooks.prepare(request, told)
 
-    def _line_up(self, requests: Sequence[Request]) -> None:
+    def _enqueue(self, requests: Sequence[Request]) -> None:
         for request in requests:
             try:
                 target = self._dispatcher(request.job.spec.protocol).target(request)
-                if not request.execution.failures or not self.guards.puts_off(target, request):
+                if not request.execution.failures or not self.guards.defers_retry(target, request):
                     self._waiting.add(request, target)
             except UnknownName as error:
                 self._on_results([self._reports.unsendable(request, error)])
             except Exception as error:
                 self._fail(request, error)
 
-    def _make_ready(self) -> None:
-        for _ in range(min(EXPECTED_A_TURN, len(self._expected))):
+    def _prepare_expected_jobs(self) -> None:
+        for _ in range(min(PREPARED_JOBS_PER_TURN, len(self._expected))):
             job = self._expected.popleft()
             if job.spec.secrets or job.spec.webhook.connection:  # only resolved at send time
                 continue
@@ -336,7 +336,7 @@ class Worker:
             self._waiting.clear()
         monotonic_us = self._clock.monotonic_us()
         started_us = self._reactor.wall_us(monotonic_us)
-        for _ in range(min(self._starts, self._room())):
+        for _ in range(min(self._starts, self._free_slots())):
             if not self._waiting.ready:
                 break
             if not self._may_send():
@@ -350,7 +350,7 @@ class Worker:
                 if is_sent:
                     self._resolver.resolve(taken)
                     self._dispatcher(spec.protocol).begin(taken.request)
-            except Awaited as awaited:
+            except SecretPending as awaited:
                 self._waiting.done(taken)
                 self._await(taken.request, awaited)
             except Unsendable as error:
@@ -368,26 +368,26 @@ class Worker:
                 taken.started_us = started_us
                 taken.until_us = monotonic_us + spec.timeout_us + OVERRUN_US
                 self._running[request.execution.id, request.execution.attempt] = taken
-        self._starts = min(STARTS_A_TURN, 2 * self._starts) if self._waiting else FIRST_STARTS
+        self._starts = min(STARTS_PER_TURN, 2 * self._starts) if self._waiting else FIRST_STARTS
         return False
 
-    def _await(self, request: Request, awaited: Awaited) -> None:
+    def _await(self, request: Request, awaited: SecretPending) -> None:
         """Hold an attempt until its secret arrives, then queue it for a slot again."""
         self._awaiting[request.execution.id] = request
 
         def told(fault: str) -> None:
             ready = Unsendable(fault) if fault else request
-            self._reactor.order(lambda: self._go_on(request, ready))
+            self._reactor.order(lambda: self._resume_attempt(request, ready))
 
         awaited.then(told)
 
-    def _go_on(self, request: Request, ready: Request | Unsendable) -> None:
+    def _resume_attempt(self, request: Request, ready: Request | Unsendable) -> None:
         if self._awaiting.get(request.execution.id) is not request:
             return  # cancelled, or leadership was lost
         if isinstance(ready, Unsendable):
             self._on_results([self._reports.unsendable(request, ready)])
         else:
-            self._line_up([ready])
+            self._enqueue([ready])
         del self._awaiting[request.execution.id]
 
     def _collect(self) -> None:
@@ -421,39 +421,39 @@ class Worker:
                 if protocol and self._disturber.delays(taken.request, finished):
                     self.guards.note(taken, result_of(finished))  # record the target's real result
                     continue
-                if not is_judged and self._between.judges(taken.request):
-                    self._judge(taken, result_of(finished))
+                if not is_judged and self._hooks.judges(taken.request):
+                    self._check_response(taken, result_of(finished))
                     continue
             except Exception as error:
                 report_item_failure("job", taken.request.job.id, error)
-                self._judged.discard(attempt)
+                self._being_checked.discard(attempt)
                 reason = f"the response could not be checked: {describe_error(error)}"
                 result = self._reports.failed(taken, reason)
             self._reports.add(taken, result, self._reactor.woke_us)
             del self._running[attempt]
             self._waiting.done(taken)
 
-    def _judge(self, taken: Taken, result: AttemptResult) -> None:
+    def _check_response(self, taken: QueuedAttempt, result: AttemptResult) -> None:
         """Hold an attempt until the dispatch hooks have checked its redacted response."""
         attempt = result.execution_id, result.attempt
 
         def judged(result: AttemptResult) -> None:
             if self._running.get(attempt) is taken:  # otherwise it was cancelled or timed out
-                self._judged.remove(attempt)
+                self._being_checked.remove(attempt)
                 self._take_ended([result], is_judged=True)
 
-        self._judged.add(attempt)
+        self._being_checked.add(attempt)
         redacted = redact_result(result, taken.secrets)
-        self._between.judge(
+        self._hooks.judge(
             taken.request, redacted, lambda checked: self._reactor.order(lambda: judged(checked))
         )
 
     def _look(self) -> list[AttemptResult]:
         """Periodically abort attempts that overran their timeout, and update the queue's age."""
         now = self._clock.monotonic_us()
-        if now < self._look_us:
+        if now < self._next_check_us:
             return []
-        self._look_us = now + LOOK_US
+        self._next_check_us = now + OVERDUE_CHECK_INTERVAL_US
         self.guards.look()
         self._since_us = self._waiting.since_us()
         overdue = [key for key, taken in self._running.items() if taken.until_us <= now]
@@ -471,12 +471,12 @@ class Worker:
         for attempt in [attempt for attempt in self._running if attempt[0] == execution_id]:
             self._abort(self._running.pop(attempt))
 
-    def _abort(self, taken: Taken) -> None:
+    def _abort(self, taken: QueuedAttempt) -> None:
         """Make an attempt's protocol abort it, and release its slot even if that fails."""
         attempt = taken.request.execution.id, taken.request.execution.attempt
         try:
-            if attempt in self._judged:
-                self._judged.remove(attempt)
+            if attempt in self._being_checked:
+                self._being_checked.remove(attempt)
             elif not self._disturber.abort(taken.request):
                 self._dispatcher(taken.request.job.spec.protocol).abort(taken.request)
         except Exception as error:

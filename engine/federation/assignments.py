@@ -11,8 +11,8 @@ from msgspec import field, structs
 from engine.core.ids import Instant
 from engine.core.value import Value
 from engine.federation.members import AWAY, Member
-from engine.federation.placing import Choice, Placing, choose
-from engine.federation.register import NONE, Ballot
+from engine.federation.placing import EffectivePlacement, RegionChoice, choose_regions
+from engine.federation.register import NO_BALLOT, Ballot
 
 SPANS_MAX: Final = 8
 UNCONFIRMED: Final = "has not confirmed that it can run it"
@@ -37,7 +37,7 @@ class Assignment(Value, frozen=True, kw_only=True):
     number: int = 0
     author: str
     job: str
-    placing: Placing
+    placing: EffectivePlacement
     confirmed: tuple[str, ...] = ()
     problems: dict[str, str] = field(default_factory=dict)
     fallback: str = ""
@@ -56,23 +56,23 @@ class Assignment(Value, frozen=True, kw_only=True):
             return (self.fallback,) if is_live else ()
         return self.confirmed_choice(members).regions
 
-    def confirmed_choice(self, members: Sequence[Member]) -> Choice:
+    def confirmed_choice(self, members: Sequence[Member]) -> RegionChoice:
         """Return the regions that the job's placement selects among the confirmed ones."""
-        return choose(self.placing, self.job, _only(tuple(members), self.confirmed))
+        return choose_regions(self.placing, self.job, _only(tuple(members), self.confirmed))
 
     def allows(self, region: str, members: Sequence[Member]) -> bool:
         """Return whether the job's placement allows a region to run it."""
-        return bool(choose(self.placing, self.job, _only(tuple(members), (region,))).owner)
+        return bool(choose_regions(self.placing, self.job, _only(tuple(members), (region,))).owner)
 
-    def explain(self, placing: Placing, members: Sequence[Member]) -> Choice:
+    def explain(self, placing: EffectivePlacement, members: Sequence[Member]) -> RegionChoice:
         """Return the regions that run the job, and why if `placing` selects different ones."""
-        preferred, regions = choose(placing, self.job, members), self.regions(members)
+        preferred, regions = choose_regions(placing, self.job, members), self.regions(members)
         reasons = [
             f"{name} {self.problems.get(name, UNCONFIRMED)}"
             for name in preferred.regions
             if name not in regions
         ]
-        return Choice(regions, preferred.owner, "; ".join(reasons) or preferred.reason)
+        return RegionChoice(regions, preferred.owner, "; ".join(reasons) or preferred.reason)
 
 
 @lru_cache(1_000)
@@ -103,7 +103,7 @@ class Handoff(Value, frozen=True, kw_only=True):
 
     assignment: Assignment
     active_from_us: Instant | None = None
-    ballot: Ballot = NONE
+    ballot: Ballot = NO_BALLOT
     spans: tuple[Span, ...] = ()
 
     def handles(self, scheduled_us: Instant) -> bool:

@@ -21,7 +21,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Assignment, Handoff, HandoffChange
-from engine.federation.placing import Placing, choose
+from engine.federation.placing import EffectivePlacement, choose_regions
 from engine.federation.reports import Federation, JobReport
 from engine.federation.turns import former_runners, was_interrupted
 
@@ -53,7 +53,7 @@ class SharedJob:
     id: JobId
     name: str
     own: JobReport
-    placing: Placing | None
+    placing: EffectivePlacement | None
     is_local: bool
     is_barred: bool
     is_abandoned: bool
@@ -95,7 +95,10 @@ class SharedJob:
             return False
         assignment, members = self.own.handoff.assignment, self.federation.members
         if self.placing.runs == "all_clusters":
-            return assignment.regions(members) != choose(self.placing, self.name, members).regions
+            return (
+                assignment.regions(members)
+                != choose_regions(self.placing, self.name, members).regions
+            )
         return bool(assignment.fallback) and not assignment.allows(assignment.fallback, members)
 
     @property
@@ -119,7 +122,7 @@ class SharedJob:
             is_needed = handoff is not None and handoff.active_from_us is None
             return self._activation(assignment) if assignment and is_needed else None
         if assignment is None and self.is_local:
-            return self._first(self.placing)
+            return self._initial_change(self.placing)
         assignment = self._reassigned(assignment, self.placing) or assignment
         if assignment is None:
             return None
@@ -137,13 +140,13 @@ class SharedJob:
 
     # ---- writing an assignment ----------------------------------------------------------------
 
-    def _first(self, placing: Placing) -> HandoffChange:
+    def _initial_change(self, placing: EffectivePlacement) -> HandoffChange:
         """Record that a newly shared job keeps running where it is."""
         assignment = Assignment(author=self.federation.region, job=self.name, placing=placing)
         assignment = self._with_fallback(assignment, self.federation.region)
         return HandoffChange(assignment=assignment, is_active=self._is_assigned_here(assignment))
 
-    def _reassigned(self, old: Assignment | None, placing: Placing) -> Assignment | None:
+    def _reassigned(self, old: Assignment | None, placing: EffectivePlacement) -> Assignment | None:
         """Return a new assignment if the job needs one and this region should write it.
 
         The region that runs the job writes it. If there is none, the region that would run it next
@@ -189,7 +192,7 @@ class SharedJob:
         """Keep the job in `region` while no region that its placement allows can take it."""
         members = self.federation.members
         is_waiting = (
-            choose(assignment.placing, self.name, members).owner
+            choose_regions(assignment.placing, self.name, members).owner
             and not assignment.confirmed_choice(members).regions
         )
         is_barred = self.is_barred and region == self.federation.region

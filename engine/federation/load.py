@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-FULL: Final = 90
+FULL_LOAD: Final = 90
 """Load, in percent, at which a region starts to offload jobs to other regions."""
-_EASY: Final = 70
-_MOST: Final = 140
+_LOW_LOAD: Final = 70
+_LOAD_MAX: Final = 140
 
 
 def next_load(load: int, measured: float) -> int:
@@ -23,17 +23,17 @@ def next_load(load: int, measured: float) -> int:
         load: the previously agreed load.
         measured: the share of its capacity that the region uses, in percent.
     """
-    if load >= FULL:
-        return min(_MOST, load + 10 * ((measured >= FULL) - (measured < _EASY)))
-    if measured >= min(load + 20, FULL):
-        return min(FULL, load + 20)
+    if load >= FULL_LOAD:
+        return min(_LOAD_MAX, load + 10 * ((measured >= FULL_LOAD) - (measured < _LOW_LOAD)))
+    if measured >= min(load + 20, FULL_LOAD):
+        return min(FULL_LOAD, load + 20)
     return load - 20 if measured < load - 20 else load
 
 
-def share_passed_on(load: int) -> float:
-    """Return the share of jobs that a region offloads: 10% at `FULL`, and 10% more per step.
+def share_offloaded(load: int) -> float:
+    """Return the share of jobs that a region offloads: 10% at `FULL_LOAD`, and 10% more per step.
 
-    >>> share_passed_on(89), share_passed_on(90), share_passed_on(140)
+    >>> share_offloaded(89), share_offloaded(90), share_offloaded(140)
     (0.0, 0.1, 0.6)
     """
-    return max(0, load // 10 - FULL // 10 + 1) / 10
+    return max(0, load // 10 - FULL_LOAD // 10 + 1) / 10

@@ -5,8 +5,8 @@ every edit that it knows. An edit made with knowledge of another is therefore la
 clocks show. Of two concurrent edits, the higher `Rank` wins. The merged document depends only on
 the edits, not on the order in which they arrive.
 
-The placement's `conflicts` setting determines how an edit is ranked, so `joined` does not need it.
-An edit covers the whole document, or with `merge` only the fields that it changed. With
+The placement's `conflicts` setting determines how an edit is ranked, so `merge_editions` does not
+need it. An edit covers the whole document, or with `merge` only the fields that it changed. With
 `owner_wins`, edits that know the latest edit of the owning region rank first.
 """
 
@@ -19,7 +19,7 @@ from engine.core.ids import Instant
 from engine.core.value import Record
 
 Document = dict[str, Any]
-OWNERS: Final = ("owner_wins", "manual")
+OWNER_PRIORITY_MODES: Final = ("owner_wins", "manual")
 """Conflict modes in which the owning region's edit wins; with `manual`, until a user decides."""
 
 
@@ -83,14 +83,14 @@ class Overruled(NamedTuple):
     body: Document | None
 
 
-class Joined(NamedTuple):
+class MergeResult(NamedTuple):
     """The merge of two editions of a document, and the concurrent edits that it overruled."""
 
     edition: Edition
     lost: tuple[Overruled, ...] = ()
 
 
-def edited(
+def apply_edit(
     before: Edition | None,
     body: Document | None,
     at: Instant,
@@ -114,21 +114,25 @@ def edited(
     stamp = before.stamp if before else None
     at = max(at, 1 + max([latest, *(stamp.known.values() if stamp else ())]))
     owner_edit_us = (
-        at if is_owner and conflicts in OWNERS else max(stamp.ranks).held if stamp else 0
+        at
+        if is_owner and conflicts in OWNER_PRIORITY_MODES
+        else max(stamp.ranks).held
+        if stamp
+        else 0
     )
     seen = {**stamp.known, region: at} if stamp else {region: at}
     if conflicts == "merge" and before and before.body is not None and body is not None:
-        old, new = dict(leaves(before.body)), dict(leaves(body))
+        old, new = dict(leaf_fields(before.body)), dict(leaf_fields(body))
         changed = {path for path in old | new if not _same(old, new, path)}
         fields = (before.stamp.fields or {}) | dict.fromkeys(
             changed, Rank(owner_edit_us, at, region)
         )
         whole = before.stamp.whole
-        return Edition(_stamp(whole, fields, seen), body)
-    return Edition(_stamp(Rank(owner_edit_us, at, region), {}, seen), body)
+        return Edition(_canonical_stamp(whole, fields, seen), body)
+    return Edition(_canonical_stamp(Rank(owner_edit_us, at, region), {}, seen), body)
 
 
-def joined(first: Edition, second: Edition) -> Joined:
+def merge_editions(first: Edition, second: Edition) -> MergeResult:
     """Merge two editions of a document. The merge is commutative and idempotent."""
     first_stamp, second_stamp = first.stamp, second.stamp
     seen = {
@@ -139,18 +143,21 @@ def joined(first: Edition, second: Edition) -> Joined:
         winner = max(first, second, key=lambda edition: edition.stamp.whole)
         fields, body = winner.stamp.fields or {}, winner.body
     else:
-        fields, body = _by_field(first, second)
+        fields, body = _merge_fields(first, second)
     whole = max(first_stamp.whole, second_stamp.whole)
-    edition = Edition(_stamp(whole, fields, seen), body)
-    lost = (_lost(first, second_stamp, edition), _lost(second, first_stamp, edition))
-    return Joined(edition, tuple(filter(None, lost)))
+    edition = Edition(_canonical_stamp(whole, fields, seen), body)
+    lost = (
+        _overruled_edit(first, second_stamp, edition),
+        _overruled_edit(second, first_stamp, edition),
+    )
+    return MergeResult(edition, tuple(filter(None, lost)))
 
 
-def _by_field(first: Edition, second: Edition) -> tuple[dict[str, Rank], Document | None]:
+def _merge_fields(first: Edition, second: Edition) -> tuple[dict[str, Rank], Document | None]:
     """Merge two editions that share their whole edit, taking the later value of each field."""
     if first.body is None or second.body is None:  # the shared edit deleted the document
         return {}, None
-    first_fields, second_fields = dict(leaves(first.body)), dict(leaves(second.body))
+    first_fields, second_fields = dict(leaf_fields(first.body)), dict(leaf_fields(second.body))
     edits = (first.stamp.fields or {}) | (second.stamp.fields or {})
     ranks = {path: max(first.stamp.rank(path), second.stamp.rank(path)) for path in edits}
     values = {}
@@ -158,30 +165,30 @@ def _by_field(first: Edition, second: Edition) -> tuple[dict[str, Rank], Documen
         rank = ranks.get(path, first.stamp.whole)
         source = first_fields if rank == first.stamp.rank(path) else second_fields
         if path in source and not any(
-            later > rank and _is_within(edit, path) for edit, later in ranks.items()
+            later > rank and _paths_overlap(edit, path) for edit, later in ranks.items()
         ):
             values[path] = source[path]
-    return ranks, document(values)
+    return ranks, document_from_leaves(values)
 
 
-def _is_within(path: str, other_path: str) -> bool:
+def _paths_overlap(path: str, other_path: str) -> bool:
     """Return whether one field path is nested in the other, so that both cannot have values."""
     return path.startswith(f"{other_path}/") or other_path.startswith(f"{path}/")
 
 
-def _lost(edition: Edition, other_stamp: Stamp, result: Edition) -> Overruled | None:
+def _overruled_edit(edition: Edition, other_stamp: Stamp, result: Edition) -> Overruled | None:
     """Return an edition's edit that the merge discarded without the other side knowing it."""
     if edition.body is None or result.body is None:
         is_gone = (edition.body is None) != (result.body is None)
         ranks = edition.stamp.ranks if is_gone else []
     else:
-        before, now = dict(leaves(edition.body)), dict(leaves(result.body))
+        before, now = dict(leaf_fields(edition.body)), dict(leaf_fields(result.body))
         ranks = [edition.stamp.rank(path) for path in before | now if not _same(before, now, path)]
     unknown = [rank for rank in ranks if rank.at > other_stamp.known.get(rank.region, 0)]
     return Overruled(max(unknown), edition.body) if unknown else None
 
 
-def _stamp(whole: Rank, fields: dict[str, Rank], seen: dict[str, Instant]) -> Stamp:
+def _canonical_stamp(whole: Rank, fields: dict[str, Rank], seen: dict[str, Instant]) -> Stamp:
     """Build a stamp in canonical form, so that equivalent stamps compare equal."""
     is_plain = seen == {whole.region: whole.at}
     return Stamp(
@@ -218,12 +225,12 @@ def _same(fields: Mapping[str, Any], other_fields: Mapping[str, Any], path: str)
     return bool(fields.get(path, _ABSENT) == other_fields.get(path, _ABSENT))
 
 
-def leaves(body: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
+def leaf_fields(body: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
     """Yield each leaf field of a document with its JSON Pointer path (RFC 6901).
 
     An empty object is yielded under the empty name inside it.
 
-    >>> dict(leaves({"name": "a", "tags": {"a/b": "c"}, "steps": {}}))
+    >>> dict(leaf_fields({"name": "a", "tags": {"a/b": "c"}, "steps": {}}))
     {'/name': 'a', '/tags/a~1b': 'c', '/steps/': {}}
     """
     for name, value in body.items():
@@ -231,15 +238,15 @@ def leaves(body: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]
         if not isinstance(value, Mapping):
             yield path, value
         elif value:
-            yield from leaves(value, path)
+            yield from leaf_fields(value, path)
         else:
             yield f"{path}/", {}
 
 
-def document(fields: Mapping[str, Any]) -> Document:
+def document_from_leaves(fields: Mapping[str, Any]) -> Document:
     """Build a nested document from leaf fields that are keyed by JSON Pointer path.
 
-    >>> document({"/name": "a", "/tags/": {}, "/tags/a~1b": "c", "/steps/": {}})
+    >>> document_from_leaves({"/name": "a", "/tags/": {}, "/tags/a~1b": "c", "/steps/": {}})
     {'name': 'a', 'tags': {'a/b': 'c'}, 'steps': {}}
     """
     root: Document = {}

@@ -20,7 +20,7 @@ from engine.core.errors import ChronosError
 from engine.core.value import Record
 from engine.federation.load import next_load
 from engine.federation.members import ACTIVE, AWAY, RETURNED, Member, Membership
-from engine.federation.register import NONE, Ballot, Register, is_majority
+from engine.federation.register import NO_BALLOT, Ballot, Register, is_majority
 
 BEAT_S: Final = 1.0
 LEASE_US: Final = 5 * SECOND_US
@@ -33,11 +33,11 @@ SETTLE_US: Final = 300 * SECOND_US
 """Time for which a returned region must stay reachable before it is fully active again."""
 FRESH_US: Final = 3 * SECOND_US
 """How long one region's report about a third region is considered current."""
-LOAD_US: Final = 60 * SECOND_US
+LOAD_UPDATE_INTERVAL_US: Final = 60 * SECOND_US
 """Minimum interval between updates of the regions' agreed loads."""
-ANSWER_US: Final = 5 * SECOND_US
+PROPOSAL_TIMEOUT_US: Final = 5 * SECOND_US
 """Timeout for the responses to a membership proposal."""
-LATE_S: Final = 0.5
+PROPOSAL_POLL_S: Final = 0.5
 FORMER_MAX: Final = 8
 
 
@@ -49,7 +49,7 @@ class Beat(Record, frozen=True, kw_only=True):
     """
 
     about: Member
-    ballot: Ballot = NONE
+    ballot: Ballot = NO_BALLOT
     regions: int = 0
     hears: dict[str, int] = field(default_factory=dict)
     knows: tuple[str, ...] = ()
@@ -72,13 +72,13 @@ class Promise(Record, frozen=True, kw_only=True):
 
     is_given: bool
     ballot: Ballot
-    accepted: Ballot = NONE
+    accepted: Ballot = NO_BALLOT
     value: Membership = Membership()
     leases: dict[str, int] = field(default_factory=dict)
     said: dict[str, Member] = field(default_factory=dict)
 
 
-class Others(Protocol):
+class RegionTransport(Protocol):
     """Sends membership messages to other regions. Calls raise `ChronosError` on no response."""
 
     async def beat(self, region: str, beat: Beat) -> Reply:
@@ -94,7 +94,7 @@ class Others(Protocol):
         ...
 
 
-class _Known:
+class _LastHeartbeat:
     """The latest heartbeat from a region and the time at which it arrived."""
 
     def __init__(self, beat: Beat, at_us: int):
@@ -126,7 +126,7 @@ class Peer:
         register: Register,
         *,
         keep: Callable[[Register], Awaitable[None]],
-        others: Others,
+        others: RegionTransport,
         about: Callable[[], Member],
         knows: Callable[[], Iterable[str]],
         clock_us: Callable[[], int],
@@ -134,15 +134,15 @@ class Peer:
     ):
         self.name = name
         self.register = register
-        self._keep = keep
-        self._others = others
+        self._persist = keep
+        self._transport = others
         self._about = about
         self._knows = knows
         self._clock_us = clock_us
         self._on_change = on_change
-        self._born_us = clock_us()
+        self._started_us = clock_us()
         self._lock = asyncio.Lock()
-        self._known: dict[str, _Known] = {}
+        self._known: dict[str, _LastHeartbeat] = {}
         self._granted_us: dict[str, int] = {}
         """For each region, the send time of the latest heartbeat for which it granted a lease."""
         self._leased_us: dict[str, int] = {}
@@ -176,7 +176,7 @@ class Peer:
     def looks(self) -> bool:
         """Whether this region has just started and may not have reached its peers yet."""
         is_alone = len(self.register.value.members) < 2
-        return is_alone and self._clock_us() - self._born_us < LOST_US and any(self._knows())
+        return is_alone and self._clock_us() - self._started_us < LOST_US and any(self._knows())
 
     def said(self, region: str) -> Member | None:
         """Return another region's latest description of itself under the current membership."""
@@ -188,7 +188,7 @@ class Peer:
         """Return the time since this region, or one it can reach, had contact with a region."""
         now = self._clock_us()
         heartbeat = self._known.get(region)
-        silences = [now - (heartbeat.at_us if heartbeat else self._born_us)]
+        silences = [now - (heartbeat.at_us if heartbeat else self._started_us)]
         for name, peer in self._known.copy().items():  # copied because other threads call this too
             if name != region and now - peer.at_us < FRESH_US and region in peer.beat.hears:
                 silences.append(now - peer.at_us + peer.beat.hears[region])
@@ -199,7 +199,7 @@ class Peer:
     def answer(self, beat: Beat) -> Reply:
         """Handle another region's heartbeat, and grant it a lease if their ballots match."""
         register, name = self.register, beat.about.name
-        self._hear(beat)
+        self._record_heartbeat(beat)
         grants = register.is_settled and register.accepted == beat.ballot
         if grants:
             self._leased_us[name] = self._clock_us()
@@ -216,8 +216,8 @@ class Peer:
             if promised is None:
                 return Promise(is_given=False, ballot=self.register.promised)
             self.register = promised  # no run starts here from now on, so the log is complete
-            await self._keep(promised)
-        now, born = self._clock_us(), self._born_us
+            await self._persist(promised)
+        now, born = self._clock_us(), self._started_us
         names = {member.name for member in members}
         leases = {region: self._leased_us.get(region, born) + LEASE_US - now for region in names}
         reported = {region: self.said(region) for region in names} | {self.name: self._about()}
@@ -237,7 +237,7 @@ class Peer:
         async with self._lock:
             accepted = self.register.accept(ballot, value)
             if accepted is not None and accepted != self.register:
-                await self._keep(accepted)
+                await self._persist(accepted)
                 self.register = accepted
                 self._on_change()
             return accepted is not None
@@ -248,8 +248,8 @@ class Peer:
         """Send heartbeats and propose membership changes until cancelled."""
         try:
             while True:
-                self._ask_all()
-                await self._consider()
+                self._send_heartbeats()
+                await self._propose_if_needed()
                 await asyncio.sleep(BEAT_S)
         finally:
             for task in self._asks.values():
@@ -260,7 +260,7 @@ class Peer:
         members = {member.name for member in self.register.value.members}
         return {*self._knows()} | (members - {self.name})
 
-    def _ask_all(self) -> None:
+    def _send_heartbeats(self) -> None:
         """Send a heartbeat to each region that has responded to the previous one."""
         names = self._names()
         for removed in (self._known.keys() | self.faults.keys()) - names:
@@ -273,14 +273,14 @@ class Peer:
     async def _ask(self, name: str) -> None:
         sent_us, ballot = self._clock_us(), self.register.accepted
         try:
-            reply = await self._others.beat(name, self._beat())
+            reply = await self._transport.beat(name, self._beat())
             if reply.beat.about.name != name:
                 self.faults[name] = (
                     f"the cluster identifies itself as {reply.beat.about.name or 'no region'}"
                 )
                 return
             self.faults.pop(name, None)
-            self._hear(reply.beat)
+            self._record_heartbeat(reply.beat)
             if reply.grants and ballot == self.register.accepted:
                 had_lease, self._granted_us[name] = self.holds, sent_us
                 if not had_lease and self.holds:
@@ -291,7 +291,7 @@ class Peer:
             if reply.value is None and self._is_left_out_by(reply.beat):
                 self._replaced = register.accepted
             if reply.beat.ballot < register.accepted and register.value.member(name):
-                await self._others.accept(name, register.accepted, register.value)
+                await self._transport.accept(name, register.accepted, register.value)
         except ChronosError as error:
             self.faults[name] = str(error)
         except Exception as error:  # nothing awaits this task; the next heartbeat starts another
@@ -316,21 +316,21 @@ class Peer:
             knows=tuple(self._knows()),
         )
 
-    def _hear(self, beat: Beat) -> None:
-        self._known[beat.about.name] = _Known(beat, self._clock_us())
+    def _record_heartbeat(self, beat: Beat) -> None:
+        self._known[beat.about.name] = _LastHeartbeat(beat, self._clock_us())
 
     # ---- membership changes ----------------------------------------------------------------------
 
-    async def _consider(self) -> None:
+    async def _propose_if_needed(self) -> None:
         """Propose a membership change if one is needed. Reachable regions take turns to do so."""
         now, members = self._clock_us(), self.register.value.members
         is_agreed = self.register.is_settled and not self._has_stray_member()
-        if is_agreed and self._wanted(members) == members:
+        if is_agreed and self._desired_members(members) == members:
             self._differs_us = None
             return
         if self._differs_us is None:
             self._differs_us = now
-        reachable = {member.name for member in members if self._is_there(member.name)}
+        reachable = {member.name for member in members if self._is_reachable(member.name)}
         turn = 2 * sorted({*reachable, self.name}).index(self.name) + (not self.register.is_settled)
         if now - self._differs_us >= turn * BEAT_S * SECOND_US:
             self._differs_us = None
@@ -348,19 +348,19 @@ class Peer:
             and heartbeat.beat.ballot > register.accepted
             and self.name in heartbeat.beat.knows
             and register.value.member(name) is not None
-            and self._is_there(name)
+            and self._is_reachable(name)
             for name, heartbeat in self._known.items()
         )
 
-    def _is_there(self, name: str) -> bool:
+    def _is_reachable(self, name: str) -> bool:
         return self.silence_us(name) < FRESH_US
 
-    def _wanted(self, members: tuple[Member, ...]) -> tuple[Member, ...]:
+    def _desired_members(self, members: tuple[Member, ...]) -> tuple[Member, ...]:
         """Return the members that the federation should have, based on what this region knows."""
         this_region = self._about()
         knows = {this_region.name, *self._knows()}
         if len(knows) == 1:  # users removed all other regions, so leave the federation
-            return members if len(members) < 2 else (_fresh(this_region),)
+            return members if len(members) < 2 else (_without_progress(this_region),)
         if len(members) < 2 and any(
             heartbeat.beat.regions > 1 for heartbeat in self._known.values()
         ):
@@ -368,10 +368,13 @@ class Peer:
         live_beats = [
             heartbeat.beat
             for heartbeat in self._known.values()
-            if self._is_there(heartbeat.beat.about.name)
+            if self._is_reachable(heartbeat.beat.about.name)
         ]
         knows = knows.union(*(beat.knows for beat in live_beats))
-        if any(member.state != AWAY and not self._is_heard(member.name) for member in members):
+        if any(
+            member.state != AWAY and not self._is_directly_reachable(member.name)
+            for member in members
+        ):
             knows |= {member.name for member in members}  # an unreachable region may know of others
         by_name = {
             member.name: self._next(member, members) for member in members if member.name in knows
@@ -380,15 +383,15 @@ class Peer:
             this_region.name,
             *(beat.about.name for beat in live_beats if self._may_join(beat)),
         } - by_name.keys()
-        by_name |= {name: _fresh(self._described(name)) for name in new}
+        by_name |= {name: _without_progress(self._described(name)) for name in new}
         return tuple(by_name[name] for name in sorted(by_name)) if len(by_name) > 1 else members
 
     def _may_join(self, beat: Beat) -> bool:
         """Return whether a region has this one configured and is in no other federation."""
         return beat.regions < 2 and self.name in beat.knows
 
-    def _is_heard(self, name: str) -> bool:
-        return name == self.name or (name in self._known and self._is_there(name))
+    def _is_directly_reachable(self, name: str) -> bool:
+        return name == self.name or (name in self._known and self._is_reachable(name))
 
     def _described(self, name: str) -> Member:
         this_region = self._about()
@@ -404,16 +407,16 @@ class Peer:
             return structs.replace(member, state=AWAY) if len(members) > 2 else member
         if not is_own and name not in self._known:
             return member  # other regions can reach it
-        if state == AWAY and (is_own or self._is_there(name)):
+        if state == AWAY and (is_own or self._is_reachable(name)):
             state = RETURNED
         if state != RETURNED:
             self._back_us.pop(name, None)
         elif now - self._back_us.setdefault(name, now) >= SETTLE_US:
             state = ACTIVE
         reported = self._described(name)
-        is_time = now - self._loads_us >= LOAD_US
+        is_time = now - self._loads_us >= LOAD_UPDATE_INTERVAL_US
         load = next_load(member.load, reported.load) if is_time else member.load
-        return structs.replace(_fresh(reported), state=state, load=load)
+        return structs.replace(_without_progress(reported), state=state, load=load)
 
     async def _propose(self) -> None:
         """Run one round of consensus to replace the federation's membership.
@@ -432,8 +435,8 @@ class Peer:
         newest = max(
             granted.values(), key=lambda promise: (len(promise.value.members) > 1, promise.accepted)
         )
-        members = newest.value.members or (_fresh(self._about()),)
-        desired = self._wanted(newest.value.members) or members
+        members = newest.value.members or (_without_progress(self._about()),)
+        desired = self._desired_members(newest.value.members) or members
         is_leaving = len(desired) == 1
         if not (
             is_majority({*granted}, desired) and (is_leaving or is_majority({*granted}, members))
@@ -447,7 +450,7 @@ class Peer:
             if member.name not in granted and len(members) > 2
         ]
         await asyncio.sleep(max(left_us, default=0) / SECOND_US)
-        ended = tuple(_ended(member, newest.accepted, granted) for member in members)
+        ended = tuple(_with_final_progress(member, newest.accepted, granted) for member in members)
         value = Membership(members=desired, former=(ended, *newest.value.former)[:FORMER_MAX])
         accepted = await self._gather({*granted}, lambda name: self._accepted(name, ballot, value))
         acceptors = {name for name, is_taken in accepted.items() if is_taken}
@@ -456,26 +459,26 @@ class Peer:
 
     async def _prepared(self, name: str, ballot: Ballot) -> Promise:
         is_own = name == ballot.region
-        return await (self.promise(ballot) if is_own else self._others.prepare(name, ballot))
+        return await (self.promise(ballot) if is_own else self._transport.prepare(name, ballot))
 
     async def _accepted(self, name: str, ballot: Ballot, value: Membership) -> bool:
         is_own = name == ballot.region
         return await (
-            self.accept(ballot, value) if is_own else self._others.accept(name, ballot, value)
+            self.accept(ballot, value) if is_own else self._transport.accept(name, ballot, value)
         )
 
     async def _gather(self, names: set[str], call: Callable[[str], Awaitable[T]]) -> dict[str, T]:
         """Call several regions and return the responses, without waiting for unreachable ones."""
         calls = {name: asyncio.ensure_future(call(name)) for name in sorted(names)}
-        end = self._clock_us() + ANSWER_US
+        end = self._clock_us() + PROPOSAL_TIMEOUT_US
         try:
             waiting: set[asyncio.Future[T]] = set(calls.values())
             while waiting and self._clock_us() < end:
                 _, waiting = await asyncio.wait(
-                    waiting, timeout=LATE_S, return_when=asyncio.FIRST_COMPLETED
+                    waiting, timeout=PROPOSAL_POLL_S, return_when=asyncio.FIRST_COMPLETED
                 )
                 late = [name for name, future in calls.items() if future in waiting]
-                if not any(map(self._is_heard, late)):
+                if not any(map(self._is_directly_reachable, late)):
                     break
             done = {name: future for name, future in calls.items() if future.done()}
             failed = {name for name, future in done.items() if _failed(future)}
@@ -490,14 +493,14 @@ def _failed(future: asyncio.Future[T]) -> bool:
     return isinstance(future.exception(), ChronosError)
 
 
-def _fresh(member: Member) -> Member:
+def _without_progress(member: Member) -> Member:
     """Return a member as it starts a new membership, with no fire times decided yet."""
     return structs.replace(member, through_us=0, behind=())
 
 
-def _ended(member: Member, ballot: Ballot, granted: dict[str, Promise]) -> Member:
+def _with_final_progress(member: Member, ballot: Ballot, granted: dict[str, Promise]) -> Member:
     """Return a member as it ends a membership, with its latest known progress."""
     promises = [promise for promise in granted.values() if promise.accepted == ballot]
     reports = [reported for promise in promises if (reported := promise.said.get(member.name))]
-    last = max(reports, key=lambda report: report.through_us, default=_fresh(member))
+    last = max(reports, key=lambda report: report.through_us, default=_without_progress(member))
     return structs.replace(member, through_us=last.through_us, behind=last.behind)

@@ -13,18 +13,18 @@ from typing import Final, NamedTuple
 from msgspec import structs
 
 from engine.core.value import Value
-from engine.federation.load import share_passed_on
+from engine.federation.load import share_offloaded
 from engine.federation.members import ACTIVE, AWAY, Member
 from engine.model.job import JobSpec
 from engine.model.kinds.placement import PlacementSpec
 from engine.model.region_config import RegionConfig
 from engine.model.resource import Resource
 
-_OPEN: Final = RegionConfig()
+_DEFAULT_REGION_CONFIG: Final = RegionConfig()
 _EARTH_KM: Final = 6371
 _LN_2: Final = 0.6931471805599453
-_KEPT: Final = 10_000
-_WHY: Final = {
+_CACHE_SIZE: Final = 10_000
+_REASONS: Final = {
     "nearest": "it is the nearest",
     "priority": "it comes first by priority",
     "round_robin": "it is its turn",
@@ -35,7 +35,7 @@ _WHY: Final = {
 }
 
 
-class Placing(Value, frozen=True, kw_only=True):
+class EffectivePlacement(Value, frozen=True, kw_only=True):
     """The placement rules that apply to one job. The fields are those of `PlacementSpec`.
 
     `countries` lists where the job may run; None allows any country. If the job names its own
@@ -54,7 +54,7 @@ class Placing(Value, frozen=True, kw_only=True):
     longitude: float | None = None
 
 
-class Choice(NamedTuple):
+class RegionChoice(NamedTuple):
     """The regions in which a job runs: one, several or none.
 
     `owner` is the region that the job belongs to, even while that region is away. It is empty if no
@@ -79,20 +79,20 @@ class Placements:
         }
         self._named = sorted(read.items())
         self._tags = sorted({tag for placement in read.values() for tag in placement.tags})
-        self._kept = lru_cache(_KEPT)(self._find)
+        self._kept = lru_cache(_CACHE_SIZE)(self._find)
 
     def __bool__(self) -> bool:
         """Return whether any placement exists."""
         return bool(self._named)
 
-    def placing_of(self, spec: JobSpec) -> Placing | None:
+    def placing_of(self, spec: JobSpec) -> EffectivePlacement | None:
         """Return the rules of the first placement, by name, that selects a job, or None."""
         tags = tuple(map(spec.tags.get, self._tags))
-        return self._kept(spec.namespace, tags, spec.region_config or _OPEN)
+        return self._kept(spec.namespace, tags, spec.region_config or _DEFAULT_REGION_CONFIG)
 
     def _find(
         self, namespace: str, values: tuple[str | None, ...], own: RegionConfig
-    ) -> Placing | None:
+    ) -> EffectivePlacement | None:
         tags = set(zip(self._tags, values, strict=True))
         for name, placement in self._named:
             is_there = any(fnmatchcase(namespace, pattern) for pattern in placement.namespaces)
@@ -101,13 +101,13 @@ class Placements:
         return None
 
 
-def _combined(name: str, placement: PlacementSpec, config: RegionConfig) -> Placing:
+def _combined(name: str, placement: PlacementSpec, config: RegionConfig) -> EffectivePlacement:
     """Combine a placement with a job's region settings, which can narrow but not widen it."""
     countries = placement.data_residency or config.data_residency
     if config.data_residency:
         countries = tuple(country for country in config.data_residency if country in countries)
     origin = placement if config.latitude is None else config
-    return Placing(
+    return EffectivePlacement(
         name=name,
         mode="replicate" if config.routing else placement.mode,
         runs=placement.runs,
@@ -121,7 +121,7 @@ def _combined(name: str, placement: PlacementSpec, config: RegionConfig) -> Plac
     )
 
 
-def kept_out(spec: JobSpec, placing: Placing | None, country: str) -> str:
+def residency_violation(spec: JobSpec, placing: EffectivePlacement | None, country: str) -> str:
     """Return why data residency forbids running a job in a cluster, or "" if it does not.
 
     Args:
@@ -137,7 +137,9 @@ def kept_out(spec: JobSpec, placing: Placing | None, country: str) -> str:
     return f"it may run in {' or '.join(allowed) or 'no country'} only, and this cluster {is_at}"
 
 
-def choose(placing: Placing, key: str, members: Sequence[Member]) -> Choice:
+def choose_regions(
+    placing: EffectivePlacement, key: str, members: Sequence[Member]
+) -> RegionChoice:
     """Choose the regions that run a job.
 
     Args:
@@ -150,31 +152,33 @@ def choose(placing: Placing, key: str, members: Sequence[Member]) -> Choice:
     ordered = _in_order(placing, way, key, members)
     first = next(ordered, None)
     if first is None:
-        return Choice((), "", _why_nowhere(placing, members))
+        return RegionChoice((), "", _no_region_reason(placing, members))
     owner = first.name
     if runs == "any_cluster" and way != placing.routing:
         way = placing.routing
         ordered = _in_order(placing, way, key, members)
         first = next(ordered, first)
-    if runs != "all_clusters" and not _drawback(first, key, True, runs):
-        return Choice((first.name,), owner, _WHY[way])
+    if runs != "all_clusters" and not _penalty(first, key, True, runs):
+        return RegionChoice((first.name,), owner, _REASONS[way])
     allowed = (first, *ordered)
     available = [member for member in allowed if member.state != AWAY]
     if not available:
         names = " and ".join(sorted(member.name for member in allowed))
-        return Choice((), owner, f"only {names} may run it, and nothing is heard from there")
+        return RegionChoice((), owner, f"only {names} may run it, and nothing is heard from there")
     if runs == "all_clusters":
-        return Choice(
+        return RegionChoice(
             tuple(sorted(member.name for member in available)), owner, "each region runs it"
         )
-    best = min(available, key=lambda member: _drawback(member, key, member is first, runs))
-    return Choice((best.name,), owner, _WHY[way] if best is first else _why_not(first))
+    best = min(available, key=lambda member: _penalty(member, key, member is first, runs))
+    return RegionChoice(
+        (best.name,), owner, _REASONS[way] if best is first else _skip_reason(first)
+    )
 
 
-def _drawback(member: Member, key: str, is_first: bool, runs: str) -> int:
+def _penalty(member: Member, key: str, is_first: bool, runs: str) -> int:
     """Return a region's penalty for having been away or being full. The lowest one wins."""
-    was_away, passed_on = member.state != ACTIVE, share_passed_on(member.load)
-    is_full = passed_on > 0 and _hashed(key) <= passed_on
+    was_away, passed_on = member.state != ACTIVE, share_offloaded(member.load)
+    is_full = passed_on > 0 and _hash_fraction(key) <= passed_on
     if is_first and runs == "preferred":
         was_away = member.state == AWAY
     if is_first and runs == "owner_only":
@@ -182,7 +186,7 @@ def _drawback(member: Member, key: str, is_first: bool, runs: str) -> int:
     return 2 * was_away + is_full
 
 
-def _why_not(first: Member) -> str:
+def _skip_reason(first: Member) -> str:
     """Return why a job does not run in its first-choice region."""
     if first.state == AWAY:
         return f"{first.name} is away"
@@ -191,7 +195,7 @@ def _why_not(first: Member) -> str:
     return f"{first.name} has no spare capacity"
 
 
-def _why_nowhere(placing: Placing, members: tuple[Member, ...]) -> str:
+def _no_region_reason(placing: EffectivePlacement, members: tuple[Member, ...]) -> str:
     """Return why no region may run a job."""
     anywhere = structs.replace(placing, countries=None)
     if not _allowed(anywhere, members):
@@ -203,7 +207,7 @@ def _why_nowhere(placing: Placing, members: tuple[Member, ...]) -> str:
 
 
 def _in_order(
-    placing: Placing, way: str, key: str, members: tuple[Member, ...]
+    placing: EffectivePlacement, way: str, key: str, members: tuple[Member, ...]
 ) -> Iterator[Member]:
     """Yield the regions that may run a job, best first, including those that are away."""
     for equals in _ranked(placing, way, members):
@@ -211,7 +215,7 @@ def _in_order(
             yield equals[0][1]
         else:
             drawn = [
-                (_drawn(key, member.name) / weight, member.name, member)
+                (_exponential_score(key, member.name) / weight, member.name, member)
                 for weight, member in equals
             ]
             yield from (member for _, _, member in sorted(drawn))
@@ -219,7 +223,7 @@ def _in_order(
 
 @lru_cache(1_000)
 def _ranked(
-    placing: Placing, way: str, members: tuple[Member, ...]
+    placing: EffectivePlacement, way: str, members: tuple[Member, ...]
 ) -> tuple[tuple[tuple[float, Member], ...], ...]:
     """Return the regions that may run a job in groups of equal rank, best first.
 
@@ -245,13 +249,13 @@ def _ranked(
     return tuple(tuple(groups[rank]) for rank in sorted(groups))
 
 
-def _allowed(placing: Placing, members: Iterable[Member]) -> list[tuple[int, Member]]:
+def _allowed(placing: EffectivePlacement, members: Iterable[Member]) -> list[tuple[int, Member]]:
     """Return the regions that may run a job, each with its index in the `regions` list."""
     candidates = [
         (index, member)
         for member in sorted(members, key=lambda member: member.name)
-        if (index := _place(member.name, placing.regions)) is not None
-        and _place(member.name, placing.within) is not None
+        if (index := _pattern_index(member.name, placing.regions)) is not None
+        and _pattern_index(member.name, placing.within) is not None
     ]
     if placing.routing == "fixed":
         candidates = [(index, member) for index, member in candidates if index == 0][:1]
@@ -262,34 +266,34 @@ def _allowed(placing: Placing, members: Iterable[Member]) -> list[tuple[int, Mem
     ]
 
 
-@lru_cache(_KEPT)
-def _place(name: str, patterns: tuple[str, ...]) -> int | None:
+@lru_cache(_CACHE_SIZE)
+def _pattern_index(name: str, patterns: tuple[str, ...]) -> int | None:
     """Return the index of the first pattern that matches a name, or 0 if there are no patterns."""
     matches = (index for index, pattern in enumerate(patterns) if fnmatchcase(name, pattern))
     return next(matches, None) if patterns else 0
 
 
-def _hashed(text: str) -> float:
+def _hash_fraction(text: str) -> float:
     """Hash a text to a pseudo-random number that is above 0 and at most 1."""
     drawn = int.from_bytes(blake2b(text.encode(), digest_size=6).digest(), "big")
     return (drawn + 1) / (1 << 48)
 
 
-def _drawn(key: str, name: str) -> float:
+def _exponential_score(key: str, name: str) -> float:
     """Return an exponentially distributed hash of a job and region, for rendezvous hashing.
 
     After division by the weights, each region has the lowest value in proportion to its weight, and
     a region that leaves moves only its own jobs. A series replaces `math.log`, whose last digit may
     differ between machines.
     """
-    fraction, exponent = frexp(_hashed(f"{name}\n{key}"))
+    fraction, exponent = frexp(_hash_fraction(f"{name}\n{key}"))
     part = (fraction - 1) / (fraction + 1)
     square = part * part
     series = 1 + square * (1 / 3 + square * (1 / 5 + square * (1 / 7 + square / 9)))
     return -(exponent * _LN_2 + 2 * part * series)
 
 
-def _kilometres(placing: Placing, member: Member) -> float:
+def _kilometres(placing: EffectivePlacement, member: Member) -> float:
     """Return the great-circle distance to a region, or infinity if coordinates are missing."""
     if None in (placing.latitude, placing.longitude, member.latitude, member.longitude):
         return inf

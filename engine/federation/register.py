@@ -20,14 +20,14 @@ class Ballot(NamedTuple):
     region: str = ""
 
 
-NONE: Final = Ballot()
+NO_BALLOT: Final = Ballot()
 
 
 class Register(Record, frozen=True, kw_only=True):
     """One region's latest promised ballot, and the ballot and membership it last accepted."""
 
-    promised: Ballot = NONE
-    accepted: Ballot = NONE
+    promised: Ballot = NO_BALLOT
+    accepted: Ballot = NO_BALLOT
     value: Membership = Membership()
 
     @property

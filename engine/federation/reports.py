@@ -15,8 +15,8 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Record, Value
 from engine.federation.assignments import Handoff
 from engine.federation.members import AWAY, Member
-from engine.federation.register import NONE, Ballot, Register
-from engine.federation.turns import HANDLED_IN, Elsewhere
+from engine.federation.register import NO_BALLOT, Ballot, Register
+from engine.federation.turns import HANDLED_IN, RunElsewhere
 
 PAGE_MAX: Final = 1_000
 BEHIND_MAX: Final = 1_000
@@ -101,7 +101,7 @@ class ReportPage(Record, frozen=True, kw_only=True):
 
     cursor: Cursor
     reports: dict[JobId, JobReport | None]
-    ballot: Ballot = NONE
+    ballot: Ballot = NO_BALLOT
     progress: Progress | None = None
 
 
@@ -151,7 +151,7 @@ class RegionReports:
 
     def __init__(self, monotonic_us: int):
         self.cursor = Cursor()
-        self.ballot = NONE
+        self.ballot = NO_BALLOT
         self.progress = Progress()
         self.jobs: dict[JobId, JobReport] = {}
         self.received_us = monotonic_us
@@ -178,7 +178,7 @@ class RegionReports:
         return [*changed]
 
 
-class Handled(NamedTuple):
+class HandledPeriod(NamedTuple):
     """A region's report that it handled a job from `from_us` up to, but not including, `until_us`.
 
     If `is_open`, the region still runs the job, and `until_us` moves on with its progress.
@@ -237,20 +237,20 @@ class Federation:
         """A value that changes whenever the decision about any job may change."""
         return self.register.accepted, self.holds_lease, self.is_informed and self.current
 
-    def handled(self, job: JobId, schedule: int) -> Iterator[Handled]:
+    def handled(self, job: JobId, schedule: int) -> Iterator[HandledPeriod]:
         """Yield the periods in which other regions report handling a job on this schedule."""
         for name, region in self.others.items():
             report = region.jobs.get(job)
             if report is None or report.handoff is None or report.schedule != schedule:
                 continue
             for span in report.handoff.spans:
-                yield Handled(name, *span)
+                yield HandledPeriod(name, *span)
             if (from_us := report.active_from_us) is not None:
-                yield Handled(name, from_us, region.progress.until_us(job), is_open=True)
+                yield HandledPeriod(name, from_us, region.progress.until_us(job), is_open=True)
 
     def outcome(
         self, job: JobId, schedule: int, handoff: Handoff, first: Instant, now: Instant
-    ) -> Elsewhere:
+    ) -> RunElsewhere:
         """Return what happened to scheduled times from `first` that this region does not handle."""
         regions, own_us = handoff.assignment.regions(self.members), handoff.active_from_us
         is_own = own_us is not None or self.region in regions
@@ -259,18 +259,18 @@ class Federation:
         for period in periods:
             if period.from_us <= first < period.until_us:
                 reason = f"{HANDLED_IN} {period.region}"
-                return Elsewhere(min(period.until_us - 1, last_us), reason, is_own)
+                return RunElsewhere(min(period.until_us - 1, last_us), reason, is_own)
         gap_ends = [period.from_us - 1 for period in periods if period.from_us > first]
         if own_us is not None:
-            return Elsewhere(min([last_us, *gap_ends]), UNHANDLED, is_own)
+            return RunElsewhere(min([last_us, *gap_ends]), UNHANDLED, is_own)
         is_pending = any(
             period.is_open and period.from_us <= first and period.region in self.live
             for period in periods
         )
         if is_pending or not self.is_informed or (regions and not gap_ends):
-            return Elsewhere(0, is_own=is_own)
+            return RunElsewhere(0, is_own=is_own)
         reason = UNHANDLED if gap_ends else UNASSIGNED
-        return Elsewhere(min([now - GRACE_US, *gap_ends]), reason, is_own)
+        return RunElsewhere(min([now - GRACE_US, *gap_ends]), reason, is_own)
 
     def stranded(self, region: str) -> Iterator[JobId]:
         """Yield the enabled jobs that a region ran and that no current region has a copy of."""

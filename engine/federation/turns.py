@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.federation.members import Member, Membership
-from engine.federation.placing import Choice
+from engine.federation.placing import RegionChoice
 
 HANDLED_IN: Final = "handled in region"
 ASSIGNED_TO: Final = "assigned to"
@@ -17,7 +17,7 @@ RegionsOf = Callable[[Sequence[Member]], Sequence[str]]
 """Function that returns the regions that run a job, given the federation's members."""
 
 
-class Elsewhere(NamedTuple):
+class RunElsewhere(NamedTuple):
     """Decision that this region skips a job's scheduled times up to `through_us`.
 
     Later times are undecided. `is_own` is set if the job belongs to this region, so that its next
@@ -63,9 +63,9 @@ def unconfirmed_turn(
     region: str,
     membership: Membership,
     holds: bool,
-    choose: Callable[[Sequence[Member]], Choice],
+    choose: Callable[[Sequence[Member]], RegionChoice],
     said: Callable[[str], Member | None],
-) -> Elsewhere | None:
+) -> RunElsewhere | None:
     """Decide a scheduled time from the placement alone. Return None if it runs here.
 
     Args:
@@ -80,17 +80,21 @@ def unconfirmed_turn(
     """
     choice = choose(membership.members)
     if not choice.regions:
-        return Elsewhere(now, f"missed: no region can run it: {choice.reason}")
+        return RunElsewhere(now, f"missed: no region can run it: {choice.reason}")
     if len(choice.regions) > 1:
-        return None if region in choice.regions else Elsewhere(now, _left_to(*choice.regions))
+        return (
+            None
+            if region in choice.regions
+            else RunElsewhere(now, _assigned_reason(*choice.regions))
+        )
     earlier = unconfirmed_before(job, first, region, membership, choose)
     if choice.regions == (region,):
-        return earlier or (None if holds else Elsewhere(0, is_own=True))
+        return earlier or (None if holds else RunElsewhere(0, is_own=True))
     (runner,) = choice.regions
     until = earlier.through_us if earlier else 0
     if (runner_state := said(runner)) is not None:
         until = max(until, runner_state.decided(job))
-    return Elsewhere(until, _left_to(runner))
+    return RunElsewhere(until, _assigned_reason(runner))
 
 
 def unconfirmed_before(
@@ -98,16 +102,16 @@ def unconfirmed_before(
     first: Instant,
     region: str,
     membership: Membership,
-    choose: Callable[[Sequence[Member]], Choice],
-) -> Elsewhere | None:
+    choose: Callable[[Sequence[Member]], RegionChoice],
+) -> RunElsewhere | None:
     """Return the times from `first` on that were left to another region without a handoff."""
     former = (members for members in membership.former if not Membership(members=members).hands_off)
     runners = former_runners(first, region, former, lambda members: choose(members).regions)
     last = max(runners, key=lambda member: member.decided(job), default=None)
     if last is None or last.decided(job) < first:
         return None
-    return Elsewhere(last.decided(job), _left_to(last.name), is_own=True)
+    return RunElsewhere(last.decided(job), _assigned_reason(last.name), is_own=True)
 
 
-def _left_to(*regions: str) -> str:
+def _assigned_reason(*regions: str) -> str:
     return f"{ASSIGNED_TO} {' and '.join(regions)}; unconfirmed until all regions are upgraded"

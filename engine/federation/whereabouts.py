@@ -9,12 +9,18 @@ from typing import NamedTuple, Protocol
 from engine.core.ids import JobId
 from engine.federation.assignments import Handoff
 from engine.federation.members import Member, Membership
-from engine.federation.placing import Choice, Placements, Placing, choose, kept_out
+from engine.federation.placing import (
+    EffectivePlacement,
+    Placements,
+    RegionChoice,
+    choose_regions,
+    residency_violation,
+)
 from engine.model.job import Job, JobSpec
 from engine.model.resource import PLACEMENT, REGION, Resource
 
 
-class _Known(NamedTuple):
+class _RegionSettings(NamedTuple):
     """Cached region and placement settings, as of a given count of resource changes."""
 
     changes: int
@@ -46,7 +52,7 @@ class Copies(Protocol):
         ...
 
 
-class Whereabouts:
+class JobLocator:
     """Determines in which regions a job may run, and in which it currently runs.
 
     Args:
@@ -67,15 +73,15 @@ class Whereabouts:
         self._resources = resources
         self._changes = changes
         self._membership = membership
-        self._known = _Known(-1, Placements(()), "", "", has_others=False)
+        self._known = _RegionSettings(-1, Placements(()), "", "", has_others=False)
 
-    def _now(self) -> _Known:
+    def _current_settings(self) -> _RegionSettings:
         changes = self._changes()
         if self._known.changes != changes:
             regions = sorted(self._resources(REGION), key=lambda region: region.name)
             local = next((region for region in regions if not region.body.get("connection")), None)
             placements = Placements(self._resources(PLACEMENT))
-            self._known = _Known(
+            self._known = _RegionSettings(
                 changes,
                 placements,
                 local.name if local else "",
@@ -88,24 +94,24 @@ class Whereabouts:
     @property
     def region(self) -> str:
         """This cluster's region name: the region that has no connection. Empty if there is none."""
-        return self._now().region
+        return self._current_settings().region
 
     def is_open(self, spec: JobSpec) -> bool:
         """Return whether regions and placements have no effect on a job."""
-        return spec.region_config is None and self._now().is_unconstrained
+        return spec.region_config is None and self._current_settings().is_unconstrained
 
     def is_shared(self, spec: JobSpec) -> bool:
         """Return whether a job is configured so that other regions may run it."""
-        settings = self._now()
+        settings = self._current_settings()
         return settings.has_others and settings.placements.placing_of(spec) is not None
 
-    def placing(self, spec: JobSpec) -> Placing | None:
+    def placing(self, spec: JobSpec) -> EffectivePlacement | None:
         """Return a job's placement rules, or None if it is not shared between regions."""
-        settings = self._now()
+        settings = self._current_settings()
         is_alone = len(self._membership().members) < 2 or not settings.region
         return None if is_alone else settings.placements.placing_of(spec)
 
-    def choice(self, job: Job) -> Choice | None:
+    def choice(self, job: Job) -> RegionChoice | None:
         """Return the regions that run a job, or None if it is not shared between regions."""
         placing = self.placing(job.spec)
         if placing is None:
@@ -116,9 +122,9 @@ class Whereabouts:
         preferred = chooser(placing, job)(membership.members)
         stays = self.is_local(job) if membership.hands_off else self.is_withheld(job)
         if stays and not self.barred(job.spec):
-            return Choice((self.region,), preferred.owner, "no other region has confirmed it")
+            return RegionChoice((self.region,), preferred.owner, "no other region has confirmed it")
         if membership.hands_off:
-            return Choice((), preferred.owner, "this region has no report on it yet")
+            return RegionChoice((), preferred.owner, "this region has no report on it yet")
         return preferred
 
     def other_runners(self, job: Job) -> tuple[str, ...]:
@@ -141,10 +147,10 @@ class Whereabouts:
 
     def barred(self, spec: JobSpec) -> str:
         """Return why data residency forbids this cluster to send a job, or "" if it does not."""
-        settings = self._now()
-        return kept_out(spec, settings.placements.placing_of(spec), settings.country)
+        settings = self._current_settings()
+        return residency_violation(spec, settings.placements.placing_of(spec), settings.country)
 
 
-def chooser(placing: Placing, job: Job) -> Callable[[Sequence[Member]], Choice]:
+def chooser(placing: EffectivePlacement, job: Job) -> Callable[[Sequence[Member]], RegionChoice]:
     """Return a function that chooses a job's regions from a given list of members."""
-    return partial(choose, placing, f"{job.namespace}/{job.name}")
+    return partial(choose_regions, placing, f"{job.namespace}/{job.name}")

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from engine.guard.need import Need
-from engine.guard.places import EVERYWHERE, Places, union
+from engine.guard.places import EVERYWHERE, NamespaceSet, union
 from engine.model.kinds.role import permissions
 from engine.model.permission import covers
 from engine.model.tags import has_tag, split_tag
@@ -21,21 +21,21 @@ class Grant(NamedTuple):
     """
 
     permissions: tuple[str, ...]
-    places: Places = EVERYWHERE
+    places: NamespaceSet = EVERYWHERE
     denied: tuple[str, ...] = ()
     tags: tuple[str, ...] = ()
     not_own: tuple[str, ...] = ()
 
 
-class _Way(NamedTuple):
+class _PermissionGrant(NamedTuple):
     """The namespaces and conditions under which one grant gives one permission."""
 
-    places: Places
+    places: NamespaceSet
     tags: tuple[tuple[str, str | None], ...]
     not_own: bool
 
 
-_PLAIN: Final = ((), False)
+_UNCONDITIONAL: Final = ((), False)
 
 
 class Access:
@@ -53,7 +53,7 @@ class Access:
         self.person = person
         self._grants = tuple(grants)
         self._within = within
-        self._ways: dict[str, tuple[_Way, ...]] = {}
+        self._grants_by_permission: dict[str, tuple[_PermissionGrant, ...]] = {}
 
     def permits(self, need: Need, name: str = "") -> bool:
         """Return whether this access satisfies a required permission. `name` is the caller."""
@@ -62,8 +62,8 @@ class Access:
         return (self._within is None or self._within.permits(need, name)) and any(
             (need.namespace in way.places if need.namespace else way.places.is_everywhere)
             and not (way.not_own and name and need.author == name)
-            and _has_one(need.tags, way.tags)
-            for way in self._of(need.permission)
+            and _has_any_tag(need.tags, way.tags)
+            for way in self._grants_for(need.permission)
         )
 
     def requires_review(self, need: Need, name: str) -> bool:
@@ -80,24 +80,24 @@ class Access:
             for tags in ({}, *single, combined):
                 yield namespace, tags
 
-    def where(self, permission: str, *, own: bool = False) -> Places:
+    def where(self, permission: str, *, own: bool = False) -> NamespaceSet:
         """Return the namespaces in which the caller has a permission for at least some jobs.
 
         With `own`, the permission must also apply to what the caller last edited.
         """
-        ways = self._of(permission)
+        ways = self._grants_for(permission)
         namespaces = union(way.places for way in ways if not (own and way.not_own))
         if self._within is None:
             return namespaces
         return namespaces.within(self._within.where(permission, own=own))
 
-    def freely(self, permission: str) -> Places:
+    def where_unconditional(self, permission: str) -> NamespaceSet:
         """Return the namespaces in which the caller has a permission without any condition."""
-        namespaces = self._of(permission)[0].places
+        namespaces = self._grants_for(permission)[0].places
         return (
             namespaces
             if self._within is None
-            else namespaces.within(self._within.freely(permission))
+            else namespaces.within(self._within.where_unconditional(permission))
         )
 
     def has_same_grants(self, other: Access) -> bool:
@@ -110,17 +110,19 @@ class Access:
     @cached_property
     def is_full(self) -> bool:
         """Whether this access has every permission in every namespace."""
-        return all(self.freely(permission).is_everywhere for permission in permissions())
+        return all(
+            self.where_unconditional(permission).is_everywhere for permission in permissions()
+        )
 
-    def _of(self, permission: str) -> tuple[_Way, ...]:
+    def _grants_for(self, permission: str) -> tuple[_PermissionGrant, ...]:
         """Return the grants of one permission, computing and caching them on first use."""
-        cached = self._ways.get(permission)
+        cached = self._grants_by_permission.get(permission)
         if cached is None:
             denied = union(
                 grant.places for grant in self._grants if _covered(grant.denied, permission)
             )
             ways = [
-                _Way(
+                _PermissionGrant(
                     grant.places.except_for(denied),
                     tuple(map(split_tag, grant.tags)),
                     _covered(grant.not_own, permission),
@@ -129,9 +131,12 @@ class Access:
                 if _covered(grant.permissions, permission)
             ]
             # Merge the unconditional bindings, of which there may be thousands, into one entry.
-            plain = union(way.places for way in ways if way[1:] == _PLAIN)
-            cached = (_Way(plain, *_PLAIN), *(way for way in ways if way[1:] != _PLAIN))
-            self._ways[permission] = cached
+            plain = union(way.places for way in ways if way[1:] == _UNCONDITIONAL)
+            cached = (
+                _PermissionGrant(plain, *_UNCONDITIONAL),
+                *(way for way in ways if way[1:] != _UNCONDITIONAL),
+            )
+            self._grants_by_permission[permission] = cached
         return cached
 
 
@@ -139,9 +144,9 @@ def _covered(patterns: Iterable[str], permission: str) -> bool:
     return any(covers(pattern, permission) for pattern in patterns)
 
 
-def _has_one(tags: Mapping[str, str], required: tuple[tuple[str, str | None], ...]) -> bool:
+def _has_any_tag(tags: Mapping[str, str], required: tuple[tuple[str, str | None], ...]) -> bool:
     return not required or any(has_tag(tags, tag) for tag in required)
 
 
-FULL: Final = Access([Grant(("*",))])
+FULL_ACCESS: Final = Access([Grant(("*",))])
 """Access with every permission in every namespace."""

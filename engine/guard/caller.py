@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from engine.guard.access import FULL, Access
-from engine.guard.need import Known
+from engine.guard.access import FULL_ACCESS, Access
+from engine.guard.need import StateLookup
 from engine.model.resource import Resource, key_of
 
-OF_KEYS: Final = "key:"
+KEY_NAME_PREFIX: Final = "key:"
 """Prefix of the caller name of an API key. No user's name starts with it."""
 
 ANONYMOUS: Final = "anonymous"
@@ -32,7 +32,7 @@ class Caller(str):
     def __new__(
         cls,
         name: str,
-        access: Access = FULL,
+        access: Access = FULL_ACCESS,
         address: str = "",
         granters: Callable[[], Sequence[str]] = tuple,
     ) -> Caller:
@@ -49,10 +49,10 @@ def address_of(actor: str) -> str:
 
 def access_of(actor: str) -> Access:
     """Return an actor's permissions. The node itself has full access."""
-    return actor.access if isinstance(actor, Caller) else FULL
+    return actor.access if isinstance(actor, Caller) else FULL_ACCESS
 
 
-def behind(known: Known, name: str) -> str:
+def responsible_user(known: StateLookup, name: str) -> str:
     """Return the user behind an actor's name: for a personal API key, the key's owner.
 
     Return "" if the key has been deleted. This keeps users from approving their own changes with
@@ -63,7 +63,7 @@ def behind(known: Known, name: str) -> str:
 
 def person_behind(find_resource: Callable[[str], Resource | None], name: str) -> str:
     """Return the user behind an actor's name, given only a function to look up resources."""
-    if not name.startswith(OF_KEYS):
+    if not name.startswith(KEY_NAME_PREFIX):
         return str(name)
-    key = find_resource(key_of("key", "", name.removeprefix(OF_KEYS)))
+    key = find_resource(key_of("key", "", name.removeprefix(KEY_NAME_PREFIX)))
     return str(key.body.get("owner") or name) if key else ""

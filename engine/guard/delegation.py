@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any, Final
 
-from engine.guard.need import Known, Need, of_target
+from engine.guard.need import Need, StateLookup, target_needs
 from engine.model.inputs import takes_values
 from engine.model.job import Job, JobSpec
 from engine.model.job_references import job_started_by
@@ -28,14 +28,16 @@ _ACTIONS: Final = attrgetter(
 _HARMLESS_FIELDS: Final = ("enabled", "description")
 
 
-def job_delegations(spec: JobSpec, known: Known) -> Iterator[Need]:
+def job_delegations(spec: JobSpec, known: StateLookup) -> Iterator[Need]:
     """Yield the permissions that a job or workflow uses later on behalf of its owner."""
-    yield from _crossing(spec, of_target(spec))
+    yield from _cross_namespace_needs(spec, target_needs(spec))
     for ref in _jobs_given_inputs(spec):
         yield from _input_needs(ref, known, set())
 
 
-def workflow_input_needs(workflow: Job, inputs: Mapping[str, Any], known: Known) -> Iterator[Need]:
+def workflow_input_needs(
+    workflow: Job, inputs: Mapping[str, Any], known: StateLookup
+) -> Iterator[Need]:
     """Yield the permissions needed to start a workflow with non-default inputs."""
     defaults = graph_of(workflow).workflow.inputs
     if any(value != defaults.get(name) for name, value in inputs.items()):
@@ -50,7 +52,9 @@ def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
     """
     if before is not None and _ACTIONS(before) == _ACTIONS(spec):
         return False
-    return any(_crossing(spec, of_target(spec, before))) or any(_jobs_given_inputs(spec))
+    return any(_cross_namespace_needs(spec, target_needs(spec, before))) or any(
+        _jobs_given_inputs(spec)
+    )
 
 
 def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterator[Need]:
@@ -64,7 +68,7 @@ def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterato
     yield from map(Need, spec.asks())
 
 
-def resource_delegations(resource: Resource, known: Known) -> Iterator[Need]:
+def resource_delegations(resource: Resource, known: StateLookup) -> Iterator[Need]:
     """Yield the permissions that a resource uses later on behalf of its owner."""
     yield from _fixed_delegations(resource)
     if (ref := job_started_by(resource)) and _takes_events(known.job(ref)):
@@ -84,17 +88,17 @@ def only_disables(resource: Resource, before: Resource | None) -> bool:
     return is_disabled and before is not None and not _acts_differently(resource, before)
 
 
-def describe(need: Need) -> str:
+def describe_need(need: Need) -> str:
     """Describe a required permission and the namespace in which it applies.
 
-    >>> describe(Need("job:trigger", "etl")), describe(Need("admin:cluster"))
+    >>> describe_need(Need("job:trigger", "etl")), describe_need(Need("admin:cluster"))
     ('job:trigger in the namespace etl', 'admin:cluster in the whole cluster')
     """
     scope = f"the namespace {need.namespace}" if need.namespace else "the whole cluster"
     return f"{need.permission} in {scope}"
 
 
-def _crossing(spec: JobSpec, needs: Iterable[Need]) -> Iterator[Need]:
+def _cross_namespace_needs(spec: JobSpec, needs: Iterable[Need]) -> Iterator[Need]:
     """Yield a job's required permissions in other namespaces, except for node-local secrets."""
     for need in needs:
         if need.namespace != spec.namespace and need != Need("secret:use"):
@@ -108,7 +112,7 @@ def _jobs_given_inputs(spec: JobSpec) -> Iterator[str]:
                 yield ref
 
 
-def _input_needs(ref: str, known: Known, visited: set[str]) -> Iterator[Need]:
+def _input_needs(ref: str, known: StateLookup, visited: set[str]) -> Iterator[Need]:
     """Yield the permissions needed to pass inputs to each version of a job that is in use."""
     job = known.job(ref)
     if job is not None and job.id not in visited:
@@ -117,14 +121,14 @@ def _input_needs(ref: str, known: Known, visited: set[str]) -> Iterator[Need]:
             yield from _value_needs(spec, known, visited)
 
 
-def _value_needs(spec: JobSpec, known: Known, visited: set[str]) -> Iterator[Need]:
+def _value_needs(spec: JobSpec, known: StateLookup, visited: set[str]) -> Iterator[Need]:
     """Yield the permissions of each request in a job that can receive an input value.
 
     In a workflow, any expression may receive one.
     """
     for request in spec.parts:
         if takes_values(request):
-            yield from of_target(request)
+            yield from target_needs(request)
     for ref in _jobs_given_inputs(spec):
         yield from _input_needs(ref, known, visited)
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from engine.guard.access import Access, Grant
 from engine.guard.need import Need
-from engine.guard.places import places
+from engine.guard.places import namespace_set_of
 from engine.guard.roles import BUILT_IN, role_of
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.team import TeamSpec
@@ -46,8 +46,8 @@ class Directory:
 
     Attributes:
         local_names: the case-folded names of users with a password or a certificate.
-        certified: API keys and user names, by the identity in their certificate.
-        chatting: user names by chat account.
+        by_certificate: API keys and user names, by the identity in their certificate.
+        users_by_chat_account: user names by chat account.
         names_by_subject: the users that an administrator bound to each subject.
     """
 
@@ -92,19 +92,19 @@ class Directory:
             for resource in resources("key")
             for digest, until in resource.own.get("hashes", {}).items()
         }
-        self.certified: dict[str, list[KnownKey | str]] = defaultdict(list)
+        self.by_certificate: dict[str, list[KnownKey | str]] = defaultdict(list)
         for name, spec in specs.items():
             if spec.certificate:
-                self.certified[spec.certificate].append(KnownKey(name, "", spec))
-        self.chatting: dict[str, list[str]] = defaultdict(list)
+                self.by_certificate[spec.certificate].append(KnownKey(name, "", spec))
+        self.users_by_chat_account: dict[str, list[str]] = defaultdict(list)
         self.names_by_subject: dict[str, list[str]] = defaultdict(list)
         for name, user in self.users.items():
             if user.sso_subject:
                 self.names_by_subject[user.sso_subject].append(name)
             if user.certificate:
-                self.certified[user.certificate].append(name)
+                self.by_certificate[user.certificate].append(name)
             for account in user.chat:
-                self.chatting[account].append(name)
+                self.users_by_chat_account[account].append(name)
 
     def access(
         self, user: str, groups: Collection[str] = (), *, is_local: bool = True, alias: str = ""
@@ -127,7 +127,7 @@ class Directory:
             grants = [
                 grant
                 for role, namespaces in bindings
-                for grant in self._granted((role,), namespaces)
+                for grant in self._grants_of_roles((role,), namespaces)
             ]
             person = user if is_local else ""
             if len(self._accesses) >= ACCESSES_MAX:
@@ -166,9 +166,9 @@ class Directory:
         cached = self._accesses_of_keys.get(spec)
         if cached is None:
             bounds = self.access(spec.owner) if spec.owner else None
-            grants = self._granted(spec.roles, spec.namespaces)
+            grants = self._grants_of_roles(spec.roles, spec.namespaces)
             if spec.owner and not spec.roles:
-                grants = [Grant(("*",), places(spec.namespaces))]
+                grants = [Grant(("*",), namespace_set_of(spec.namespaces))]
             cached = self._accesses_of_keys[spec] = Access(grants, within=bounds)
         return cached
 
@@ -181,8 +181,8 @@ class Directory:
         """Return a few users who can grant roles to others."""
         return self.who_can(_GRANTING)[:GRANTERS_MAX]
 
-    def _granted(self, roles: Iterable[str], namespaces: tuple[str, ...]) -> list[Grant]:
-        scope = places(namespaces)
+    def _grants_of_roles(self, roles: Iterable[str], namespaces: tuple[str, ...]) -> list[Grant]:
+        scope = namespace_set_of(namespaces)
         return [
             Grant(role.permissions, scope, role.denied, role.tags, role.not_own)
             for name in roles

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from engine.guard.access import Access, Grant
-from engine.guard.need import Known, Need
-from engine.guard.places import places
+from engine.guard.need import Need, StateLookup
+from engine.guard.places import namespace_set_of
 from engine.guard.roles import BUILT_IN, role_of
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.role import RoleSpec, permissions
@@ -18,7 +18,7 @@ from engine.model.kinds.team import TeamSpec
 from engine.model.kinds.user import UserSpec
 from engine.model.resource import key_of
 
-GIVING: Final = Need("admin:roles")
+GRANT_ANYTHING: Final = Need("admin:roles")
 """The permission that lets a caller grant any role, even one that they lack."""
 _SSO_FIELDS: Final = ("sso_subject", "sso_binding_version")
 
@@ -31,29 +31,29 @@ class Binding(NamedTuple):
     namespaces: tuple[str, ...]
 
 
-class Gift(NamedTuple):
+class GrantedAccess(NamedTuple):
     """Access that a change grants. It grants nothing new to `to`, who already has it."""
 
     access: Access
     to: str = ""
 
 
-def lacking(held: Access, granted: Access) -> Need | None:
+def first_missing_permission(held: Access, granted: Access) -> Need | None:
     """Return a granted permission that the granting user does not hold unconditionally."""
     for permission in sorted(permissions()):
-        missing = granted.where(permission).except_for(held.freely(permission))
+        missing = granted.where(permission).except_for(held.where_unconditional(permission))
         if missing:
             return Need(permission, "" if missing.others else min(missing.names))
     return None
 
 
-def gifts(
-    known: Known,
+def access_granted_by(
+    known: StateLookup,
     kind: str,
     name: str,
     after: Mapping[str, Any] | None,
     credentials: Mapping[str, Any] | None = None,
-) -> Iterator[Gift]:
+) -> Iterator[GrantedAccess]:
     """Yield the access that a change to one user, team or API key grants.
 
     Anyone who knows a resource's password or token gains all of its access. So does the holder of a
@@ -86,23 +86,23 @@ def gifts(
     if kind == "key":
         owner = str((after or {}).get("owner", ""))
         granted = now if is_opened else now - before
-        yield Gift(_access(known, granted, before - now, within=owner), owner)
+        yield GrantedAccess(_access(known, granted, before - now, within=owner), owner)
         return
-    yield Gift(_access(known, now - before, before - now))
+    yield GrantedAccess(_access(known, now - before, before - now))
     if kind == "user" and is_opened:
-        yield Gift(_access(known, bindings_of(known, name, now)), name)
+        yield GrantedAccess(_access(known, bindings_of(known, name, now)), name)
 
 
-def bindings_of(known: Known, person: str, direct: frozenset[Binding]) -> frozenset[Binding]:
+def bindings_of(known: StateLookup, person: str, direct: frozenset[Binding]) -> frozenset[Binding]:
     """Return all role bindings of a user: their own, and those from their teams."""
-    teams = (_of_team(resource.name, resource.body) for resource in known.resources("team"))
+    teams = (_team_bindings(resource.name, resource.body) for resource in known.resources("team"))
     return direct.union(
         *({binding for binding in team if binding.whose == person} for team in teams)
     )
 
 
 def _access(
-    known: Known,
+    known: StateLookup,
     added: Iterable[Binding],
     removed: Iterable[Binding] = frozenset(),
     *,
@@ -115,31 +115,31 @@ def _access(
     grants = []
     for binding in added:
         if role := _role(known, binding.role):
-            scope = places(binding.namespaces)
+            scope = namespace_set_of(binding.namespaces)
             grants.append(Grant(role.permissions, scope, role.denied, role.tags, role.not_own))
     grants += [
-        Grant(role.denied, places(binding.namespaces))
+        Grant(role.denied, namespace_set_of(binding.namespaces))
         for binding in removed
         if (role := _role(known, binding.role)) is not None
     ]
     if not within:
         return Access(grants)
     stored = known.resource(key_of("user", "", within))
-    direct = _of_user(within, stored.body) if stored else frozenset()
+    direct = _user_bindings(within, stored.body) if stored else frozenset()
     return Access(grants, within=_access(known, bindings_of(known, within, direct)))
 
 
-def _role(known: Known, name: str) -> RoleSpec | None:
+def _role(known: StateLookup, name: str) -> RoleSpec | None:
     stored = None if name in BUILT_IN else known.resource(key_of("role", "", name))
     return role_of(stored.body) if stored else BUILT_IN.get(name)
 
 
-def _of_user(name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
+def _user_bindings(name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
     spec = UserSpec.model_validate(body)
     return frozenset(Binding(name, role, spec.namespaces) for role in spec.roles if spec.enabled)
 
 
-def _of_team(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
+def _team_bindings(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
     spec = TeamSpec.model_validate(body)
     pairs = [
         *spec.members.items(),
@@ -150,11 +150,11 @@ def _of_team(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
     )
 
 
-def _of_key(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
+def _key_bindings(_name: str, body: Mapping[str, Any]) -> frozenset[Binding]:
     """Return an API key's role bindings. A key without roles has all of its owner's access."""
     spec = KeySpec.model_validate(body)
     roles = spec.roles or (("admin",) if spec.owner else ())
     return frozenset(Binding(spec.owner, role, spec.namespaces) for role in roles if spec.enabled)
 
 
-_BINDINGS: Final = {"user": _of_user, "team": _of_team, "key": _of_key}
+_BINDINGS: Final = {"user": _user_bindings, "team": _team_bindings, "key": _key_bindings}

@@ -13,7 +13,7 @@ from engine.model.job import Job, JobSpec
 from engine.model.pause import Pause
 from engine.model.permission import VERBS
 from engine.model.redrive import Redrive
-from engine.model.references import in_vault, is_local
+from engine.model.references import is_local, parse_vault_reference
 from engine.model.resource import Resource
 from engine.model.saved_query import SavedQuery
 from engine.model.targets import is_login
@@ -40,7 +40,7 @@ class Need(NamedTuple):
     is_new: bool = False
 
 
-class Known(Protocol):
+class StateLookup(Protocol):
     """Read access to the current state, for looking up what a command refers to."""
 
     def job(self, ref: str) -> Job | None:
@@ -92,7 +92,7 @@ class Known(Protocol):
         ...
 
 
-def on_job(permission: str, job: Job | None) -> list[Need]:
+def needs_on_job(permission: str, job: Job | None) -> list[Need]:
     """Return the requirement of a permission in a job's namespace.
 
     Nothing is required if the job does not exist, because the command will be refused anyway.
@@ -100,14 +100,14 @@ def on_job(permission: str, job: Job | None) -> list[Need]:
     if job is None:
         return []
     # Do not reveal the job's id, with which others could report its runs.
-    permission = of_kind(permission, job.spec)
+    permission = permission_for_spec(permission, job.spec)
     return [Need(permission, job.namespace, job.spec.tags, job.updated_by, "such job")]
 
 
-def of_kind(permission: str, spec: JobSpec) -> str:
+def permission_for_spec(permission: str, spec: JobSpec) -> str:
     """Return the permission that applies to a job. Editing a workflow needs a separate one.
 
-    >>> of_kind("job:update", JobSpec(name="a", schedule="@daily"))
+    >>> permission_for_spec("job:update", JobSpec(name="a", schedule="@daily"))
     'job:update'
     """
     kind, _, verb = permission.partition(":")
@@ -115,14 +115,14 @@ def of_kind(permission: str, spec: JobSpec) -> str:
     return f"workflow:{verb}" if is_own else permission
 
 
-def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
+def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
     """Yield the permissions a job needs for the secrets, connections, semaphores and runs it uses.
 
     What the job already used is not checked again, except for commands and the like: anyone who
     edits such a job could run any command.
     """
     for step in spec.steps.values():
-        yield from of_target(step)
+        yield from target_needs(step)
     for ref in jobs_run_by(spec):
         yield Need("job:trigger", ref.partition("/")[0])
     if is_login(spec.target):
@@ -139,12 +139,12 @@ def of_target(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]:
     # When a job moves, the same text names the secrets and connections of another namespace.
     if (
         before is not None
-        and before.calls_like(spec)
+        and before.has_same_request(spec)
         and (before.namespace, before.secrets) == (spec.namespace, spec.secrets)
     ):
         return
     for name in spec.secrets:
-        if in_vault(name):  # the vault itself restricts which jobs may use it
+        if parse_vault_reference(name):  # the vault itself restricts which jobs may use it
             yield Need("secret:use", spec.namespace)
         else:
             yield Need("secret:use", "" if is_local(name) else name.partition("/")[0])

@@ -8,7 +8,7 @@ from typing import Final
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class NamespaceSet:
     """A set of namespaces: those in `names`, or all except those if `others` is set."""
 
     names: frozenset[str] = frozenset()
@@ -25,27 +25,29 @@ class Places:
         """Whether the set contains every namespace, including future ones."""
         return self.others and not self.names
 
-    def except_for(self, excluded: Places) -> Places:
+    def except_for(self, excluded: NamespaceSet) -> NamespaceSet:
         """Return the namespaces in this set that are not in the other one."""
-        return self.within(Places(excluded.names, not excluded.others))
+        return self.within(NamespaceSet(excluded.names, not excluded.others))
 
-    def within(self, other: Places) -> Places:
+    def within(self, other: NamespaceSet) -> NamespaceSet:
         """Return the namespaces that are in both sets."""
         if self.others and other.others:
-            return Places(self.names | other.names, others=True)
+            return NamespaceSet(self.names | other.names, others=True)
         if self.others:
-            return Places(other.names - self.names)
+            return NamespaceSet(other.names - self.names)
         if other.others:
-            return Places(self.names - other.names)
-        return Places(self.names & other.names)
+            return NamespaceSet(self.names - other.names)
+        return NamespaceSet(self.names & other.names)
 
-    def and_also(self, other: Places) -> Places:
+    def and_also(self, other: NamespaceSet) -> NamespaceSet:
         """Return the namespaces that are in either set."""
-        neither = Places(self.names, not self.others).within(Places(other.names, not other.others))
-        return Places(neither.names, not neither.others)
+        neither = NamespaceSet(self.names, not self.others).within(
+            NamespaceSet(other.names, not other.others)
+        )
+        return NamespaceSet(neither.names, not neither.others)
 
 
-def union(several: Iterable[Places]) -> Places:
+def union(several: Iterable[NamespaceSet]) -> NamespaceSet:
     """Return the union of namespace sets, merging thousands of explicit lists in one pass."""
     named, complements = set[str](), NOWHERE
     for namespaces in several:
@@ -53,17 +55,17 @@ def union(several: Iterable[Places]) -> Places:
             complements = complements.and_also(namespaces)
         else:
             named |= namespaces.names
-    return complements.and_also(Places(frozenset(named)))
+    return complements.and_also(NamespaceSet(frozenset(named)))
 
 
-EVERYWHERE: Final = Places(others=True)
-NOWHERE: Final = Places()
+EVERYWHERE: Final = NamespaceSet(others=True)
+NOWHERE: Final = NamespaceSet()
 
 
-def places(names: tuple[str, ...]) -> Places:
+def namespace_set_of(names: tuple[str, ...]) -> NamespaceSet:
     """Return the set of the listed namespaces, or all if the list is empty or has `*`.
 
-    >>> "etl" in places(("etl",)), "web" in places(("etl",)), "web" in places(())
+    >>> "etl" in namespace_set_of(("etl",)), "web" in namespace_set_of(("etl",)), "web" in namespace_set_of(())
     (True, False, True)
     """
-    return EVERYWHERE if not names or "*" in names else Places(frozenset(names))
+    return EVERYWHERE if not names or "*" in names else NamespaceSet(frozenset(names))

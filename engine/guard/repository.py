@@ -5,12 +5,12 @@ from __future__ import annotations
 from engine.guard.access import Access, Grant
 from engine.guard.caller import Caller
 from engine.guard.places import EVERYWHERE as ALL
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.kinds.repository import EVERYWHERE, RepositorySpec
 from engine.model.ownership import REPOSITORY_PREFIX
 
 
-def caller_of(name: str, spec: RepositorySpec) -> Caller:
+def repository_caller(name: str, spec: RepositorySpec) -> Caller:
     """Return the caller for a repository, which has all permissions in its namespaces."""
-    namespaces = ALL if EVERYWHERE in spec.namespaces else Places(frozenset(spec.namespaces))
+    namespaces = ALL if EVERYWHERE in spec.namespaces else NamespaceSet(frozenset(spec.namespaces))
     return Caller(REPOSITORY_PREFIX + name, Access([Grant(("*",), namespaces)]))

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final, NamedTuple
 
-from engine.guard.access import FULL, Access
-from engine.guard.places import Places
+from engine.guard.access import FULL_ACCESS, Access
+from engine.guard.places import NamespaceSet
 from engine.model.kinds import KINDS
 
 
-class Sight(NamedTuple):
+class Visibility(NamedTuple):
     """The namespaces in which a caller may see jobs, runs, audit records and resources.
 
     `resources` is listed by kind, with "" for the kinds that this build does not know.
     """
 
-    jobs: Places
-    runs: Places
-    audit: Places
-    resources: tuple[tuple[str, Places], ...]
+    jobs: NamespaceSet
+    runs: NamespaceSet
+    audit: NamespaceSet
+    resources: tuple[tuple[str, NamespaceSet], ...]
 
     def rows(self, table: str) -> str:
         """Return the SQL condition that selects the rows of a table that the caller may see."""
@@ -28,15 +28,15 @@ class Sight(NamedTuple):
             runs=_condition(self.runs),
             shared_runs=_condition(self.runs, is_shared=True),
             audit=_condition(self.audit, is_shared=True),
-            resources=self._of_kinds(),
+            resources=self._resource_condition(),
         )
 
-    def _of_kinds(self) -> str:
+    def _resource_condition(self) -> str:
         if all(namespaces.is_everywhere for _, namespaces in self.resources):
             return "true"
         known_kinds = ", ".join(f"'{kind}'" for kind, _ in self.resources if kind)
         # so that a list of thousands of namespaces appears only once
-        kinds: dict[Places, list[str]] = defaultdict(list)
+        kinds: dict[NamespaceSet, list[str]] = defaultdict(list)
         for kind, namespaces in self.resources:
             kinds[namespaces].append(f"kind = '{kind}'" if kind else f"kind NOT IN ({known_kinds})")
         return " OR ".join(
@@ -45,10 +45,10 @@ class Sight(NamedTuple):
         )
 
 
-def sight_of(access: Access) -> Sight:
+def visibility_of(access: Access) -> Visibility:
     """Return what a caller with the given permissions may see."""
     resources = [(kind.name, access.where(kind.permission("read"))) for kind in KINDS.values()]
-    return Sight(
+    return Visibility(
         access.where("job:read"),
         access.where("execution:read"),
         access.where("admin:audit"),
@@ -56,7 +56,7 @@ def sight_of(access: Access) -> Sight:
     )
 
 
-ALL: Final = sight_of(FULL)
+FULL_VISIBILITY: Final = visibility_of(FULL_ACCESS)
 _OF_RUNS: Final = "job_id IN (SELECT job_id FROM executions WHERE {runs})"
 _ROWS: Final = {
     "executions": "{runs}",
@@ -78,7 +78,7 @@ _ROWS: Final = {
 }
 
 
-def _condition(namespaces: Places, *, is_shared: bool = False) -> str:
+def _condition(namespaces: NamespaceSet, *, is_shared: bool = False) -> str:
     """Return the SQL condition for rows whose `namespace` is in a set of namespaces.
 
     With `is_shared`, rows without a namespace are visible only to callers who see all namespaces.

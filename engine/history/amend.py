@@ -18,8 +18,8 @@ import pyarrow as pa
 
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
-from engine.history.derived import derive_anew
-from engine.history.export import export_again
+from engine.history.derived import request_derived_rebuild
+from engine.history.export import request_reexport
 from engine.history.schema import STORED
 from engine.history.sqlfiles import sql
 
@@ -30,7 +30,7 @@ FAR_US: Final = 24 * 3600 * 1_000_000
 """A timestamp further ahead than this is certainly wrong. Nearer ones will soon be in the past."""
 
 
-def amend(db: duckdb.DuckDBPyConnection, batches: Mapping[str, pa.Table]) -> None:
+def amend_after_time_reset(db: duckdb.DuckDBPyConnection, batches: Mapping[str, pa.Table]) -> None:
     """Correct earlier rows if the new batches record a time reset, in the same transaction."""
     audit = batches.get("audit")
     if audit is None:
@@ -41,13 +41,13 @@ def amend(db: duckdb.DuckDBPyConnection, batches: Mapping[str, pa.Table]) -> Non
         if action == ACTION and outcome == "accepted":
             parameters = {"index": index, "at": from_datetime(recorded_at.replace(tzinfo=UTC))}
             changed = db.execute(sql("take_back_skips"), parameters).fetchall()
-            changed += _stamp_right(db, **parameters, ahead_us=orjson.loads(detail)["value"])
+            changed += _correct_timestamps(db, **parameters, ahead_us=orjson.loads(detail)["value"])
             if changed:
-                export_again(db, min(row[0] for row in changed))
-                derive_anew(db)
+                request_reexport(db, min(row[0] for row in changed))
+                request_derived_rebuild(db)
 
 
-def _stamp_right(
+def _correct_timestamps(
     db: duckdb.DuckDBPyConnection, index: int, at: Instant, ahead_us: int
 ) -> list[tuple[int]]:
     """Correct the timestamps of rows that were written while the time was `ahead_us` ahead."""

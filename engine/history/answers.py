@@ -35,20 +35,20 @@ def encode(table: pa.Table, kind: str) -> bytes:
         pq.write_table(table, sink, compression="zstd")
         return sink.getvalue()
     if kind == "csv":
-        return table_to_csv(_flat(table))
-    columns = [[_plain(value) for value in column.to_pylist()] for column in table.columns]
+        return table_to_csv(_flatten_for_csv(table))
+    columns = [[_json_value(value) for value in column.to_pylist()] for column in table.columns]
     rows = [list(row) for row in zip(*columns, strict=True)]
     return orjson.dumps(rows)
 
 
-def _flat(table: pa.Table) -> pa.Table:
+def _flatten_for_csv(table: pa.Table) -> pa.Table:
     """Return the table with nested and binary columns converted to JSON text for CSV."""
     arrays = []
     for column in table.columns:
         kind = column.type
         if pa.types.is_nested(kind) or pa.types.is_binary(kind) or pa.types.is_interval(kind):
             texts = [
-                None if value is None else orjson.dumps(_plain(value)).decode()
+                None if value is None else orjson.dumps(_json_value(value)).decode()
                 for value in column.to_pylist()
             ]
             arrays.append(pa.array(texts, pa.string()))
@@ -57,7 +57,7 @@ def _flat(table: pa.Table) -> pa.Table:
     return pa.Table.from_arrays(arrays, names=table.column_names)
 
 
-def _plain(value: Any) -> Any:  # one branch for each type of value
+def _json_value(value: Any) -> Any:  # one branch for each type of value
     if value is None or isinstance(value, str | bool):
         return value
     if isinstance(value, int):
@@ -74,11 +74,11 @@ def _plain(value: Any) -> Any:  # one branch for each type of value
         seconds = value.days * 86_400 + value.nanoseconds / 1e9
         return f"{value.months} months {seconds} s" if value.months else seconds
     if isinstance(value, Decimal):
-        return _plain(int(value)) if value == value.to_integral_value() else float(value)
+        return _json_value(int(value)) if value == value.to_integral_value() else float(value)
     if isinstance(value, bytes):
         return b64encode(value).decode()
     if isinstance(value, dict):
-        return {str(key): _plain(item) for key, item in value.items()}
+        return {str(key): _json_value(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_plain(item) for item in value]
+        return [_json_value(item) for item in value]
     return str(value)

@@ -11,14 +11,14 @@ import orjson
 from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
-from engine.history.derived import one_moment
-from engine.history.moving import moved
+from engine.history.derived import transaction
+from engine.history.moving import archived_days
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 from engine.model.job import Document
 
 
-def labels_of(
+def injection_labels(
     db: duckdb.DuckDBPyConnection, ids: Sequence[ExecutionId]
 ) -> dict[tuple[ExecutionId, int | None], Document]:
     """Return the effects of chaos experiments by run and attempt; None means the whole run."""
@@ -30,7 +30,10 @@ def attempts(
     db: duckdb.DuckDBPyConnection, execution_id: ExecutionId, since: Instant, until: Instant
 ) -> list[Document]:
     """Return a run's finished attempts from the node's own tables, in order."""
-    rows, labels = _found(db, execution_id, since, until, ""), labels_of(db, [execution_id])
+    rows, labels = (
+        _attempt_rows(db, execution_id, since, until, ""),
+        injection_labels(db, [execution_id]),
+    )
     return [_document(row, labels.get((execution_id, row[0]))) for row in rows]
 
 
@@ -42,19 +45,22 @@ def attempts_detail(
     If some cannot be read, `attempts_missing` gives the reason. Cold storage is not queried if the
     local tables already have the expected number of attempts.
     """
-    with history.cursor() as db, one_moment(db):
-        archived = moved(db)
-        rows = _found(db, execution_id, since, until, "")
-        labels = labels_of(db, [execution_id])
+    with history.cursor() as db, transaction(db):
+        archived = archived_days(db)
+        rows = _attempt_rows(db, execution_id, since, until, "")
+        labels = injection_labels(db, [execution_id])
     missing = ""
     days = [day for name, day in history.elsewhere.days().items() if name in archived]
     if days and len(rows) < expected:
         try:
-            with history.elsewhere.at_hand(days, since, until) as paths, history.cursor() as db:
+            with (
+                history.elsewhere.local_copies(days, since, until) as paths,
+                history.cursor() as db,
+            ):
                 if paths:
                     files = ", ".join("'" + str(path).replace("'", "''") + "'" for path in paths)
                     older = f"WITH attempts AS (FROM read_parquet([{files}])) "
-                    rows = _found(db, execution_id, since, until, older) + rows
+                    rows = _attempt_rows(db, execution_id, since, until, older) + rows
         except ChronosError as error:
             missing = str(error)
     in_order = sorted(rows, key=lambda row: row[0])
@@ -63,7 +69,7 @@ def attempts_detail(
     return detail | ({"attempts_missing": missing} if missing else {})
 
 
-def _found(
+def _attempt_rows(
     db: duckdb.DuckDBPyConnection,
     execution_id: ExecutionId,
     since: Instant,

@@ -12,7 +12,7 @@ import orjson
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.history.audit_leaves import HAS_CONTENTS, ID
-from engine.history.audit_tree import BEHIND, Place, bound_of
+from engine.history.audit_tree import AFTER_POSITION, AuditPosition, page_end_index
 from engine.history.readable import Readable
 from engine.model.job import Document
 from engine.proof.record import REDACTED_COPY, SIGNING
@@ -32,7 +32,7 @@ FROM job_versions WHERE list_contains($ids, job_id) GROUP BY job_id
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Wanted:
+class AuditFilter:
     """Filter for audit records. Fields that are empty or None match everything.
 
     `resource` is the record's target. Each of `words` must appear somewhere in the record.
@@ -92,15 +92,15 @@ def _or_its_copy(condition: str, of_copy: str = "") -> str:
     return f"({condition} OR NOT {HAS_CONTENTS} AND {ID} IN ({copied}))"
 
 
-def latest(
-    history: Readable, criteria: Wanted, before: Place | None, most: int
+def latest_audit_records(
+    history: Readable, criteria: AuditFilter, before: AuditPosition | None, most: int
 ) -> tuple[int, list[Document]]:
     """Return the number of matching audit records, and the latest ones before a position."""
     condition, values = criteria.condition()
     earlier = "true"
     if before is not None:
         index, position = int(before.entry), int(before.position)
-        earlier = f"NOT {BEHIND.format(index, position - 1)}"
+        earlier = f"NOT {AFTER_POSITION.format(index, position - 1)}"
     with history.cursor() as db:
         # trusted SQL
         counted = db.execute(f"SELECT count(*) FROM audit WHERE {condition}", values).fetchone()  # noqa: S608
@@ -113,14 +113,14 @@ def latest(
         return int(counted[0]) if counted else 0, _documents(db, rows)
 
 
-def pages(history: Readable, criteria: Wanted) -> Iterator[list[Document]]:
+def audit_record_pages(history: Readable, criteria: AuditFilter) -> Iterator[list[Document]]:
     """Yield all matching audit records in pages, oldest first, to limit memory use."""
     condition, values = criteria.condition()
-    position = Place()
+    position = AuditPosition()
     while True:
         remaining = f"{condition} AND {position.behind}"
         with history.cursor() as db:
-            bound = bound_of(db, remaining, values, PAGE)
+            bound = page_end_index(db, remaining, values, PAGE)
             upto = "true" if bound is None else f"raft_index <= {bound}"
             rows = db.execute(
                 # trusted SQL
@@ -133,7 +133,7 @@ def pages(history: Readable, criteria: Wanted) -> Iterator[list[Document]]:
             yield documents
         if bound is None:
             return
-        position = Place(*rows[-1][:2])
+        position = AuditPosition(*rows[-1][:2])
 
 
 def _documents(db: duckdb.DuckDBPyConnection, rows: list[Any]) -> list[Document]:

@@ -11,7 +11,7 @@ import duckdb
 import msgspec
 
 from engine.history.audit_leaves import HASHED, RECORD
-from engine.history.audit_tree import BLOCKS_AT_ONCE, AuditTree, Grown, Place
+from engine.history.audit_tree import BLOCKS_AT_ONCE, AuditPosition, AuditTree, AuditTreeSnapshot
 from engine.history.readable import Readable
 from engine.proof.check import FORMAT
 from engine.proof.head import AuditHead
@@ -80,7 +80,9 @@ def count_strays(db: duckdb.DuckDBPyConnection) -> int:
     return int(db.execute(_STRAYS).fetchall()[0][0])
 
 
-def number_of(history: Readable, grown: Grown, position: Place) -> int | None:
+def record_number(
+    history: Readable, grown: AuditTreeSnapshot, position: AuditPosition
+) -> int | None:
     """Return the zero-based tree index of the audit record at a log position, or None."""
     block = grown.block_of(position)
     if block > grown.blocks:
@@ -94,7 +96,7 @@ def number_of(history: Readable, grown: Grown, position: Place) -> int | None:
 
 
 def select_rows(
-    db: duckdb.DuckDBPyConnection, columns: str, before: Place, end: Place | None
+    db: duckdb.DuckDBPyConnection, columns: str, before: AuditPosition, end: AuditPosition | None
 ) -> list[Any]:
     """Return the position and `columns` of audit records after `before`, up to `end`.
 
@@ -109,7 +111,7 @@ def select_rows(
     ).fetchall()
 
 
-def _rows(db: duckdb.DuckDBPyConnection, before: Place, end: Place) -> list[Any]:
+def _rows(db: duckdb.DuckDBPyConnection, before: AuditPosition, end: AuditPosition) -> list[Any]:
     return select_rows(db, f"namespace, {RECORD}", before, end)
 
 

@@ -13,27 +13,29 @@ LOGGED: Final = "epoch_us(coalesce(logged_at, recorded_at))"
 _TEXTS: Final = {"detail": "detail::VARCHAR", "changes": "changes::VARCHAR"}
 
 
-def _framed(*parts: str) -> str:
+def _length_prefixed(*parts: str) -> str:
     """Return SQL that concatenates texts, each prefixed with its length in bytes."""
     return f"concat({', '.join(f'strlen({part}), $colon, {part}' for part in parts)})".replace(
         "$colon", "':'"
     )
 
 
-def _bound(salt: str, *parts: str) -> str:
-    hashed = f"sha256({_framed(salt, *parts)})"
+def _salted_hash(salt: str, *parts: str) -> str:
+    hashed = f"sha256({_length_prefixed(salt, *parts)})"
     return f"CASE WHEN starts_with({salt}, '{ERASED}') THEN {salt}[2:] ELSE {hashed} END"
 
 
-WHO: Final = f"CASE WHEN who_salt = '' THEN '' ELSE {_bound('who_salt', 'actor', 'ip_address')} END"
+WHO: Final = (
+    f"CASE WHEN who_salt = '' THEN '' ELSE {_salted_hash('who_salt', 'actor', 'ip_address')} END"
+)
 """SQL for the salted hash that binds an audit record to its actor and IP address."""
-WHAT: Final = _bound("what_salt", "target", _TEXTS["detail"], _TEXTS["changes"])
+WHAT: Final = _salted_hash("what_salt", "target", _TEXTS["detail"], _TEXTS["changes"])
 """SQL for the salted hash that binds an audit record to its target, details and changes."""
 HAS_ACTOR: Final = f"who_salt <> '' AND NOT starts_with(who_salt, '{ERASED}')"
 HAS_CONTENTS: Final = f"NOT starts_with(what_salt, '{ERASED}')"
 ID: Final = "raft_index || '-' || raft_pos"
 LEAF: Final = "unhex(sha256(concat(chr(0), {})))".format(
-    _framed(
+    _length_prefixed(
         f"'{VERSION}'",
         "raft_index::VARCHAR",
         "raft_pos::VARCHAR",

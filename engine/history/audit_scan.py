@@ -13,7 +13,7 @@ import msgspec
 
 from engine.history.audit_export import count_strays, select_rows
 from engine.history.audit_leaves import HAS_ACTOR, LOGGED, RECORD
-from engine.history.audit_tree import BLOCKS_AT_ONCE, Grown, Place
+from engine.history.audit_tree import BLOCKS_AT_ONCE, AuditPosition, AuditTreeSnapshot
 from engine.history.readable import Readable
 from engine.proof.amendments import Amendments, Blank, restart_faults
 from engine.proof.check import differences, stray_faults
@@ -35,7 +35,7 @@ _COLUMNS: Final = f"""leaf, CASE WHEN starts_with(who_salt, '{ERASED}')
 _RECORDS: Final = msgspec.json.Decoder(AuditRecord)
 
 
-class Scan:
+class AuditScan:
     """One verification pass over all audit records, in steps of bounded size.
 
     Attributes:
@@ -60,7 +60,7 @@ class Scan:
         """A hash of the problems found. It is the same in the next pass unless more is modified."""
         return self._digest.hexdigest()[:32]
 
-    def step(self, grown: Grown) -> bool:
+    def step(self, grown: AuditTreeSnapshot) -> bool:
         """Verify the next blocks of audit records, and return whether the pass is complete."""
         first, last = self._block, min(self._block + BLOCKS_AT_ONCE, grown.blocks)
         is_last = last == grown.blocks
@@ -105,7 +105,12 @@ class Scan:
         return {person for (person,) in rows}
 
     def _compare(
-        self, rows: Sequence[Any], written: list[bytes], block: int, before: Place, end: Place
+        self,
+        rows: Sequence[Any],
+        written: list[bytes],
+        block: int,
+        before: AuditPosition,
+        end: AuditPosition,
     ) -> None:
         leaves = [row[2] for row in rows]
         if leaves == written:

@@ -15,19 +15,19 @@ from typing import Any, Final, NamedTuple
 import duckdb
 
 from engine.history.audit_leaves import HASHED
-from engine.history.derived import one_moment
+from engine.history.derived import transaction
 from engine.history.readable import Readable
-from engine.proof.merkle import consistency, inclusion, node_hash, root_of, split
+from engine.proof.merkle import consistency_proof, inclusion_proof, node_hash, root_of, split
 from engine.proof.record import BLOCK, HASH_BYTES, split_hashes
 
 BLOCKS_AT_ONCE: Final = 64
-KEPT_FROM: Final = 256 * BLOCK
+CACHED_SUBTREE_MIN: Final = 256 * BLOCK
 """Minimum number of records in a subtree whose hash is cached. Every root needs these hashes."""
-BEHIND: Final = "(raft_index > {0} OR (raft_index = {0} AND raft_pos > {1}))"
+AFTER_POSITION: Final = "(raft_index > {0} OR (raft_index = {0} AND raft_pos > {1}))"
 _ORDER: Final = "ORDER BY raft_index, raft_pos"
 
 
-class Place(NamedTuple):
+class AuditPosition(NamedTuple):
     """The position of an audit record: its Raft log entry and its index within that entry."""
 
     entry: int = 0
@@ -37,7 +37,7 @@ class Place(NamedTuple):
     def behind(self) -> str:
         """The SQL condition that selects the audit rows after this position."""
         index, position = int(self.entry), int(self.position)
-        return f"raft_index >= {index} AND {BEHIND.format(index, position)}"
+        return f"raft_index >= {index} AND {AFTER_POSITION.format(index, position)}"
 
 
 class AuditTree:
@@ -50,26 +50,26 @@ class AuditTree:
     def __init__(self, history: Readable):
         self._history = history
         self._lock = threading.Lock()
-        self._ends: list[Place] = []
+        self._ends: list[AuditPosition] = []
         self._roots: list[bytes] = []
         self._tail: list[bytes] = []
-        self._last = Place()
+        self._last = AuditPosition()
         self._known: dict[tuple[int, int], bytes] = {}
         self._is_loaded = False
 
-    def now(self) -> Grown:
+    def now(self) -> AuditTreeSnapshot:
         """Return a snapshot of the tree over all audit records that are durable on this node."""
         with self._lock, self._history.cursor() as db:
             if not self._is_loaded:
                 self._load(db)
             self._grow(db)
-            return Grown(
+            return AuditTreeSnapshot(
                 self._ends, self._roots, self._tail, self._last, self._hashes_of, self._known
             )
 
     def _load(self, db: duckdb.DuckDBPyConnection) -> None:
         """Load the stored hash blocks, up to the first one that is incomplete or invalid."""
-        self._ends, self._roots, self._tail, self._last = [], [], [], Place()
+        self._ends, self._roots, self._tail, self._last = [], [], [], AuditPosition()
         rows = db.execute(
             "SELECT number, raft_index, raft_pos, root, octet_length(hashes) FROM audit_blocks "
             "ORDER BY number"
@@ -78,7 +78,7 @@ class AuditTree:
             number, index, position, root, size = row
             if None in row or number != len(self._ends) or size % HASH_BYTES:
                 break
-            self._last = Place(index, position)
+            self._last = AuditPosition(index, position)
             if size != BLOCK * HASH_BYTES:
                 self._tail = split_hashes(self._hashes_of(number))[: BLOCK - 1]
                 break
@@ -89,7 +89,7 @@ class AuditTree:
     def _grow(self, db: duckdb.DuckDBPyConnection) -> None:
         """Hash the new audit records and store their hashes."""
         while True:
-            bound = bound_of(db, self._last.behind, {}, BLOCKS_AT_ONCE * BLOCK)
+            bound = page_end_index(db, self._last.behind, {}, BLOCKS_AT_ONCE * BLOCK)
             upto = "true" if bound is None else f"raft_index <= {bound}"
             rows = db.execute(
                 f"SELECT raft_index, raft_pos, leaf FROM ({HASHED}) "  # noqa: S608  # trusted SQL
@@ -108,13 +108,13 @@ class AuditTree:
             index, position, _ = rows[start + len(part) - len(self._tail) - 1]
             root = root_of(part) if len(part) == BLOCK else b""
             blocks.append((number, index, position, root, b"".join(part)))
-        with one_moment(db):
+        with transaction(db):
             db.execute("DELETE FROM audit_blocks WHERE number >= ?", [len(self._ends)])
             db.executemany("INSERT INTO audit_blocks VALUES (?, ?, ?, ?, ?)", blocks)
         full = len(leaves) // BLOCK
-        self._ends += [Place(index, position) for _, index, position, _, _ in blocks[:full]]
+        self._ends += [AuditPosition(index, position) for _, index, position, _, _ in blocks[:full]]
         self._roots += [root for _, _, _, root, _ in blocks[:full]]
-        self._tail, self._last = leaves[full * BLOCK :], Place(*rows[-1][:2])
+        self._tail, self._last = leaves[full * BLOCK :], AuditPosition(*rows[-1][:2])
 
     def _hashes_of(self, number: int) -> bytes:
         with self._history.cursor() as db:
@@ -124,15 +124,15 @@ class AuditTree:
         return bytes(row[0]) if row else b""
 
 
-class Grown:
+class AuditTreeSnapshot:
     """Snapshot of the audit log's Merkle tree, which does not change as records are added."""
 
     def __init__(
         self,
-        ends: Sequence[Place],
+        ends: Sequence[AuditPosition],
         roots: Sequence[bytes],
         tail: Sequence[bytes],
-        last: Place,
+        last: AuditPosition,
         hashes_of: Callable[[int], bytes],
         subtree_cache: dict[tuple[int, int], bytes],
     ):
@@ -145,9 +145,9 @@ class Grown:
         self._known = subtree_cache
         self.hashes_of = lru_cache(maxsize=4)(hashes_of)
 
-    def end_of(self, block: int) -> Place:
+    def end_of(self, block: int) -> AuditPosition:
         """Return the position of a full block's last record; for -1, the start of the log."""
-        return self._ends[block] if block >= 0 else Place()
+        return self._ends[block] if block >= 0 else AuditPosition()
 
     def leaf(self, number: int) -> bytes:
         """Return the hash of the audit record with this zero-based index."""
@@ -164,7 +164,7 @@ class Grown:
             return self.leaf(first)
         if length == BLOCK and first // BLOCK < self.blocks:
             return self._roots[first // BLOCK]
-        is_kept = length >= KEPT_FROM and length & (length - 1) == 0
+        is_kept = length >= CACHED_SUBTREE_MIN and length & (length - 1) == 0
         if is_kept and (digest := self._known.get((first, last))):
             return digest
         middle = first + split(length)
@@ -179,18 +179,18 @@ class Grown:
 
     def inclusion(self, number: int, size: int) -> list[bytes]:
         """Return the proof that record `number` is in the tree of the first `size` records."""
-        return inclusion(number, size, self.subtree)
+        return inclusion_proof(number, size, self.subtree)
 
     def consistency(self, before: int, size: int) -> list[bytes]:
         """Return the proof that the tree of `size` records extends that of `before` records."""
-        return consistency(before, size, self.subtree)
+        return consistency_proof(before, size, self.subtree)
 
-    def block_of(self, position: Place) -> int:
+    def block_of(self, position: AuditPosition) -> int:
         """Return the block that holds a position, or `blocks` if it is after all full blocks."""
         return bisect_left(self._ends, position, hi=self.blocks)
 
 
-def bound_of(
+def page_end_index(
     db: duckdb.DuckDBPyConnection, condition: str, values: dict[str, Any], most: int
 ) -> int | None:
     """Return the Raft index of the `most`-th matching audit record, or None if there are fewer.

@@ -10,9 +10,9 @@ import msgspec
 from msgspec import structs
 
 from engine.core.clock import rfc3339
-from engine.model.asked import shown_options
+from engine.model.asked import redacted_options
 from engine.model.document import job_document, parse_job
-from engine.model.job import Document, Job, unsaved
+from engine.model.job import Document, Job, unsaved_job
 from engine.model.redaction import HIDDEN, redacted_body
 from engine.model.resource import Resource
 from engine.proof.record import REDACTED_COPY
@@ -28,7 +28,7 @@ from engine.state.messages.audit import (
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.owners import OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 CHANGES_MAX: Final = 200
 """Maximum number of changed fields that an audit record lists. Further ones are only counted."""
@@ -37,7 +37,7 @@ _SALT_CHARS: Final = 16
 _SET_BY_CHRONOS: Final = frozenset(
     {"id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
 )
-_SAID: Final = frozenset(
+_SENTENCE_EVENT_KINDS: Final = frozenset(
     {
         *("backfill", "calendar", "finding", "incident", "model", "paused", "resumed", "query"),
         *("template", "time", "canary"),
@@ -48,7 +48,7 @@ Change = dict[str, Any]
 """One audited change: the resource, the field, and the field's value before and after."""
 
 
-def halves(salt: str) -> tuple[str, str]:
+def split_salt(salt: str) -> tuple[str, str]:
     """Split an audit record's salt into the salts for its actor and for its contents."""
     return salt[:_SALT_CHARS], salt[_SALT_CHARS:]
 
@@ -81,10 +81,10 @@ def changes_of(committed: Committed) -> list[Change]:
 
 def _changes(event: Event) -> Iterator[Change]:
     if isinstance(event, JobCreated):
-        yield from _apart(_name(event.job), {}, _as_set(event.job))
+        yield from _field_differences(_name(event.job), {}, _non_default_fields(event.job))
     elif isinstance(event, JobUpdated):
         before = _document(event.before) if event.before else {}
-        differences = [*_apart(_name(event.job), before, _document(event.job))]
+        differences = [*_field_differences(_name(event.job), before, _document(event.job))]
         spec = event.job.spec
         is_hidden = (
             event.before and structs.replace(event.before.spec, written=spec.written) != spec
@@ -94,11 +94,11 @@ def _changes(event: Event) -> Iterator[Change]:
         now = event.job.enabled
         yield {"of": _name(event.job), "field": "enabled", "before": not now, "after": now}
     elif isinstance(event, JobDeleted):
-        yield from _apart(_name(event.job), _as_set(event.job), {})
+        yield from _field_differences(_name(event.job), _non_default_fields(event.job), {})
     elif isinstance(event, ResourceSaved):
-        yield from _of_resource(event.before, event.resource)
+        yield from _resource_changes(event.before, event.resource)
     elif isinstance(event, ResourceDeleted):
-        yield from _of_resource(event.resource, None)
+        yield from _resource_changes(event.resource, None)
     elif isinstance(event, OwnershipTransferred):
         yield {"of": event.name, "field": "owner", "before": event.previous, "after": event.owner}
     elif isinstance(event, AuditAlarmResolved):
@@ -106,15 +106,19 @@ def _changes(event: Event) -> Iterator[Change]:
         for check in event.checks:
             remains = check.problem or None
             yield {"of": check.node, "field": "alarm", "before": check.alarm, "after": remains}
-    elif _SAID.intersection(event.KINDS):
-        sentence = event.shown(Reading(0, "", lambda _: None)).get("text", "")
+    elif _SENTENCE_EVENT_KINDS.intersection(event.KINDS):
+        sentence = event.shown(EventContext(0, "", lambda _: None)).get("text", "")
         if sentence:
-            yield {"of": "", "field": event.KINDS[0], "before": None, "after": _short(sentence)}
+            yield {"of": "", "field": event.KINDS[0], "before": None, "after": _truncated(sentence)}
 
 
-def _as_set(job: Job) -> Document:
+def _non_default_fields(job: Job) -> Document:
     """Return the fields of a job's document that differ from their defaults."""
-    return {name: value for name, value in _flat(_document(job)) if value != _blank().get(name)}
+    return {
+        name: value
+        for name, value in _flatten(_document(job))
+        if value != _default_fields().get(name)
+    }
 
 
 def _document(job: Job) -> Document:
@@ -127,20 +131,20 @@ def _document(job: Job) -> Document:
         document["webhook"] = webhook | {"body": redacted_body(webhook["body"])}
     elif job.spec.target:
         kind = job.spec.protocol
-        options = shown_options(document["dispatch"][kind])
+        options = redacted_options(document["dispatch"][kind])
         document["dispatch"] = document["dispatch"] | {kind: options}
     return document
 
 
 @cache
-def _blank() -> Document:
+def _default_fields() -> Document:
     """Return the fields of a minimal job, which are all at their default values."""
     spec, _ = parse_job({"name": "x", "schedule": "@daily", "webhook": {"url": "http://-"}})
-    job = unsaved(structs.replace(spec, name="", schedule=""), enabled=False)
-    return dict(_flat(_document(job)))
+    job = unsaved_job(structs.replace(spec, name="", schedule=""), enabled=False)
+    return dict(_flatten(_document(job)))
 
 
-def _of_resource(before: Resource | None, after: Resource | None) -> Iterator[Change]:
+def _resource_changes(before: Resource | None, after: Resource | None) -> Iterator[Change]:
     resource = after or before
     assert resource is not None, "a resource was either saved or deleted"
     name = (
@@ -148,7 +152,7 @@ def _of_resource(before: Resource | None, after: Resource | None) -> Iterator[Ch
         if resource.namespace
         else f"{resource.kind} {resource.name}"
     )
-    yield from _apart(name, before.body if before else {}, after.body if after else {})
+    yield from _field_differences(name, before.body if before else {}, after.body if after else {})
     old, new = (version.sealed if version else {} for version in (before, after))
     for field in old | new:
         if old.get(field) != new.get(field):
@@ -159,36 +163,36 @@ def _secret(name: str, field: str) -> Change:
     return {"of": name, "field": field, "before": HIDDEN, "after": HIDDEN}
 
 
-def _apart(name: str, before: Document, after: Document) -> Iterator[Change]:
+def _field_differences(name: str, before: Document, after: Document) -> Iterator[Change]:
     """Yield the fields in which two documents differ. An empty value counts as missing."""
-    old, new = dict(_flat(before)), dict(_flat(after))
+    old, new = dict(_flatten(before)), dict(_flatten(after))
     for field in old | new:
         old_value, new_value = old.get(field), new.get(field)
         if old_value != new_value:
             yield {
                 "of": name,
                 "field": field,
-                "before": _short(old_value),
-                "after": _short(new_value),
+                "before": _truncated(old_value),
+                "after": _truncated(new_value),
             }
 
 
-def _flat(document: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
+def _flatten(document: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, Any]]:
     for field, value in document.items():
         if not above and field in _SET_BY_CHRONOS:
             continue
         if isinstance(value, Mapping):
-            yield from _flat(value, f"{above}{field}.")
+            yield from _flatten(value, f"{above}{field}.")
         elif value not in (None, "", [], ()):
             yield f"{above}{field}", value
 
 
-def _short(value: Any) -> Any:
+def _truncated(value: Any) -> Any:
     if isinstance(value, str):
         return value if len(value) <= VALUE_CHARS_MAX else f"{value[:VALUE_CHARS_MAX]}…"
     if isinstance(value, Sequence):
         text = msgspec.json.encode(value, enc_hook=str).decode()
-        return value if len(text) <= VALUE_CHARS_MAX else _short(text)
+        return value if len(text) <= VALUE_CHARS_MAX else _truncated(text)
     return value
 
 
@@ -196,7 +200,7 @@ def _name(job: Job) -> str:
     return f"{job.namespace}/{job.name}"
 
 
-def noted(event: AttemptsNoted) -> Iterator[tuple[Attempt, str, Document]]:
+def noted_attempts(event: AttemptsNoted) -> Iterator[tuple[Attempt, str, Document]]:
     """Yield each attempt recorded outside the Raft log, with its pseudonym and details."""
     for attempt, person in zip(event.attempts, event.people, strict=True):
         since = rfc3339(attempt.first_us) if attempt.times > 1 else ""
@@ -223,11 +227,11 @@ def copy_rows(event: PersonErased) -> Iterator[tuple[object, ...]]:
         )
         yield (
             *("", REDACTED_COPY, target, "accepted", detail, copy.namespace, "", 1, changes),
-            *("", *halves(copy.salt), None),
+            *("", *split_salt(copy.salt), None),
         )
 
 
-def signed(event: AuditSigned) -> Document:
+def signed_head_detail(event: AuditSigned) -> Document:
     """Return a signed tree head as the detail document of its audit record."""
     document: Document = msgspec.to_builtins(event.head)
     return document

@@ -11,7 +11,7 @@ import duckdb
 
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant, JobId
-from engine.history.derived import one_moment, progress, up_to_date
+from engine.history.derived import derived_progress, transaction, up_to_date_cte
 from engine.history.load import LOAD_HOURS, LOAD_QUARTERS
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
@@ -23,7 +23,7 @@ _EPOCH: Final = date(1970, 1, 1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Year:
+class CalendarScope:
     """The year, IANA time zone and optional job or namespace that a run calendar covers."""
 
     year: int
@@ -32,7 +32,7 @@ class Year:
     namespace: str | None = None
 
 
-def calendar(history: Readable, year: Year) -> Document:
+def calendar(history: Readable, year: CalendarScope) -> Document:
     """Return runs, failures, skips and quantiles for each day and hour of the week with data.
 
     Quantiles are exact for one job or namespace. For all jobs they come from hourly aggregates and
@@ -47,7 +47,7 @@ def calendar(history: Readable, year: Year) -> Document:
     wall = {"since": since, "until": until, **wall_segments(year.zone, since, until)}
     with history.cursor() as db:
         if year.job_id is None and year.namespace is None:
-            rows = _of_all(db, wall, history.watermark)
+            rows = _all_jobs_rows(db, wall, history.watermark)
         else:
             parameters = {**wall, "namespace": year.namespace, "job_id": year.job_id}
             rows = db.execute(sql("calendar"), parameters).fetchall()
@@ -63,18 +63,18 @@ def calendar(history: Readable, year: Year) -> Document:
     }
 
 
-def _of_all(
+def _all_jobs_rows(
     db: duckdb.DuckDBPyConnection, wall: dict[str, Any], upto: int
 ) -> list[tuple[Any, ...]]:
     """Return the run calendar's rows for all jobs, computed from the stored aggregates."""
-    with one_moment(db):
+    with transaction(db):
         counts = db.execute(
-            up_to_date(LOAD_QUARTERS) + sql("calendar_counts"),
-            {**wall, "after": progress(db, LOAD_QUARTERS), "upto": upto},
+            up_to_date_cte(LOAD_QUARTERS) + sql("calendar_counts"),
+            {**wall, "after": derived_progress(db, LOAD_QUARTERS), "upto": upto},
         ).fetchall()
         quantiles = db.execute(
-            up_to_date(LOAD_HOURS) + sql("calendar_quantiles"),
-            {**wall, "after": progress(db, LOAD_HOURS), "upto": upto},
+            up_to_date_cte(LOAD_HOURS) + sql("calendar_quantiles"),
+            {**wall, "after": derived_progress(db, LOAD_HOURS), "upto": upto},
         ).fetchall()
     p95 = {row[:3]: row[3:] for row in quantiles}
     return [(*row, *p95.get(row[:3], (None, None))) for row in counts]

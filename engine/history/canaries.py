@@ -15,7 +15,7 @@ RUNS_MAX: Final = 100_000
 """Maximum runs read for both versions. That gives 1,000 runs of a version with a 1% share."""
 
 
-def tried_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.Table:
+def canary_version_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.Table:
     """Return a canary's runs so far: `is_new`, `went_well`, `started_us` and `took_ms`."""
     parameters = {
         "job_id": job_id,

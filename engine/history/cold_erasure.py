@@ -39,7 +39,7 @@ def erase_day(
     """
     pieces: list[Piece] = []
     for table in TABLES:
-        at_hand = history.elsewhere.at_hand([day], 0, 1 << 60, table, patience_s=None)
+        at_hand = history.elsewhere.local_copies([day], 0, 1 << 60, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if not paths:
                 continue

@@ -13,14 +13,14 @@ from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 from engine.model.job import Document
 
-LONGEST_US: Final = 7 * 86_400_000_000
+ATTEMPT_LOOKBACK_US: Final = 7 * 86_400_000_000
 """How long before a run's end its attempts are searched for when costs are summed."""
-APART_US: Final = 3_600_000_000
-Key = tuple[JobId, int]
+ATTEMPT_LOOKAHEAD_US: Final = 3_600_000_000
+JobVersionKey = tuple[JobId, int]
 """A job id and the job version that ran. The version is 0 for imported runs."""
 
 
-class Ran(NamedTuple):
+class JobVersionUsage(NamedTuple):
     """A job version that has run, with all attributes that its price may depend on."""
 
     job_id: JobId
@@ -69,7 +69,7 @@ class PoolDay(NamedTuple):
     room_ms: int
 
 
-class Sums(NamedTuple):
+class CostSums(NamedTuple):
     """Total usage of some runs, and its cost in 10^-15 dollars.
 
     `machines` is the part of `compute` and `retries` that is a share of machines that are paid for
@@ -93,29 +93,29 @@ class Sums(NamedTuple):
         """The total cost of the runs."""
         return self.compute + self.invocations + self.egress + self.retries + self.waiting
 
-    def and_also(self, other: Sums) -> Sums:
+    def and_also(self, other: CostSums) -> CostSums:
         """Return the sum of these totals and another set of totals."""
-        return Sums(*(left + right for left, right in zip(self, other, strict=True)))
+        return CostSums(*(left + right for left, right in zip(self, other, strict=True)))
 
 
 @dataclass(frozen=True, slots=True)
 class Costs:
     """Cost totals grouped in three ways: by job version, by day since 1970, and by pool."""
 
-    jobs: Mapping[Key, Sums]
-    days: Mapping[int, Sums]
-    pools: Mapping[int, Sums]
+    jobs: Mapping[JobVersionKey, CostSums]
+    days: Mapping[int, CostSums]
+    pools: Mapping[int, CostSums]
 
 
-def ran_in(
+def versions_run_in(
     history: Readable, since: Instant, until: Instant, jobs: Sequence[JobId] | None = None
-) -> list[Ran]:
+) -> list[JobVersionUsage]:
     """Return the job versions with runs that finished in a window, for all or some jobs."""
     values = {"since": since, "until": until, "jobs": jobs}
     with history.cursor() as db:
         rows = db.execute(sql("cost_versions"), values).fetchall()
     return [
-        Ran(
+        JobVersionUsage(
             job_id=row[0],
             version=row[1],
             name=row[2],
@@ -140,12 +140,12 @@ def step_runs(history: Readable, since: Instant, workflows: Sequence[JobId]) -> 
         return [row[0] for row in db.execute(sql("cost_step_runs"), values).fetchall()]
 
 
-def sums_of(
+def sum_costs(
     history: Readable,
     since: Instant,
     until: Instant,
     shift: int,
-    charges: Mapping[Key, Charge],
+    charges: Mapping[JobVersionKey, Charge],
     pools: Sequence[PoolDay] = (),
     *,
     executions: Sequence[ExecutionId] | None = None,
@@ -166,10 +166,10 @@ def sums_of(
     values = {
         "since": since,
         "until": until,
-        "since_attempts": since - LONGEST_US,
-        "until_attempts": until + APART_US,
+        "since_attempts": since - ATTEMPT_LOOKBACK_US,
+        "until_attempts": until + ATTEMPT_LOOKAHEAD_US,
         "shift": shift,
-        **_charged(charges),
+        **_charge_parameters(charges),
         **_columns(("pools", "days", "paid", "room_ms"), pools),
     }
     only_some = ""
@@ -181,7 +181,7 @@ def sums_of(
     with history.cursor() as db:
         rows: list[tuple[Any, ...]] = db.execute(query, values).fetchall()
     for job_id, version, day, pool, *numbers in rows:
-        sums = Sums(*map(int, numbers))
+        sums = CostSums(*map(int, numbers))
         if job_id is not None:
             jobs[job_id, version] = sums
         elif day is not None:
@@ -191,7 +191,7 @@ def sums_of(
     return Costs(jobs, days, by_pool)
 
 
-def _charged(charges: Mapping[Key, Charge]) -> dict[str, list[Any]]:
+def _charge_parameters(charges: Mapping[JobVersionKey, Charge]) -> dict[str, list[Any]]:
     """Return query parameters with each distinct price once, and each version's index to it."""
     indexes = {charge: index for index, charge in enumerate(dict.fromkeys(charges.values()))}
     return {

@@ -13,7 +13,7 @@ from typing import Final
 
 import duckdb
 
-from engine.core.aside import set_aside
+from engine.core.aside import quarantine_files
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData, Incompatible
 from engine.history.sqlfiles import migrations
@@ -21,11 +21,11 @@ from engine.history.sqlfiles import migrations
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
 MEMORY_LIMIT: Final = "2GB"
-FREED_KEPT: Final = "8MB"  # freed memory above this is returned to the OS
+ALLOCATOR_FLUSH_THRESHOLD: Final = "8MB"  # freed memory above this is returned to the OS
 VERIFIED_BYTES_MAX: Final = 64 << 20
 """Largest history file that is verified in full when opened. Larger ones are verified on read."""
 
-_BROKEN: Final = (
+_CORRUPTION_MESSAGES: Final = (
     *("corrupt", "checksum", "not a valid duckdb", "deserializ", "serialization error"),
     "could not read enough bytes",  # the file was truncated
 )
@@ -71,7 +71,7 @@ def open_database(
             "Removing it keeps jobs and unfinished runs, but only the history that is "
             "still in the Raft log"
         )
-    quarantined = set_aside(data_dir, f"{file.name}*", clock.now_us())
+    quarantined = quarantine_files(data_dir, f"{file.name}*", clock.now_us())
     _log.critical(
         "the history file cannot be read and starts empty; rows are restored from peers "
         "and the log. Quarantined: %s. Reason: %s",
@@ -81,18 +81,20 @@ def open_database(
     return _open(file, data_dir), quarantined
 
 
-def note_damage(data_dir: Path, reason: str) -> None:
+def mark_history_damaged(data_dir: Path, reason: str) -> None:
     """Record that a corrupt block was found, so that the next start quarantines the history."""
     (data_dir / f"history.duckdb{_DAMAGED}").write_text(reason, encoding="utf-8")
 
 
-def is_damage(error: duckdb.Error) -> bool:
+def is_corruption_error(error: duckdb.Error) -> bool:
     """Return whether a DuckDB error means that the open history file is corrupt."""
     kinds = (duckdb.IOException, duckdb.SerializationException, duckdb.FatalException)
-    return isinstance(error, kinds) and any(sign in str(error).lower() for sign in _BROKEN)
+    return isinstance(error, kinds) and any(
+        sign in str(error).lower() for sign in _CORRUPTION_MESSAGES
+    )
 
 
-def is_over(error: duckdb.Error) -> bool:
+def is_fatal_error(error: duckdb.Error) -> bool:
     """Return whether a DuckDB error has left the open history permanently unusable."""
     return isinstance(error, duckdb.FatalException | duckdb.InternalException) or (
         "invalidated" in str(error)
@@ -106,8 +108,8 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
             "memory_limit": MEMORY_LIMIT,
             "threads": "2",
             "allocator_background_threads": "true",
-            "allocator_flush_threshold": FREED_KEPT,
-            "allocator_bulk_deallocation_flush_threshold": FREED_KEPT,
+            "allocator_flush_threshold": ALLOCATOR_FLUSH_THRESHOLD,
+            "allocator_bulk_deallocation_flush_threshold": ALLOCATOR_FLUSH_THRESHOLD,
             "temp_directory": str(data_dir / "tmp"),
             "autoinstall_known_extensions": "false",
             "autoload_known_extensions": "false",
@@ -177,7 +179,7 @@ def _is_broken(error: duckdb.Error) -> bool:
     if isinstance(error, duckdb.InternalException | duckdb.SerializationException):
         return True
     text = str(error).lower()
-    return any(sign in text for sign in _BROKEN)
+    return any(sign in text for sign in _CORRUPTION_MESSAGES)
 
 
 def _quoted(text: str) -> str:

@@ -2,8 +2,8 @@
 
 A thread aggregates the rows that became durable since its last pass and appends the results.
 Aggregates and progress commit together, so nothing is counted twice. Readers combine them with the
-newer rows (`part`, with `after` set to `progress`), so a result is current and equals a recount of
-all rows.
+newer rows (`part`, with `after` set to `derived_progress`), so a result is current and equals a
+recount of all rows.
 """
 
 from __future__ import annotations
@@ -26,19 +26,19 @@ if TYPE_CHECKING:
 
 INTERVAL_S: Final = 10.0
 ENTRIES_MAX: Final = 20_000  # per step, so that a long catch-up does not hog the CPU
-UNITE_EVERY: Final = 300  # appends before rows with the same key are merged
-ANEW: Final = "anew"
+MERGE_EVERY: Final = 300  # appends before rows with the same key are merged
+REBUILD_MARKER: Final = "anew"
 """Marker stored in place of a table name to rebuild all derived tables after old rows change."""
-Values = Callable[[duckdb.DuckDBPyConnection, int, int], dict[str, Any]]
+ParameterBuilder = Callable[[duckdb.DuckDBPyConnection, int, int], dict[str, Any]]
 
 
-def entries(_: duckdb.DuckDBPyConnection, after: int, upto: int) -> dict[str, Any]:
+def entry_range_parameters(_: duckdb.DuckDBPyConnection, after: int, upto: int) -> dict[str, Any]:
     """Return the query parameters for a derived table that needs only its entry range."""
     return {"after": after, "upto": upto}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Derived:
+class DerivedTable:
     """Definition of one aggregate table that is derived from the history.
 
     Attributes:
@@ -50,7 +50,7 @@ class Derived:
     """
 
     table: str
-    values: Values = entries
+    values: ParameterBuilder = entry_range_parameters
     united: str = ""
     build: str = ""
 
@@ -65,7 +65,7 @@ class Derived:
         return sql(f"derived_{self.table}")
 
 
-def progress(db: duckdb.DuckDBPyConnection, derived: Derived) -> int:
+def derived_progress(db: duckdb.DuckDBPyConnection, derived: DerivedTable) -> int:
     """Return the index of the last log entry that a derived table includes."""
     row = db.execute(
         "SELECT coalesce(max(idx), 0) FROM derived WHERE name = ?", [derived.name]
@@ -73,7 +73,7 @@ def progress(db: duckdb.DuckDBPyConnection, derived: Derived) -> int:
     return int(row[0]) if row else 0
 
 
-def up_to_date(derived: Derived, condition: str = "true") -> str:
+def up_to_date_cte(derived: DerivedTable, condition: str = "true") -> str:
     """Return a WITH clause that defines `parts`: a derived table plus rows for newer entries."""
     return (
         f"WITH parts AS (SELECT * FROM {derived.table} WHERE {condition} "  # noqa: S608  # trusted SQL
@@ -81,13 +81,13 @@ def up_to_date(derived: Derived, condition: str = "true") -> str:
     )
 
 
-def derive_anew(db: duckdb.DuckDBPyConnection) -> None:
+def request_derived_rebuild(db: duckdb.DuckDBPyConnection) -> None:
     """Make the background thread rebuild all derived tables."""
-    db.execute("INSERT INTO derived VALUES (?, 0)", [ANEW])
+    db.execute("INSERT INTO derived VALUES (?, 0)", [REBUILD_MARKER])
 
 
 @contextlib.contextmanager
-def one_moment(db: duckdb.DuckDBPyConnection) -> Iterator[None]:
+def transaction(db: duckdb.DuckDBPyConnection) -> Iterator[None]:
     """Run the enclosed DuckDB statements in one transaction."""
     db.execute("BEGIN")
     try:
@@ -99,7 +99,7 @@ def one_moment(db: duckdb.DuckDBPyConnection) -> Iterator[None]:
     db.execute("COMMIT")
 
 
-class Deriving:
+class DerivedTableUpdater:
     """Background thread that updates the derived tables of a node's history.
 
     Args:
@@ -112,7 +112,7 @@ class Deriving:
     def __init__(
         self,
         history: History,
-        tables: tuple[Derived, ...],
+        tables: tuple[DerivedTable, ...],
         *,
         clock: Clock,
         interval_s: float = INTERVAL_S,
@@ -143,14 +143,14 @@ class Deriving:
         """Update all derived tables, and return the last log entry that all of them include."""
         upto = self._history.watermark
         with self._working, self._history.cursor() as db:
-            if db.execute("SELECT 1 FROM derived WHERE name = ?", [ANEW]).fetchone():
-                names = [ANEW, *(derived.name for derived in self._tables)]
+            if db.execute("SELECT 1 FROM derived WHERE name = ?", [REBUILD_MARKER]).fetchone():
+                names = [REBUILD_MARKER, *(derived.name for derived in self._tables)]
                 db.execute("DELETE FROM derived WHERE list_contains(?, name)", [names])
             done = [self._catch_up(db, derived, upto) for derived in self._tables]
-            if self._additions >= UNITE_EVERY:
+            if self._additions >= MERGE_EVERY:
                 self._additions = 0
                 for derived in self._tables:
-                    _unite(db, derived)
+                    _merge_rows(db, derived)
         return min(done, default=upto)
 
     @contextlib.contextmanager
@@ -165,13 +165,13 @@ class Deriving:
         with self._working:
             yield forget
 
-    def _catch_up(self, db: duckdb.DuckDBPyConnection, derived: Derived, upto: int) -> int:
-        done = progress(db, derived)
+    def _catch_up(self, db: duckdb.DuckDBPyConnection, derived: DerivedTable, upto: int) -> int:
+        done = derived_progress(db, derived)
         if not done:
             db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # trusted table names
         while done < upto and not self._stop.is_set():
             following = min(upto, done + ENTRIES_MAX)
-            with one_moment(db):
+            with transaction(db):
                 db.execute(
                     f"INSERT INTO {derived.table} BY NAME {derived.part}",  # trusted SQL
                     derived.values(db, done, following),
@@ -186,9 +186,9 @@ class Deriving:
             self.run_once()
 
 
-def _unite(db: duckdb.DuckDBPyConnection, derived: Derived) -> None:
+def _merge_rows(db: duckdb.DuckDBPyConnection, derived: DerivedTable) -> None:
     """Merge a derived table's rows to one per key, and delete old progress records."""
-    with one_moment(db):
+    with transaction(db):
         if derived.united:
             db.execute(f"CREATE TEMP TABLE united AS {derived.united}")
             db.execute(f"DELETE FROM {derived.table}")  # noqa: S608  # trusted table names
@@ -197,5 +197,5 @@ def _unite(db: duckdb.DuckDBPyConnection, derived: Derived) -> None:
             db.execute("DROP TABLE temp.united")
         db.execute(
             "DELETE FROM derived WHERE name = ? AND idx < ?",
-            [derived.name, progress(db, derived)],
+            [derived.name, derived_progress(db, derived)],
         )

@@ -23,18 +23,18 @@ import msgspec
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.ids import Instant
 from engine.core.value import Record
-from engine.history.reach import leave_empty
+from engine.history.reach import create_placeholder
 from engine.history.schema import ATTEMPTS, Table
-from engine.history.segments import days
+from engine.history.segments import day_folders
 
 FOLDER: Final = "depot"
 DAYS: Final = "days"
 NONE: Final = "none"
 BYTES_MAX: Final = 4 << 30
-AT_ONCE: Final = 4
-PATIENCE_S: Final = 20.0
+DOWNLOAD_THREADS: Final = 4
+DOWNLOAD_TIMEOUT_S: Final = 20.0
 _NAME: Final = re.compile(r"(attempts|executions)/d=\d{4}-\d\d-\d\d/[\w-]+\.parquet\Z", re.ASCII)
-Fetch = Callable[[str, str, Path], None]
+ColdFileFetcher = Callable[[str, str, Path], None]
 """Function that copies a file from cold storage to a local path, or raises `ChronosError`.
 
 It receives the name of the cold storage and the name of the file.
@@ -77,11 +77,11 @@ class Day(Record, frozen=True):
         return [piece for piece in self.pieces if piece.table == table]
 
 
-class TooMuch(ChronosError):
+class ColdCacheLimitExceeded(ChronosError):
     """A query needs more attempts from cold storage than a node may cache at once."""
 
 
-class Elsewhere:
+class ColdStorageCache:
     """A node's index of the days in cold storage, and its cache of their files.
 
     Args:
@@ -96,10 +96,10 @@ class Elsewhere:
 
     def __init__(self, export_dir: Path):
         self.folder = export_dir / FOLDER
-        self.fetch: Fetch = _nowhere
+        self.fetch: ColdFileFetcher = _fetch_unavailable
         self.faults: dict[str, str] = {}
         self.bytes_max = BYTES_MAX
-        self._used: Counter[Path] = Counter()
+        self._readers: Counter[Path] = Counter()
         self._lock = threading.Lock()
         self._fetching: dict[Path, threading.Lock] = {}
         self._days: dict[str, Day] | None = None
@@ -131,12 +131,12 @@ class Elsewhere:
         spare = file.with_suffix(".tmp")
         spare.write_bytes(msgspec.json.encode(day))
         spare.replace(file)
-        leave_empty(self.folder / NONE, day.day)
+        create_placeholder(self.folder / NONE, day.day)
         self._days = dict(sorted({**self.days(), day.day: day}.items()))
         with self._lock:
             listed = {self.path(piece) for piece in day.pieces}
             for path in {*self.folder.glob(f"*/d={day.day}/*.parquet")} - listed:
-                if not self._used[path]:
+                if not self._readers[path]:
                     path.unlink()
 
     def alarms(self) -> list[str]:
@@ -150,20 +150,20 @@ class Elsewhere:
         return self.folder / piece.name
 
     @contextlib.contextmanager
-    def at_hand(
+    def local_copies(
         self,
         days: Sequence[Day],
         since: Instant,
         until: Instant,
         table: Table = ATTEMPTS,
-        patience_s: float | None = PATIENCE_S,
+        patience_s: float | None = DOWNLOAD_TIMEOUT_S,
     ) -> Iterator[list[Path]]:
         """Download the files for a time range of these days, and keep them while they are read.
 
         Files that arrive within `patience_s` stay cached for a retry.
 
         Raises:
-            TooMuch: the files are larger than the cache.
+            ColdCacheLimitExceeded: the files are larger than the cache.
             NotReady: the cold storage cannot be read.
         """
         pieces = [
@@ -174,23 +174,23 @@ class Elsewhere:
         ]
         size = sum(piece.size for _, piece in pieces)
         if size > self.bytes_max:
-            raise TooMuch(
+            raise ColdCacheLimitExceeded(
                 f"needs {size / 1e9:,.1f} GB of old attempts, but a node can read only "
                 f"{self.bytes_max / 1e9:,.1f} GB at once"
             )
         paths = [self.path(piece) for _, piece in pieces]
         with self._lock:
-            self._used.update(paths)
+            self._readers.update(paths)
         try:
-            self._get_all(pieces, patience_s)
-            self._make_room()
+            self._download_all(pieces, patience_s)
+            self._evict()
             yield paths
         finally:
             with self._lock:
-                self._used.subtract(paths)
+                self._readers.subtract(paths)
 
-    def _get_all(self, pieces: Sequence[tuple[str, Piece]], patience_s: float | None) -> None:
-        threads = ThreadPoolExecutor(AT_ONCE, "depot")
+    def _download_all(self, pieces: Sequence[tuple[str, Piece]], patience_s: float | None) -> None:
+        threads = ThreadPoolExecutor(DOWNLOAD_THREADS, "depot")
         try:
             list(threads.map(lambda entry: self._get(*entry), pieces, timeout=patience_s))
         except TimeoutError:
@@ -216,7 +216,7 @@ class Elsewhere:
                     spare.unlink(missing_ok=True)
             os.utime(path)
 
-    def _make_room(self) -> None:
+    def _evict(self) -> None:
         """Delete the least recently used cached files until the rest fit within the size limit."""
         with self._lock:
             cached = sorted(
@@ -228,17 +228,17 @@ class Elsewhere:
             for _, file_size, path in cached:
                 if size <= self.bytes_max:
                     break
-                if not self._used[path]:
+                if not self._readers[path]:
                     path.unlink()
                     size -= file_size
 
 
-def days_elsewhere(export_dir: Path) -> list[str]:
+def days_in_cold_storage(export_dir: Path) -> list[str]:
     """Return the days whose attempts are only in cold storage, by reading the export folder.
 
     This works in a process other than the node.
     """
-    exported = {folder.name for folder in days(export_dir, ATTEMPTS.name)}
+    exported = {folder.name for folder in day_folders(export_dir, ATTEMPTS.name)}
     manifests = sorted((export_dir / FOLDER / DAYS).glob("*.json"))
     return [file.stem for file in manifests if f"d={file.stem}" not in exported]
 
@@ -249,5 +249,5 @@ def sha256_of(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-def _nowhere(depot: str, name: str, path: Path) -> None:
+def _fetch_unavailable(depot: str, name: str, path: Path) -> None:
     raise NotReady(f"{name} is in the cold storage {depot}, which this node cannot read yet")

@@ -18,7 +18,7 @@ from engine.core.ids import new_salt
 from engine.history.audit_leaves import HAS_ACTOR, HAS_CONTENTS, ID, WHAT, WHO
 from engine.history.audit_redaction import Contents, is_about, redacted
 from engine.history.readable import Readable
-from engine.history.renewal import renew_later
+from engine.history.renewal import mark_for_rewrite
 from engine.history.schema import AUDIT, RESOURCE_VERSIONS, STORED, Column, Table
 from engine.model.erasure import IDENTIFIERS, Eraser
 from engine.proof.amendments import Erasure, Resolution
@@ -36,7 +36,7 @@ _IS_EVIDENCE: Final = (
 """SQL condition for the audit records that verification reads, which are never blanked."""
 
 
-class Plan(NamedTuple):
+class ErasurePlan(NamedTuple):
     """The audit records that an erasure will change, with the fields of `ErasePerson`."""
 
     people: tuple[str, ...] = ()
@@ -61,7 +61,7 @@ def keys_of(history: Readable, person: str) -> list[str]:
     return [name for (name,) in rows]
 
 
-def plan(history: Readable, name: str) -> Plan:
+def plan_erasure(history: Readable, name: str) -> ErasurePlan:
     """Find the audit records that still name a person."""
     with history.cursor() as db:
         people = db.execute(
@@ -79,7 +79,7 @@ def plan(history: Readable, name: str) -> Plan:
             if copy := _copy_of(record, name):
                 copies.append(copy)
                 size += len(copy.detail) + len(copy.changes)
-    return Plan(tuple(person for (person,) in people), tuple(records), tuple(copies))
+    return ErasurePlan(tuple(person for (person,) in people), tuple(records), tuple(copies))
 
 
 def _copy_of(record: _Record, name: str) -> RedactedCopy | None:
@@ -204,7 +204,7 @@ def _erase_tables(db: duckdb.DuckDBPyConnection, eraser: Eraser, index: int) -> 
     for table in STORED:
         if table is not AUDIT:
             for day in erase_rows(db, table, table.name, eraser, index):
-                renew_later(db, table.name, day)
+                mark_for_rewrite(db, table.name, day)
 
 
 def _update(
@@ -214,7 +214,7 @@ def _update(
     # trusted SQL
     statement = f"UPDATE {table.name} SET {changes} WHERE raft_index <= $index AND {rows}"  # noqa: S608
     if db.execute(statement, values).fetchall()[0][0]:
-        renew_later(db, table.name)
+        mark_for_rewrite(db, table.name)
 
 
 def erase_rows(

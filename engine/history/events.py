@@ -21,7 +21,7 @@ EVENT_MAX: Final = 8_192
 """Size above which an event's data is not stored. Its run's request has the parts it used."""
 
 
-class _Head(msgspec.Struct, gc=False):
+class _EventHeader(msgspec.Struct, gc=False):
     """The attributes of an event that have their own history columns. Others are ignored."""
 
     id: str
@@ -29,10 +29,10 @@ class _Head(msgspec.Struct, gc=False):
     type: str
 
 
-_heads: Final = msgspec.json.Decoder(_Head)
+_header_decoder: Final = msgspec.json.Decoder(_EventHeader)
 
 
-class SeenEvent(NamedTuple):
+class TriggerEventRecord(NamedTuple):
     """An event that a trigger received. `status` is that of its run, once that has finished."""
 
     at_us: Instant
@@ -63,7 +63,7 @@ def event_rows(fact: EventsTaken | EventsLeft) -> Iterator[tuple[Any, ...]]:
 
 
 def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tuple[Any, ...]:
-    event = _heads.decode(text)
+    event = _header_decoder.decode(text)
     if len(text) > EVENT_MAX:
         attributes = orjson.loads(text)
         text = orjson.dumps(
@@ -72,16 +72,21 @@ def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tu
     return event.id, event.source, event.type, key, mark, run, reason, text
 
 
-def taken_before(history: History, marks: Collection[int]) -> dict[int, ExecutionId]:
+def runs_of_accepted_events(history: History, marks: Collection[int]) -> dict[int, ExecutionId]:
     """Return the run id, by event mark, for each of these events that a trigger has accepted."""
-    if not (marks := history.marks.among(marks)):
+    if not (marks := history.marks.possibly_present(marks)):
         return {}
     with history.cursor() as db:
         return dict(db.execute(sql("taken_events"), {"marks": marks}).fetchall())
 
 
-def latest_events(history: Readable, namespace: str, trigger: str, most: int) -> list[SeenEvent]:
+def latest_events(
+    history: Readable, namespace: str, trigger: str, most: int
+) -> list[TriggerEventRecord]:
     """Return the latest events that a trigger accepted or ignored, newest first."""
     parameters = {"namespace": namespace, "trigger": trigger, "most": most}
     with history.cursor() as db:
-        return [SeenEvent(*row) for row in db.execute(sql("latest_events"), parameters).fetchall()]
+        return [
+            TriggerEventRecord(*row)
+            for row in db.execute(sql("latest_events"), parameters).fetchall()
+        ]

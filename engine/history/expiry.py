@@ -84,7 +84,7 @@ class Condition(NamedTuple):
     values: dict[str, Any]
 
 
-def condition(sql: str, values: Mapping[str, Any]) -> Condition:
+def bind_condition(sql: str, values: Mapping[str, Any]) -> Condition:
     """Return a SQL condition with only the values it uses, because DuckDB rejects others."""
     return Condition(sql, {name: values[name] for name in re.findall(r"\$(\w+)", sql)})
 

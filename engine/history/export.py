@@ -1,9 +1,9 @@
 """Exports durable history rows as Parquet segments every few seconds, and compacts them.
 
-A segment is written to a temporary file and then renamed, so it appears atomically. `progress.json`
-records the last exported log entry and the time of the export. After a crash, segments beyond that
-entry are deleted and written again, so no row appears twice. External readers rely on the layout,
-which is documented in the schema reference.
+A segment is written to a temporary file and then renamed, so it appears atomically.
+`export_progress.json` records the last exported log entry and the time of the export. After a
+crash, segments beyond that entry are deleted and written again, so no row appears twice. External
+readers rely on the layout, which is documented in the schema reference.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history.jobs import write_jobs
-from engine.history.renewal import GONE, renew
-from engine.history.retention import Settled, prune
+from engine.history.renewal import DELETED_FOLDER_PREFIX, rewrite_marked_exports
+from engine.history.retention import ClockStability, prune
 from engine.history.rounds import pause_s
 from engine.history.schema import INJECTIONS, STORED, Table
-from engine.history.segments import Segment, days, read_day, segment_path
-from engine.history.sizes import Size, sizes_of
+from engine.history.segments import Segment, day_folders, read_day, segment_path
+from engine.history.sizes import NamespaceSize, sizes_of
 
 if TYPE_CHECKING:
     from engine.history.store import History  # avoids an import cycle
@@ -38,7 +38,7 @@ INTERVAL_S: Final = 2.0
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
 JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being restored
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
-JOBS_REST: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
+JOBS_PAUSE_FACTOR: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
 PRUNE_RETRY_US: Final = 20 * SECOND_US
 ALARM_FAILURES: Final = 3  # consecutive, so that a restart or an election raises no alarm
@@ -47,7 +47,7 @@ SMALL_BYTES: Final = 16 * 1024 * 1024
 # a finished day up to this size is merged into one file
 CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024
 PROGRESS: Final = "progress.json"
-AGAIN: Final = "export again"
+REEXPORT_MARKER: Final = "export again"
 """Marker in the `derived` table for the first log entry whose exported rows have changed."""
 
 
@@ -70,11 +70,11 @@ class Exporter:
         self._job_changes = -1
         self._jobs_seen = self._jobs_count = -1
         self._jobs_at = self._jobs_took_us = 0
-        self._gave_way = False
+        self._deferred_jobs_export = False
         self._begun_at = clock.monotonic_us()
         self._prune_at = self._begun_at
         self._prune_failures = 0
-        self._settled = Settled(history.data_dir / "retention.json")
+        self._settled = ClockStability(history.data_dir / "retention.json")
 
     def start(self) -> None:
         """Clean up after any crash, then start exporting the history in the background."""
@@ -95,7 +95,7 @@ class Exporter:
         as_of = self._clock.now_us()
         upto = self._history.watermark
         today = to_datetime(as_of).date().isoformat()
-        self._begin_again()
+        self._rewind_for_changed_rows()
         if upto > self._index:
             with self._history.cursor() as cursor:
                 # Labels come first, so that no model reads an affected run without its label.
@@ -104,12 +104,12 @@ class Exporter:
                         self._export(cursor, table, self._index, upto)
             self._index = upto
         if self._index >= upto:
-            self._note_progress(as_of)
+            self._save_progress(as_of)
         self._export_jobs()
         with self._history.cursor() as cursor:
-            renew(cursor, self._history.export_dir, STORED, _copy)
+            rewrite_marked_exports(cursor, self._history.export_dir, STORED, _write_parquet)
             for table in STORED:
-                for folder in days(self._history.export_dir, table.name):
+                for folder in day_folders(self._history.export_dir, table.name):
                     self._compact(cursor, table, folder, closed=folder.name[2:] < today)
         return self._index
 
@@ -125,11 +125,11 @@ class Exporter:
         removed = prune(history, history.retention, self._index, now, beyond)
         if removed:
             with history.cursor() as cursor:
-                renew(cursor, history.export_dir, STORED, _copy)
+                rewrite_marked_exports(cursor, history.export_dir, STORED, _write_parquet)
             self._history.deriving.run_once()
         return removed
 
-    def _measure(self) -> dict[str, Size]:
+    def _measure(self) -> dict[str, NamespaceSize]:
         """Measure the size of the stored text of each namespace that has a history quota."""
         with self._history.cursor() as cursor:
             sizes = sizes_of(cursor, self._history.bytes_max())
@@ -185,19 +185,21 @@ class Exporter:
                 "ORDER BY raft_index, raft_pos"
             )
             path = segment_path(self._history.export_dir, table.name, day, after + 1, upto)
-            _copy(cursor, source, path)
+            _write_parquet(cursor, source, path)
 
-    def _begin_again(self) -> None:
+    def _rewind_for_changed_rows(self) -> None:
         """If exported rows have changed, rewind the export to the log entry before them."""
         with self._history.cursor() as cursor:
-            row = cursor.execute("SELECT min(idx) FROM derived WHERE name = ?", [AGAIN]).fetchone()
+            row = cursor.execute(
+                "SELECT min(idx) FROM derived WHERE name = ?", [REEXPORT_MARKER]
+            ).fetchone()
             if row is None or row[0] is None:
                 return
             root = self._history.export_dir
             segments = [
                 segment
                 for table in STORED
-                for folder in days(root, table.name)
+                for folder in day_folders(root, table.name)
                 for group in read_day(folder)
                 for segment in group
             ]
@@ -207,11 +209,13 @@ class Exporter:
             ]:
                 index = min(begun) - 1
             self._index = index
-            self._note_progress(progress(root)[1])  # segments beyond this index are now ignored
+            self._save_progress(
+                export_progress(root)[1]
+            )  # segments beyond this index are now ignored
             for segment in segments:
                 if segment.first > index:
                     segment.path.unlink(missing_ok=True)
-            cursor.execute("DELETE FROM derived WHERE name = ?", [AGAIN])
+            cursor.execute("DELETE FROM derived WHERE name = ?", [REEXPORT_MARKER])
 
     def _compact(
         self, cursor: duckdb.DuckDBPyConnection, table: Table, folder: Path, *, closed: bool
@@ -249,7 +253,7 @@ class Exporter:
         path = segment_path(
             self._history.export_dir, table.name, folder.name[2:], chosen[0].first, chosen[-1].last
         )
-        _copy(cursor, source, path)
+        _write_parquet(cursor, source, path)
         for segment in chosen:  # immediately, so external readers see no duplicates
             segment.path.unlink(missing_ok=True)
 
@@ -268,19 +272,25 @@ class Exporter:
         wait_us = JOBS_EARLY_EVERY_US if early else JOBS_EVERY_US
         if changes != self._job_changes:
             wait_us = 0
-        if now - self._jobs_at < max(wait_us, JOBS_REST * self._jobs_took_us):
+        if now - self._jobs_at < max(wait_us, JOBS_PAUSE_FACTOR * self._jobs_took_us):
             return
-        if changes == self._job_changes and not self._gave_way and self._history.has_news:
-            self._gave_way = True  # wait for runs in progress, which will change these rows anyway
+        if (
+            changes == self._job_changes
+            and not self._deferred_jobs_export
+            and self._history.has_pending_events
+        ):
+            self._deferred_jobs_export = (
+                True  # wait for runs in progress, which will change these rows anyway
+            )
             return
-        self._gave_way = False
+        self._deferred_jobs_export = False
         count = len(source)
         write_jobs(self._history.export_dir, source)
         self._jobs_took_us = self._clock.monotonic_us() - now
         self._jobs_seen, self._jobs_at, self._job_changes = source_changes, now, changes
         self._jobs_count = count
 
-    def _note_progress(self, as_of: Instant) -> None:
+    def _save_progress(self, as_of: Instant) -> None:
         path = self._history.export_dir / PROGRESS
         spare = path.with_suffix(".tmp")
         spare.write_bytes(orjson.dumps({"index": self._index, "as_of_us": as_of}))
@@ -288,28 +298,28 @@ class Exporter:
 
     def _recover(self) -> int:
         root = self._history.export_dir
-        index = progress(root)[0]
+        index = export_progress(root)[0]
         for leftover in root.glob("**/*.tmp"):
             leftover.unlink(missing_ok=True)
-        for deleted in root.glob(f"*/{GONE}*"):
+        for deleted in root.glob(f"*/{DELETED_FOLDER_PREFIX}*"):
             shutil.rmtree(deleted)
         for table in STORED:
-            for folder in days(root, table.name):
+            for folder in day_folders(root, table.name):
                 live, superseded = read_day(folder)
                 for segment in (*live, *superseded):
                     if segment.first > index or segment in superseded:
                         segment.path.unlink(missing_ok=True)
         with self._history.cursor() as cursor:  # before any query needs newly added columns
-            renew(cursor, root, STORED, _copy)
+            rewrite_marked_exports(cursor, root, STORED, _write_parquet)
         return index
 
 
-def export_again(db: duckdb.DuckDBPyConnection, first: int) -> None:
+def request_reexport(db: duckdb.DuckDBPyConnection, first: int) -> None:
     """Make the exporter write the rows of log entry `first` and all later ones again."""
-    db.execute("INSERT INTO derived VALUES (?, ?)", [AGAIN, first])
+    db.execute("INSERT INTO derived VALUES (?, ?)", [REEXPORT_MARKER, first])
 
 
-def progress(export_dir: Path) -> tuple[int, Instant]:
+def export_progress(export_dir: Path) -> tuple[int, Instant]:
     """Return the last exported log index and the time of that export, or zeros if none."""
     with contextlib.suppress(OSError, orjson.JSONDecodeError, KeyError):
         noted = orjson.loads((export_dir / PROGRESS).read_bytes())
@@ -317,7 +327,7 @@ def progress(export_dir: Path) -> tuple[int, Instant]:
     return 0, 0
 
 
-def _copy(cursor: duckdb.DuckDBPyConnection, source: str, path: Path) -> None:
+def _write_parquet(cursor: duckdb.DuckDBPyConnection, source: str, path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     spare = path.with_suffix(".tmp")
     cursor.execute(f"COPY ({source}) TO {_quoted(str(spare))} (FORMAT parquet, COMPRESSION zstd)")

@@ -15,7 +15,7 @@ from engine.history.sqlfiles import sql
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Decided:
+class FireTimeDecision:
     """The recorded outcome of a fire time, or of a range with it. Times are microseconds UTC."""
 
     trigger: str
@@ -46,7 +46,7 @@ class JobChange:
 
 
 @dataclass(frozen=True, slots=True)
-class MissedStretch:
+class MissedRange:
     """A range of fire times that were missed because no node decided them in time.
 
     Times are microseconds UTC.
@@ -63,16 +63,16 @@ class MissedStretch:
     recorded_us: Instant
 
 
-def missed_stretches(
+def missed_ranges(
     history: Readable, since_us: Instant, job_id: JobId | None, most: int
-) -> list[MissedStretch]:
+) -> list[MissedRange]:
     """Return the missed ranges recorded since `since_us`, for one or all jobs, newest first."""
     parameters = {"since": since_us, "job_id": job_id, "most": most}
     with history.cursor() as db:
-        return [MissedStretch(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
+        return [MissedRange(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
 
 
-def undone_spans(
+def spans_needing_backfill(
     history: Readable,
     job_id: JobId,
     since_us: Instant,
@@ -111,7 +111,7 @@ def _without(
         yield first, last + 1
 
 
-def decided_at(history: Readable, job_id: JobId, at_us: Instant) -> list[Decided]:
+def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> list[FireTimeDecision]:
     """Return the recorded decisions about a job's fire time, newest first, if there are any."""
     names = (
         *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
@@ -119,7 +119,7 @@ def decided_at(history: Readable, job_id: JobId, at_us: Instant) -> list[Decided
     )
     with history.cursor() as db:
         rows = db.execute(sql("fire_time"), {"job_id": job_id, "at": at_us}).fetchall()
-    return [Decided(**dict(zip(names, row, strict=True))) for row in rows]
+    return [FireTimeDecision(**dict(zip(names, row, strict=True))) for row in rows]
 
 
 def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[JobChange]:

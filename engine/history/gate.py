@@ -33,7 +33,7 @@ _USE_ALLOWED: Final = "use a DuckDB function that computes its result from its a
 _SELECT_ONLY: Final = "one SELECT over the published tables"
 
 
-class Checked(NamedTuple):
+class ValidatedQuery(NamedTuple):
     """The published tables and the parameters that a SQL statement uses, in lower case."""
 
     tables: frozenset[str]
@@ -47,12 +47,14 @@ def allowed_functions() -> frozenset[str]:
     return frozenset(name for line in lines if not line.startswith("# ") for name in line.split())
 
 
-def refuse(reason: str, hint: str = _SELECT_ONLY) -> InvalidDocument:
+def sql_error(reason: str, hint: str = _SELECT_ONLY) -> InvalidDocument:
     """Return the error that explains to a user why their SQL was rejected."""
     return InvalidDocument([Problem("sql", reason, hint)])
 
 
-def check(parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]) -> Checked:
+def validate_sql(
+    parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]
+) -> ValidatedQuery:
     """Validate a user's SQL, and return the published tables and parameters that it uses.
 
     Args:
@@ -64,24 +66,24 @@ def check(parser: duckdb.DuckDBPyConnection, sql: str, published: frozenset[str]
         InvalidDocument: the SQL is not a single SELECT that only reads published tables.
     """
     if len(sql.encode("utf-8", "replace")) > SQL_BYTES_MAX:
-        raise refuse(f"is longer than {SQL_BYTES_MAX} bytes", "shorten the query")
+        raise sql_error(f"is longer than {SQL_BYTES_MAX} bytes", "shorten the query")
     try:
         row = parser.execute("SELECT json_serialize_sql(?::VARCHAR)", [sql]).fetchone()
         tree = orjson.loads(row[0]) if row else {}
     except duckdb.Error as error:
-        raise refuse(_first_line(error)) from error
+        raise sql_error(_first_line(error)) from error
     except orjson.JSONDecodeError as error:
-        raise refuse("is nested too deeply") from error
+        raise sql_error("is nested too deeply") from error
     if tree.get("error", True):
-        reason = _plain(str(tree.get("error_message", "cannot be read")))
-        raise refuse(reason + _mark(sql, tree.get("position")))
+        reason = _parser_message(str(tree.get("error_message", "cannot be read")))
+        raise sql_error(reason + _error_marker(sql, tree.get("position")))
     statements = tree.get("statements", [])
     if len(statements) != 1:
-        raise refuse(f"holds {len(statements)} statements")
-    return _Walk(sql, published).over(statements[0])
+        raise sql_error(f"holds {len(statements)} statements")
+    return _SyntaxValidator(sql, published).over(statements[0])
 
 
-def _mark(sql: str, offset: object) -> str:
+def _error_marker(sql: str, offset: object) -> str:
     """Return the SQL line at a byte offset with a caret under it, in DuckDB's error style."""
     position = str(offset)
     if not position.isdigit() or int(position) > len(sql.encode()):
@@ -97,13 +99,13 @@ def _first_line(error: Exception) -> str:
     return str(error).split("\n", 1)[0][:500]
 
 
-def _plain(message: str) -> str:
+def _parser_message(message: str) -> str:
     if "Only SELECT statements" in message:
         return "is not a SELECT"
     return message.split("\n", 1)[0][:500]
 
 
-class _Walk:
+class _SyntaxValidator:
     """Walks the syntax tree of one SQL statement and rejects anything that is not allowed."""
 
     def __init__(self, sql: str, published: frozenset[str]) -> None:
@@ -111,12 +113,12 @@ class _Walk:
         self._published = published
         self._tables: set[str] = set()
 
-    def over(self, statement: Any) -> Checked:
+    def over(self, statement: Any) -> ValidatedQuery:
         parameters = set()
         for node, ctes in _nodes(statement):
-            self._judge(node, ctes)
+            self._check_node(node, ctes)
             parameters.add(self._name(node))
-        return Checked(frozenset(self._tables), frozenset(parameters - {""}))
+        return ValidatedQuery(frozenset(self._tables), frozenset(parameters - {""}))
 
     def _name(self, node: dict[str, Any]) -> str:
         """Return the name of the parameter that a syntax node is, or "" for any other node."""
@@ -124,57 +126,57 @@ class _Walk:
             return ""
         name = str(node.get("identifier", ""))
         if not _IDENTIFIER.match(name):
-            raise refuse("holds a parameter without a name", "$name instead of ? or $1")
+            raise sql_error("holds a parameter without a name", "$name instead of ? or $1")
         return name.lower()
 
-    def _judge(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
+    def _check_node(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
         kind = node.get("type")
         if isinstance(kind, str):
             if kind.endswith("_NODE") and kind not in NODES:
-                raise refuse(f"holds a {kind.removesuffix('_NODE').replace('_', ' ').lower()}")
+                raise sql_error(f"holds a {kind.removesuffix('_NODE').replace('_', ' ').lower()}")
             if kind == "SHOW_REF":
-                raise refuse("is not a SELECT; DESCRIBE, SHOW and SUMMARIZE are not supported")
+                raise sql_error("is not a SELECT; DESCRIBE, SHOW and SUMMARIZE are not supported")
             if "sample" in node and "alias" in node and kind not in REFERENCES:
-                raise refuse(f"reads from a {kind.replace('_', ' ').lower()}")
+                raise sql_error(f"reads from a {kind.replace('_', ' ').lower()}")
             if kind == "BASE_TABLE":
-                self._judge_table(node, ctes)
+                self._check_table(node, ctes)
             if kind == "TABLE_FUNCTION":
-                self._judge_table_function(node.get("function") or {})
+                self._check_table_function(node.get("function") or {})
         if "function_name" in node:
-            self._judge_function(node)
+            self._check_function(node)
 
-    def _judge_table(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
+    def _check_table(self, node: dict[str, Any], ctes: frozenset[str]) -> None:
         path = (node.get("qualified_name") or {}).get("path") or [node.get("table_name", "")]
         name = str(node.get("table_name", "")).lower()
         if len(path) > 1 or node.get("schema_name") or node.get("catalog_name"):
-            raise refuse(f"reads {'.'.join(map(str, path))}", "table names without a schema")
+            raise sql_error(f"reads {'.'.join(map(str, path))}", "table names without a schema")
         if node.get("at_clause"):
-            raise refuse("requests another version of a table", "tables as they are now")
+            raise sql_error("requests another version of a table", "tables as they are now")
         if name in self._published:
             self._tables.add(name)
         elif name not in ctes:
             table_names = ", ".join(sorted(self._published))
-            raise refuse(
+            raise sql_error(
                 f"reads {node.get('table_name')!r}, which is not published", f"{table_names}"
             )
 
-    def _judge_table_function(self, function: dict[str, Any]) -> None:
+    def _check_table_function(self, function: dict[str, Any]) -> None:
         name = str(function.get("function_name", "")).lower()
         if name not in TABLE_FUNCTIONS:
             hint = ", ".join(sorted(TABLE_FUNCTIONS)) + ", or a published table"
-            raise refuse(f"reads from {name}()", hint)
+            raise sql_error(f"reads from {name}()", hint)
 
-    def _judge_function(self, node: dict[str, Any]) -> None:
+    def _check_function(self, node: dict[str, Any]) -> None:
         name = str(node["function_name"]).lower()
         if node.get("schema") or node.get("catalog"):
-            raise refuse(f"names {name}() with a schema", "function names without a schema")
+            raise sql_error(f"names {name}() with a schema", "function names without a schema")
         if name not in allowed_functions() and name not in TABLE_FUNCTIONS:
             similar = difflib.get_close_matches(name[:60], allowed_functions(), 1, 0.8)
             hint = (
                 "".join(f"did you mean {suggestion}()? " for suggestion in similar) + _USE_ALLOWED
             )
             reason = f"calls {name}(), which is not an allowed function"
-            raise refuse(reason + _mark(self._sql, node.get("query_location")), hint)
+            raise sql_error(reason + _error_marker(self._sql, node.get("query_location")), hint)
 
 
 def _nodes(tree: Any) -> Iterator[tuple[dict[str, Any], frozenset[str]]]:
@@ -203,5 +205,5 @@ def _nodes(tree: Any) -> Iterator[tuple[dict[str, Any], frozenset[str]]]:
 
 def _cte_name(name: str) -> str:
     if not _IDENTIFIER.match(name):  # otherwise 'file.csv' could pass as the name of a CTE
-        raise refuse(f"names a CTE {name!r}", "letters, digits and _ for names")
+        raise sql_error(f"names a CTE {name!r}", "letters, digits and _ for names")
     return name.lower()

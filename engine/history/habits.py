@@ -15,11 +15,11 @@ from engine.history.sqlfiles import sql
 from engine.model.job import Document
 from engine.model.target_document import recorded_document
 
-NOTED_MAX: Final = 20_000
+COMMENTED_VERSIONS_MAX: Final = 20_000
 
 
 @dataclass(frozen=True, slots=True)
-class NotedVersion:
+class CommentedVersion:
     """A version of a job with its comment. `at_us` is in microseconds UTC."""
 
     job_id: JobId
@@ -64,12 +64,13 @@ def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
     return row[0] if row else None
 
 
-def noted_versions(history: Readable, prefix: str) -> list[NotedVersion]:
+def versions_with_comment(history: Readable, prefix: str) -> list[CommentedVersion]:
     """Return the job versions whose comment starts with `prefix`, newest first."""
-    parameters = {"prefix": prefix, "most": NOTED_MAX}
+    parameters = {"prefix": prefix, "most": COMMENTED_VERSIONS_MAX}
     with history.cursor() as db:
         return [
-            NotedVersion(*row) for row in db.execute(sql("noted_versions"), parameters).fetchall()
+            CommentedVersion(*row)
+            for row in db.execute(sql("noted_versions"), parameters).fetchall()
         ]
 
 

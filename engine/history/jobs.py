@@ -20,7 +20,7 @@ from engine.model.job import Document
 from engine.model.targets import PROTOCOLS, read_options
 
 ROWS_AT_ONCE: Final = 2_000
-INSTANTS_KEPT: Final = 4_096
+TIMESTAMP_CACHE_SIZE: Final = 4_096
 """Number of parsed timestamps to cache. Jobs created by one request share a timestamp."""
 
 
@@ -82,6 +82,6 @@ def _row(document: Document) -> tuple[Any, ...]:
     )
 
 
-@lru_cache(maxsize=INSTANTS_KEPT)
+@lru_cache(maxsize=TIMESTAMP_CACHE_SIZE)
 def _instant(text: str | None) -> Instant | None:
     return from_datetime(datetime.fromisoformat(text)) if text else None

@@ -24,26 +24,26 @@ from engine.state.messages.subscriptions import EventsPublished, EventsUndeliver
 
 END: Final = 2**31 - 1
 """A position that is after all rows of a log entry."""
-AT_ONCE: Final = 256
+EVENTS_PER_READ: Final = 256
 """Maximum number of events read at a time. Each can be 1 MiB."""
-ENTRIES_AT_ONCE: Final = 2_000
+ENTRIES_PER_READ: Final = 2_000
 """Maximum number of log entries read at a time, so that each read scans a bounded range."""
 
 
-class Place(NamedTuple):
+class LogPosition(NamedTuple):
     """The position of a history row: its Raft log entry and its index within that entry."""
 
     entry: int
     position: int
 
 
-class Happened(NamedTuple):
+class JournalEvent(NamedTuple):
     """An event for the subscriptions of a namespace. The namespace "" means the cluster.
 
     If `job_id` is set, the event is about a job whose name and namespace are not filled in yet.
     """
 
-    place: Place
+    place: LogPosition
     at_us: Instant
     namespace: str
     event: Event
@@ -114,39 +114,44 @@ def _event(identity: str, type_: str, source: str, at: Instant, data: Any) -> Ev
 # ---- reading ---------------------------------------------------------------------------------
 
 
-def happened(history: Readable, after: Place) -> tuple[list[Happened], Place]:
+def events_after(history: Readable, after: LogPosition) -> tuple[list[JournalEvent], LogPosition]:
     """Return the next events after a log position, and the position up to which it has read."""
-    upto = min(history.watermark, after.entry + ENTRIES_AT_ONCE)
+    upto = min(history.watermark, after.entry + ENTRIES_PER_READ)
     if upto <= after.entry:
         return [], after
-    events = [_happened(row) for row in _rows(history, "happened", after, upto)]
-    return events, _reached(events, upto)
+    events = [_journal_event(row) for row in _rows(history, "happened", after, upto)]
+    return events, _read_position(events, upto)
 
 
-def given_up(
-    history: Readable, namespace: str, subscription: str, after: Place, upto: int
-) -> tuple[list[Happened], Place]:
+def undelivered_after(
+    history: Readable, namespace: str, subscription: str, after: LogPosition, upto: int
+) -> tuple[list[JournalEvent], LogPosition]:
     """Return the next events that a subscription did not receive, and the position reached."""
     filters = {"namespace": namespace, "subscription": subscription}
     rows = _rows(history, "given_up", after, upto, **filters)
     events = [
-        Happened(Place(entry, position), at_us, namespace, orjson.loads(event))
+        JournalEvent(LogPosition(entry, position), at_us, namespace, orjson.loads(event))
         for entry, position, at_us, event in rows
     ]
-    return events, _reached(events, upto)
+    return events, _read_position(events, upto)
 
 
-def _rows(history: Readable, query: str, after: Place, upto: int, **more: str) -> list[Any]:
-    parameters = {"entry": after.entry, "position": after.position, "upto": upto, "most": AT_ONCE}
+def _rows(history: Readable, query: str, after: LogPosition, upto: int, **more: str) -> list[Any]:
+    parameters = {
+        "entry": after.entry,
+        "position": after.position,
+        "upto": upto,
+        "most": EVENTS_PER_READ,
+    }
     with history.cursor() as db:
         return db.execute(sql(query), parameters | more).fetchall()
 
 
-def _reached(events: Sequence[Happened], upto: int) -> Place:
-    return events[-1].place if len(events) == AT_ONCE else Place(upto, END)
+def _read_position(events: Sequence[JournalEvent], upto: int) -> LogPosition:
+    return events[-1].place if len(events) == EVENTS_PER_READ else LogPosition(upto, END)
 
 
-def _happened(row: Sequence[Any]) -> Happened:
+def _journal_event(row: Sequence[Any]) -> JournalEvent:
     entry, position, at_us, namespace, type_, job_id, source, identity, subject, data, event = row
     if event is not None:
         document = orjson.loads(event)
@@ -154,7 +159,7 @@ def _happened(row: Sequence[Any]) -> Happened:
         identity = identity or f"{entry}-{position}"
         document = _event(identity, type_, source, at_us, _with_times(orjson.loads(data)))
         document["subject"] = subject
-    return Happened(Place(entry, position), at_us, namespace, document, job_id)
+    return JournalEvent(LogPosition(entry, position), at_us, namespace, document, job_id)
 
 
 def _with_times(data: dict[str, Any]) -> dict[str, Any]:
@@ -169,7 +174,7 @@ def _with_times(data: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-class Refusal(NamedTuple):
+class UndeliveredEvent(NamedTuple):
     """An event that could not be delivered to a subscription."""
 
     at_us: Instant
@@ -184,12 +189,14 @@ class Refusal(NamedTuple):
 
 def latest_undelivered(
     history: Readable, namespace: str, subscription: str, after: int, most: int
-) -> list[Refusal]:
+) -> list[UndeliveredEvent]:
     """Return a subscription's latest undelivered events after a log entry, newest first."""
     filters = {"namespace": namespace, "subscription": subscription}
     parameters = filters | {"after": after, "most": most}
     with history.cursor() as db:
-        return [Refusal(*row) for row in db.execute(sql("undelivered"), parameters).fetchall()]
+        return [
+            UndeliveredEvent(*row) for row in db.execute(sql("undelivered"), parameters).fetchall()
+        ]
 
 
 def entry_before(history: Readable, at_us: Instant) -> int:

@@ -22,7 +22,7 @@ COUNTS: Final = ("success", "failed", "skipped", "cancelled", "unknown")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Window:
+class TimelineWindow:
     """Selects the runs that a timeline shows and how they are grouped into lanes.
 
     Attributes:
@@ -42,8 +42,8 @@ class Window:
     statuses: tuple[str, ...] | None = None
 
 
-def lanes(
-    history: Readable, window: Window, *, lanes_max: int, marks_max: int
+def timeline_lanes(
+    history: Readable, window: TimelineWindow, *, lanes_max: int, marks_max: int
 ) -> tuple[list[Document], int]:
     """Return the timeline lanes of a window with their marks, and the total number of lanes."""
     values = _values(window)
@@ -51,7 +51,7 @@ def lanes(
     with history.cursor() as db:
         totals = {**values, "most": lanes_max}
         lane_rows = db.execute(head + sql("lane_totals"), totals).fetchall()
-        cells = cells_of(
+        cells = mark_durations(
             [row[3] for row in lane_rows], marks_max, window.until_us - window.since_us
         )
         rows = db.execute(
@@ -66,13 +66,13 @@ def lanes(
     return list(documents.values()), int(lane_rows[0][5]) if lane_rows else 0
 
 
-def cells_of(runs: Sequence[int], marks_max: int, window_us: int) -> list[int]:
+def mark_durations(runs: Sequence[int], marks_max: int, window_us: int) -> list[int]:
     """Return the time interval that one mark covers in each lane, or 0 if each run is a mark.
 
     `runs` has the number of runs in each lane. The unused share of quiet lanes goes to busy ones,
     and the total number of marks is at most `marks_max`.
 
-    >>> cells_of([2, 90, 3], 15, 1_000)
+    >>> mark_durations([2, 90, 3], 15, 1_000)
     [0, 100, 0]
     """
     cells = [0] * len(runs)
@@ -86,7 +86,7 @@ def cells_of(runs: Sequence[int], marks_max: int, window_us: int) -> list[int]:
     return cells
 
 
-def _values(window: Window) -> dict[str, Any]:
+def _values(window: TimelineWindow) -> dict[str, Any]:
     grouping, _, key = window.by.partition(":")
     pairs = {key: value for key, value in window.tags if value is not None}
     keys = [key for key, value in window.tags if value is None]

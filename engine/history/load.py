@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import Final
 
-from engine.history.derived import Derived
+from engine.history.derived import DerivedTable
 
-LOAD_QUARTERS: Final = Derived(
+LOAD_QUARTERS: Final = DerivedTable(
     table="load_quarters",
     united="""
         SELECT quarter, sum(runs)::BIGINT AS runs, sum(failed)::BIGINT AS failed,
             sum(skipped)::BIGINT AS skipped
         FROM load_quarters GROUP BY quarter ORDER BY quarter""",
 )
-LOAD_HOURS: Final = Derived(
+LOAD_HOURS: Final = DerivedTable(
     table="load_hours",
     united="""
         SELECT hour, bucket, sum(durations)::BIGINT AS durations,

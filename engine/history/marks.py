@@ -17,10 +17,10 @@ import pyarrow as pa
 
 _BITS: Final = 28
 """Log2 of the Bloom filter's size in bits. That is 32 MiB, but only touched pages use memory."""
-_LOOKS: Final = 5
+_HASH_COUNT: Final = 5
 
 
-class Marks:
+class EventBloomFilter:
     """Bloom filter of the event marks in the history. It allows one writer and any readers."""
 
     def __init__(self) -> None:
@@ -33,19 +33,19 @@ class Marks:
 
     def add(self, events: pa.Table | pa.RecordBatch) -> None:
         """Add the marks of new event rows. Call this before the rows become readable."""
-        positions = _places(events.column("mark").to_numpy())
+        positions = _bit_positions(events.column("mark").to_numpy())
         for bit in range(8):  # one bit at a time, because two marks may share a byte
             self._bits[positions[positions & 7 == bit] >> 3] |= 1 << bit
 
-    def among(self, marks: Collection[int]) -> list[int]:
+    def possibly_present(self, marks: Collection[int]) -> list[int]:
         """Return those of the given event marks that may be in the history."""
         candidates = np.fromiter(marks, np.int64, len(marks))
-        positions = _places(candidates)
+        positions = _bit_positions(candidates)
         is_present = (self._bits[positions >> 3] >> (positions & 7) & 1).all(axis=0)
         return [int(mark) for mark in candidates[is_present]]
 
 
-def _places(marks: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+def _bit_positions(marks: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
     """Return the Bloom filter bit positions of each mark, which is already 63 random bits."""
     low, high = marks & (1 << 31) - 1, marks >> 31 | 1
-    return (low + np.arange(_LOOKS)[:, None] * high) & (1 << _BITS) - 1
+    return (low + np.arange(_HASH_COUNT)[:, None] * high) & (1 << _BITS) - 1

@@ -15,78 +15,84 @@ import duckdb
 
 from engine.core.ids import Instant
 from engine.history.elsewhere import Day, Piece, sha256_of
-from engine.history.renewal import renew_later
+from engine.history.renewal import mark_for_rewrite
 from engine.history.schema import ATTEMPTS, EXECUTIONS, Table
 from engine.history.segments import segment_path
 
 if TYPE_CHECKING:
     from engine.history.store import History
 
-MOVED: Final = "moved "
+MOVED_DAY_PREFIX: Final = "moved "
 """Prefix of the marker in the `derived` table for a day whose attempts are in cold storage."""
 TABLES: Final = (EXECUTIONS, ATTEMPTS)
 """The tables written to cold storage. Runs are included for external readers, and stay on nodes."""
 ROWS_MAX: Final = 200_000
 """Approximate maximum rows per cold storage file. Showing a run reads one whole file."""
 OF_DAY: Final = "recorded_at >= $day::TIMESTAMP AND recorded_at < $day::TIMESTAMP + INTERVAL 1 DAY"
-_WHICH: Final = f"""
+_DAY_SUMMARY: Final = f"""
 SELECT count(*), coalesce(bit_xor(hash(raft_index, raft_pos, execution_id)), 0)::VARCHAR,
     coalesce(max(raft_index), 0)
 FROM attempts WHERE {OF_DAY}
 """  # noqa: S608  # trusted SQL
 _DUE: Final = f"""
 SELECT DISTINCT recorded_at::DATE::VARCHAR AS day FROM attempts
-WHERE recorded_at < make_timestamp($until) AND '{MOVED}' || day NOT IN (SELECT name FROM derived)
+WHERE recorded_at < make_timestamp($until) AND '{MOVED_DAY_PREFIX}' || day NOT IN (SELECT name FROM derived)
 ORDER BY day
 """  # noqa: S608  # trusted SQL
 
 
-def due(db: duckdb.DuckDBPyConnection, until: Instant) -> list[str]:
+def days_to_archive(db: duckdb.DuckDBPyConnection, until: Instant) -> list[str]:
     """Return the days before `until` whose attempts are still on this node, oldest first."""
     return [day for (day,) in db.execute(_DUE, {"until": until}).fetchall()]
 
 
-def moved(db: duckdb.DuckDBPyConnection) -> set[str]:
+def archived_days(db: duckdb.DuckDBPyConnection) -> set[str]:
     """Return the days whose attempts have been moved to cold storage."""
-    rows = db.execute("SELECT name FROM derived WHERE starts_with(name, ?)", [MOVED]).fetchall()
-    return {name.removeprefix(MOVED) for (name,) in rows}
+    rows = db.execute(
+        "SELECT name FROM derived WHERE starts_with(name, ?)", [MOVED_DAY_PREFIX]
+    ).fetchall()
+    return {name.removeprefix(MOVED_DAY_PREFIX) for (name,) in rows}
 
 
 def write_day(db: duckdb.DuckDBPyConnection, folder: Path, day: str, depot: str) -> Day:
     """Write a day's runs and attempts to a folder in the cold storage layout."""
-    count, digest, upto = _which(db, day)
+    count, digest, upto = _day_summary(db, day)
     per_table = (write_rows(db, folder, table, day, table.name) for table in TABLES)
     pieces = tuple(chain.from_iterable(per_table))
     return Day(day=day, depot=depot, attempts=count, digest=digest, upto=upto, pieces=pieces)
 
 
-def let_go(history: History, day: Day) -> bool:
+def delete_archived_day(history: History, day: Day) -> bool:
     """Delete a day's local attempts. Return False instead if cold storage lacks some.
 
     Raises:
         NotReady: the local rows differ from the manifest, and the cold storage cannot be read.
     """
     with history.cursor() as db:
-        count, digest, _ = _which(db, day.day)
-    if count and (count, digest) != (day.attempts, day.digest) and _lacks(history, day):
+        count, digest, _ = _day_summary(db, day.day)
+    if (
+        count
+        and (count, digest) != (day.attempts, day.digest)
+        and _has_unarchived_attempts(history, day)
+    ):
         return False
-    with history.changing() as db:
+    with history.exclusive_transaction() as db:
         # trusted SQL
         db.execute(f"DELETE FROM attempts WHERE {OF_DAY}", {"day": day.day})  # noqa: S608
-        db.execute("INSERT INTO derived VALUES (?, ?)", [MOVED + day.day, day.upto])
-        renew_later(db, ATTEMPTS.name, day.day)
+        db.execute("INSERT INTO derived VALUES (?, ?)", [MOVED_DAY_PREFIX + day.day, day.upto])
+        mark_for_rewrite(db, ATTEMPTS.name, day.day)
     return True
 
 
-def _which(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:
+def _day_summary(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:
     """Return the count, digest and last log entry of a day's attempts on this node."""
-    count, digest, upto = db.execute(_WHICH, {"day": day}).fetchall()[0]
+    count, digest, upto = db.execute(_DAY_SUMMARY, {"day": day}).fetchall()[0]
     return count, digest, upto
 
 
-def _lacks(history: History, day: Day) -> bool:
+def _has_unarchived_attempts(history: History, day: Day) -> bool:
     """Return whether this node, after being away, has attempts that cold storage lacks."""
-    at_hand = history.elsewhere.at_hand([day], 0, 1 << 60, patience_s=None)
+    at_hand = history.elsewhere.local_copies([day], 0, 1 << 60, patience_s=None)
     with at_hand as paths, history.cursor() as db:
         missing = db.execute(
             # trusted SQL

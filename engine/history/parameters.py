@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.parameter import ParameterType, Value, checked, inferred
+from engine.model.parameter import ParameterType, Value, infer_parameter_type, validate_parameter
 
 
-def bound(names: frozenset[str], supplied: dict[str, Any]) -> dict[str, Value]:
+def bind_parameters(names: frozenset[str], supplied: dict[str, Any]) -> dict[str, Value]:
     """Return the value to bind for each SQL parameter, by lower-case name.
 
     Args:
@@ -46,9 +46,9 @@ def _value(name: str, supplied: Any) -> Value:
         if supplied is not None and not isinstance(supplied, str | int | float):
             hint = 'a text, a number, a boolean, or {"type": "date", "value": "2026-01-31"}'
             raise InvalidDocument([Problem(f"parameters.{name}", "is not a plain value", hint)])
-        return checked(name, supplied, inferred(supplied))
+        return validate_parameter(name, supplied, infer_parameter_type(supplied))
     kinds = [kind.value for kind in ParameterType]
     if supplied.keys() != {"type", "value"} or supplied["type"] not in kinds:
         hint = f'{{"type": one of {", ".join(kinds)}, "value": ...}}'
         raise InvalidDocument([Problem(f"parameters.{name}", "is not a typed value", hint)])
-    return checked(name, supplied["value"], ParameterType(supplied["type"]))
+    return validate_parameter(name, supplied["value"], ParameterType(supplied["type"]))

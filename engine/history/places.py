@@ -7,9 +7,9 @@ from typing import Final
 import duckdb
 
 from engine.core.ids import ExecutionId
-from engine.history.derived import Derived, progress
+from engine.history.derived import DerivedTable, derived_progress
 
-PLACES: Final = Derived(table="places", build=f"duckdb {duckdb.__version__}")
+RUN_POSITIONS: Final = DerivedTable(table="places", build=f"duckdb {duckdb.__version__}")
 """Derived table that maps run id hashes to log positions.
 
 It is rebuilt after a DuckDB upgrade, which may change the hash function.
@@ -22,7 +22,9 @@ SELECT raft_index, raft_pos FROM executions WHERE raft_index > $after AND id = $
 """
 
 
-def places_of(db: duckdb.DuckDBPyConnection, execution_id: ExecutionId) -> list[tuple[int, int]]:
+def run_positions(
+    db: duckdb.DuckDBPyConnection, execution_id: ExecutionId
+) -> list[tuple[int, int]]:
     """Return the log positions of rows that may belong to a run. Callers must check the id."""
-    values = {"id": execution_id, "after": progress(db, PLACES)}
+    values = {"id": execution_id, "after": derived_progress(db, RUN_POSITIONS)}
     return db.execute(_FIND, values).fetchall()

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 WRAPPERS: Final = frozenset({"RESULT_COLLECTOR", "EXPLAIN_ANALYZE"})
 ESTIMATE: Final = "Estimated Cardinality"
-SHOWN: Final = ("Function", "Table", "Filters", "Projections", "Groups", "Aggregates")
+SHOWN_DETAILS: Final = ("Function", "Table", "Filters", "Projections", "Groups", "Aggregates")
 HIDDEN: Final = frozenset({"Filename(s)", ESTIMATE})
 TEXT_MAX: Final = 120
 
@@ -60,7 +60,7 @@ def _lines(node: Node, depth: int) -> Iterator[str]:
     yield "  " * depth + " ".join(
         [node["name"].lower(), *([f"({', '.join(facts)})"] * bool(facts))]
     )
-    for name in SHOWN:
+    for name in SHOWN_DETAILS:
         if text := node["detail"].get(name):
             cut = text if len(text) <= TEXT_MAX else text[: TEXT_MAX - 3] + "..."
             yield "  " * depth + f"  | {name.lower()}: {cut}"

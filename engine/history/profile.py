@@ -10,7 +10,7 @@ import duckdb
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
-from engine.history.derived import Derived, one_moment, progress, up_to_date
+from engine.history.derived import DerivedTable, derived_progress, transaction, up_to_date_cte
 from engine.history.sqlfiles import sql
 from engine.timing.zones import find_zone
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sums:
+class SampleMoments:
     """Count, mean, sum of squared deviations, minimum and maximum of durations in ms."""
 
     count: int
@@ -44,20 +44,22 @@ class HourOfWeek:
     hour: int
     runs: int
     failed: int
-    duration: Sums
-    lateness: Sums
+    duration: SampleMoments
+    lateness: SampleMoments
 
 
 def week_profile(history: Readable, job_id: JobId) -> list[HourOfWeek]:
     """Return a job's statistics for each hour of the week with runs, from all durable rows."""
-    with history.cursor() as db, one_moment(db):
-        values = _values(db, progress(db, WEEK_PROFILES), history.watermark, job_id)
-        query = up_to_date(WEEK_PROFILES, "job_id = $job_id") + sql("profile_merge")
+    with history.cursor() as db, transaction(db):
+        values = _query_parameters(
+            db, derived_progress(db, WEEK_PROFILES), history.watermark, job_id
+        )
+        query = up_to_date_cte(WEEK_PROFILES, "job_id = $job_id") + sql("profile_merge")
         rows = db.execute(query, values).fetchall()
     return [_hour(row) for row in rows]
 
 
-def _values(
+def _query_parameters(
     db: duckdb.DuckDBPyConnection, after: int, upto: int, job_id: JobId | None = None
 ) -> dict[str, Any]:
     """Return the week profile query's parameters: the entry range and time zone offsets.
@@ -71,13 +73,13 @@ def _values(
     stretches = [
         (name, *(seconds * SECOND_US for seconds in stretch))
         for name in sorted({"UTC", *(str(row[0]) for row in names)})
-        for stretch in (_stretches(name, first, last) if first is not None else ())
+        for stretch in (_offset_periods(name, first, last) if first is not None else ())
     ]
     columns = [list(column) for column in zip(*stretches, strict=True)] or [[], [], [], []]
     return {**chosen, **dict(zip(("zones", "starts", "ends", "offsets"), columns, strict=True))}
 
 
-def _stretches(zone: str, first: Instant, last: Instant) -> list[tuple[int, int, int]]:
+def _offset_periods(zone: str, first: Instant, last: Instant) -> list[tuple[int, int, int]]:
     try:
         time_zone = find_zone(zone)
     except InvalidDocument:  # this machine no longer knows the zone
@@ -90,14 +92,14 @@ def _hour(row: tuple[Any, ...]) -> HourOfWeek:
         hour=row[1],
         runs=row[2],
         failed=row[3],
-        duration=Sums(count=row[4], mean=row[5], m2=row[6], least=row[7], most=row[8]),
-        lateness=Sums(count=row[9], mean=row[10], m2=row[11], least=None, most=row[12]),
+        duration=SampleMoments(count=row[4], mean=row[5], m2=row[6], least=row[7], most=row[8]),
+        lateness=SampleMoments(count=row[9], mean=row[10], m2=row[11], least=None, most=row[12]),
     )
 
 
-WEEK_PROFILES: Final = Derived(
+WEEK_PROFILES: Final = DerivedTable(
     table="week_profiles",
-    values=_values,
+    values=_query_parameters,
     # trusted SQL
     united="WITH parts AS (SELECT * FROM week_profiles) " + sql("profile_merge"),  # noqa: S608
 )

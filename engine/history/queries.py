@@ -17,16 +17,16 @@ import pyarrow as pa
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.attempts import attempts, attempts_detail, labels_of
-from engine.history.calendar import Year, calendar
+from engine.history.attempts import attempts, attempts_detail, injection_labels
+from engine.history.calendar import CalendarScope, calendar
 from engine.history.imported import ImportedName, imported_names
-from engine.history.lanes import Window, lanes
-from engine.history.places import places_of
+from engine.history.lanes import TimelineWindow, timeline_lanes
+from engine.history.places import run_positions
 from engine.history.profile import HourOfWeek, week_profile
 from engine.history.readable import Readable
 from engine.history.rows import imported_by
 from engine.history.sqlfiles import sql
-from engine.model.asked import APART, asked_by_options
+from engine.model.asked import HTTP_LIKE_OPTIONS, public_request_from_options
 from engine.model.job import Document
 from engine.model.target_document import recorded_document, request_document
 
@@ -37,7 +37,7 @@ TIMELINE_JOBS: Final = 14
 TIMELINE_BARS: Final = 200
 SERIES_MAX: Final = 200
 MINUTE_US: Final = 60_000_000
-CLOCKS_APART_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
+CLOCK_SKEW_MAX_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
 FOREVER_US: Final = 1 << 60
 _COLUMNS: Final = (
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
@@ -49,7 +49,7 @@ _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLU
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
-_WORDED: Final = ("job_name", "reason", "error")
+_SEARCHED_COLUMNS: Final = ("job_name", "reason", "error")
 """Columns that a word search covers, besides the id. DuckDB scans each distinct text once."""
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (
@@ -115,7 +115,7 @@ class Queries:
             conditions.append("completed_at < make_timestamp(?)")
             values.append(until_us)
         for word in words:
-            columns = [*_WORDED, "id"] if _IN_IDS.fullmatch(word) else _WORDED
+            columns = [*_SEARCHED_COLUMNS, "id"] if _IN_IDS.fullmatch(word) else _SEARCHED_COLUMNS
             conditions.append(
                 f"({' OR '.join(f'contains(lower({column}), ?)' for column in columns)})"
             )
@@ -146,7 +146,7 @@ class Queries:
         with self._history.cursor() as db:
             rows = [
                 row
-                for position in sorted(places_of(db, execution_id))
+                for position in sorted(run_positions(db, execution_id))
                 for row in db.execute(
                     f"SELECT {_COLUMNS} FROM executions WHERE raft_index = ? AND raft_pos = ?",  # noqa: S608  # values are bound
                     position,
@@ -157,8 +157,8 @@ class Queries:
                 return None
             document = _documents(db, rows[-1:])[0]
             started, completed = rows[-1][_STARTED], rows[-1][_COMPLETED]
-            since = max(0, started - CLOCKS_APART_US) if started is not None else 0
-            until = completed + CLOCKS_APART_US
+            since = max(0, started - CLOCK_SKEW_MAX_US) if started is not None else 0
+            until = completed + CLOCK_SKEW_MAX_US
         attempt_count = document["attempts"]
         return document | attempts_detail(self._history, execution_id, attempt_count, since, until)
 
@@ -386,12 +386,12 @@ class Queries:
         }
 
     def lanes(
-        self, window: Window, *, lanes_max: int, marks_max: int
+        self, window: TimelineWindow, *, lanes_max: int, marks_max: int
     ) -> tuple[list[Document], int]:
         """Return a timeline's lanes, with at most `marks_max` marks, and the total lane count."""
-        return lanes(self._history, window, lanes_max=lanes_max, marks_max=marks_max)
+        return timeline_lanes(self._history, window, lanes_max=lanes_max, marks_max=marks_max)
 
-    def calendar(self, year: Year) -> Document:
+    def calendar(self, year: CalendarScope) -> Document:
         """Return run statistics for each day of a year and each hour of the week."""
         return calendar(self._history, year)
 
@@ -406,7 +406,7 @@ def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> li
         identity: orjson.loads(text)
         for identity, text in db.execute(sql("changes"), {"ids": ids}).fetchall()
     }
-    labels = labels_of(db, ids)
+    labels = injection_labels(db, ids)
     keys = sorted({(row[3], row[6]) for row in rows})
     request_rows = db.execute(
         sql("requests"),
@@ -465,9 +465,9 @@ def _request(
     """Return a run's request: that of its job version (as JSON), with the run's changes."""
     target = orjson.loads(dispatch) if dispatch else {}
     if (kind := target.get("type", "report")) != "report":
-        overrides = {name: change[name] for name in APART if name in change}
+        overrides = {name: change[name] for name in HTTP_LIKE_OPTIONS if name in change}
         options = target[kind] | overrides | change.get("options", {})
-        return asked_by_options(kind, url, method, options)
+        return public_request_from_options(kind, url, method, options)
     request = {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
     # Redact again on reading, because rows from earlier builds have unredacted URLs and headers.
     return request_document(url, method, request["headers"], request["body"])

@@ -8,14 +8,14 @@ from typing import Final, NamedTuple
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
-from engine.model.backfill import merged
+from engine.model.backfill import merge_spans
 from engine.timing.schedule import Span
 
 WAIT_S: Final = 3.0
 _NO_ENTRY: Final = 1 << 62
 
 
-class Ahead(NamedTuple):
+class FutureFireTimes(NamedTuple):
     """What a job's history records about fire times that are now in the future.
 
     Attributes:
@@ -27,7 +27,7 @@ class Ahead(NamedTuple):
     ran: tuple[Span, ...]
 
 
-class Past:
+class TimeResetHistory:
     """The history queries that are needed to set the log's time back."""
 
     def __init__(self, history: Readable):
@@ -43,7 +43,9 @@ class Past:
             before, after, _ = db.execute(sql("stamps_around"), parameters).fetchall()[0]
         return before, after
 
-    def ran_ahead(self, index: int, at: Instant, through: int) -> dict[JobId, Ahead] | None:
+    def ran_ahead(
+        self, index: int, at: Instant, through: int
+    ) -> dict[JobId, FutureFireTimes] | None:
         """Return each job's future fire times that already ran, and the skips undone by `index`.
 
         Return None if this history has not reached the log entry `through` yet.
@@ -60,6 +62,6 @@ class Past:
             if first_us is not None:
                 ran[job_id].append((first_us, last_us + 1))
         return {
-            job_id: Ahead(tuple(reopened[job_id]), merged(ran[job_id]))
+            job_id: FutureFireTimes(tuple(reopened[job_id]), merge_spans(ran[job_id]))
             for job_id in reopened.keys() | ran.keys()
         }

@@ -23,19 +23,19 @@ All other files are Parquet, and users cannot name files.
 """
 
 
-def empty_files(folder: Path, days: list[str]) -> list[Path]:
-    """Return the paths of the empty placeholder files that `leave_empty` made for these days."""
+def placeholder_files(folder: Path, days: list[str]) -> list[Path]:
+    """Return the paths of the empty placeholder files that `create_placeholder` made for these days."""
     return [folder / f"d={day}" / EMPTY for day in days]
 
 
-def leave_empty(folder: Path, day: str) -> None:
+def create_placeholder(folder: Path, day: str) -> None:
     """Create the empty placeholder file for a day in cold storage."""
-    (file,) = empty_files(folder, [day])
+    (file,) = placeholder_files(folder, [day])
     file.parent.mkdir(parents=True, exist_ok=True)
     file.touch()
 
 
-def publish_empty(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
+def publish_placeholders(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
     """Define the `attempts` view over the empty placeholder files, for query planning."""
     names = ", ".join("'" + str(file).replace("'", "''") + "'" for file in files)
     columns = ", ".join(f'x::{column.type} AS "{column.name}"' for column in ATTEMPTS.columns)
@@ -55,7 +55,7 @@ def days_read(
     row = db.execute(f"EXPLAIN (FORMAT json)\n{query}", values).fetchone()
     scanned: set[str] = set()
     for scan in (scan for node in orjson.loads(row[1] if row else "[]") for scan in _scans(node)):
-        scanned.update(_kept(db, scan, days))
+        scanned.update(_days_scanned(db, scan, days))
     return sorted(scanned)
 
 
@@ -66,7 +66,9 @@ def _scans(node: dict[str, Any]) -> Iterator[dict[str, Any]]:
         yield from _scans(child)
 
 
-def _kept(db: duckdb.DuckDBPyConnection, scan: dict[str, Any], days: list[str]) -> list[str]:
+def _days_scanned(
+    db: duckdb.DuckDBPyConnection, scan: dict[str, Any], days: list[str]
+) -> list[str]:
     """Return the days that pass a scan's file filter, or all days if that is uncertain."""
     condition = scan.get("File Filters")
     if not condition:

@@ -8,17 +8,17 @@ from typing import Final, Protocol
 
 import duckdb
 
-from engine.guard.sight import Sight
-from engine.history.elsewhere import Elsewhere
+from engine.guard.sight import Visibility
+from engine.history.elsewhere import ColdStorageCache
 from engine.history.schema import STORED
 
-HIDDEN: Final = {
+HIDDEN_TABLE_CONDITIONS: Final = {
     "load_quarters": "false",
     "load_hours": "false",
     "derived": "name NOT LIKE 'load%'",
 }
 """Row conditions that hide cluster-wide aggregates, which are recomputed from visible rows."""
-SEEN: Final = (*(table.name for table in STORED), "week_profiles")
+FILTERED_TABLES: Final = (*(table.name for table in STORED), "week_profiles")
 """The history tables whose rows are filtered by what the caller may see."""
 COLUMNS: Final = {"job_versions": "*, rowid"}
 """Select lists of views that need `rowid`, which a view only has if it selects it.
@@ -41,7 +41,7 @@ class Readable(Protocol):
         ...
 
     @property
-    def elsewhere(self) -> Elsewhere:
+    def elsewhere(self) -> ColdStorageCache:
         """The cache of the history that has moved from the local tables to cold storage."""
         ...
 
@@ -64,39 +64,39 @@ class VisibleHistory:
         sight: what the caller may see.
     """
 
-    def __init__(self, history: Readable, sight: Sight):
-        self._whole = history
-        rows = {name: sight.rows(name) for name in SEEN}
+    def __init__(self, history: Readable, sight: Visibility):
+        self._full_history = history
+        rows = {name: sight.rows(name) for name in FILTERED_TABLES}
         self._views = [
             # trusted SQL
             f"CREATE TEMP VIEW {name} AS SELECT {COLUMNS.get(name, '*')} "  # noqa: S608
             f"FROM h.main.{name} WHERE {condition}"
-            for name, condition in (rows | HIDDEN).items()
+            for name, condition in (rows | HIDDEN_TABLE_CONDITIONS).items()
         ]
 
     @property
     def watermark(self) -> int:
         """The Raft log index up to which the history has all rows."""
-        return self._whole.watermark
+        return self._full_history.watermark
 
     @property
     def sizes(self) -> Mapping[str, int]:
         """Stored text size by namespace. It is unfiltered, so look up only visible namespaces."""
-        return self._whole.sizes
+        return self._full_history.sizes
 
     @property
-    def elsewhere(self) -> Elsewhere:
+    def elsewhere(self) -> ColdStorageCache:
         """The cold storage cache. It is unfiltered, so use it only for runs the caller may see."""
-        return self._whole.elsewhere
+        return self._full_history.elsewhere
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for a log entry's rows, and return whether they arrived."""
-        return self._whole.wait_for(index, timeout_s)
+        return self._full_history.wait_for(index, timeout_s)
 
     @contextmanager
     def cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Provide a database cursor on which tables have only the rows the caller may see."""
-        with self._whole.cursor() as cursor:
+        with self._full_history.cursor() as cursor:
             for view in self._views:
                 cursor.execute(view)
             yield cursor

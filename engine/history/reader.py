@@ -11,7 +11,7 @@ import duckdb
 import pyarrow as pa
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.export import progress
+from engine.history.export import export_progress
 from engine.history.imported import ImportedName, imported_names
 from engine.history.segments import live_paths
 from engine.history.sqlfiles import sql
@@ -35,7 +35,7 @@ class FailureRow(NamedTuple):
 
 
 Rows: TypeAlias = list[tuple[Any, ...]]
-Ask: TypeAlias = Callable[[str], Rows]
+NamedQueryRunner: TypeAlias = Callable[[str], Rows]
 """Function that runs a named SQL query over the selected runs and returns its rows."""
 
 
@@ -121,7 +121,7 @@ class SegmentReader:
         with self._open() as db:
             return question(db)
 
-    def choose(self, selection: Mapping[str, Any], summarize: Callable[[Ask], T]) -> T:
+    def choose(self, selection: Mapping[str, Any], summarize: Callable[[NamedQueryRunner], T]) -> T:
         """Select runs once, then pass a query runner over them to a function and return its result.
 
         The keys of `selection` are the parameters of the `report_runs` query.
@@ -135,7 +135,7 @@ class SegmentReader:
 
     def reached(self) -> tuple[int, Instant]:
         """Return the last exported log index and the time of that export, in microseconds UTC."""
-        return progress(self._export_dir)
+        return export_progress(self._export_dir)
 
     @contextlib.contextmanager
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:

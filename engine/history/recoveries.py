@@ -9,7 +9,7 @@ from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 
 
-class Failed(NamedTuple):
+class FailureRecovery(NamedTuple):
     """A failed run and the time at which its target recovered.
 
     `good_us` is when the target next succeeded, for this job or another. It is None if the job's
@@ -29,7 +29,7 @@ class Failed(NamedTuple):
 
 def failures_of(
     history: Readable, job_id: JobId, host: str, since_us: Instant, most: int
-) -> list[Failed]:
+) -> list[FailureRecovery]:
     """Return a job's latest failed runs, however they were triggered, newest first.
 
     Args:
@@ -41,4 +41,6 @@ def failures_of(
     """
     parameters = {"job_id": job_id, "host": host, "since": since_us, "most": most}
     with history.cursor() as db:
-        return [Failed(*row) for row in db.execute(sql("recoveries"), parameters).fetchall()]
+        return [
+            FailureRecovery(*row) for row in db.execute(sql("recoveries"), parameters).fetchall()
+        ]

@@ -11,7 +11,7 @@ from engine.history.sqlfiles import sql
 from engine.model.targets.heartbeat import UNREPORTED
 
 
-class Reported(NamedTuple):
+class PingSummary(NamedTuple):
     """Summary of the pings that a heartbeat job has sent.
 
     Attributes:
@@ -27,7 +27,7 @@ class Reported(NamedTuple):
     is_up: bool | None = None
 
 
-class Run(NamedTuple):
+class PingedRun(NamedTuple):
     """A finished run of a heartbeat job. `is_reported` is set if a ping ended it."""
 
     started_us: Instant | None
@@ -39,25 +39,25 @@ class Run(NamedTuple):
     is_reported: bool
 
 
-def reported(history: Readable, jobs: Collection[JobId]) -> dict[JobId, Reported]:
+def ping_summaries(history: Readable, jobs: Collection[JobId]) -> dict[JobId, PingSummary]:
     """Return the ping summary of each heartbeat job, omitting jobs that have no data."""
     with history.cursor() as db:
         rows = db.execute(
             sql("reported"), {"jobs": list(jobs), "unreported": UNREPORTED}
         ).fetchall()
-    return {row[0]: Reported(row[1], row[2], (row[3] or {}).get("ms"), row[4]) for row in rows}
+    return {row[0]: PingSummary(row[1], row[2], (row[3] or {}).get("ms"), row[4]) for row in rows}
 
 
-def reported_runs(history: Readable, job_id: JobId, most: int) -> list[Run]:
+def pinged_runs(history: Readable, job_id: JobId, most: int) -> list[PingedRun]:
     """Return the latest runs of a heartbeat job, newest first."""
     with history.cursor() as db:
         rows = db.execute(
             sql("reported_runs"), {"job_id": job_id, "most": most, "unreported": UNREPORTED}
         ).fetchall()
-    return [Run(*row) for row in rows]
+    return [PingedRun(*row) for row in rows]
 
 
-def turns(
+def status_flips(
     history: Readable, job_id: JobId, since: Instant, until: Instant
 ) -> list[tuple[Instant, bool]]:
     """Return the times at which a job began to fail or be missed (False) or recovered (True)."""

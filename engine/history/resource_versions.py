@@ -12,14 +12,14 @@ from engine.history.sqlfiles import sql
 from engine.model.job import Document
 
 
-class Past(NamedTuple):
+class ResourceHistory(NamedTuple):
     """The versions of a resource, newest first, and who deleted it if it no longer exists."""
 
     versions: list[Document]
     deleted: Document | None
 
 
-def past_of(history: Readable, key: str) -> Past:
+def resource_history(history: Readable, key: str) -> ResourceHistory:
     """Return the version history of the resource with this key (see `key_of`)."""
     kind, namespace, name = key.split("/")
     with history.cursor() as db:
@@ -41,4 +41,4 @@ def past_of(history: Readable, key: str) -> Past:
                 "comment": comment,
             }
         )
-    return Past(versions, deleted)
+    return ResourceHistory(versions, deleted)

@@ -33,7 +33,7 @@ from engine.history.expiry import (
     OWNER_ID,
     OWNER_NAME,
     Condition,
-    condition,
+    bind_condition,
     expired_incidents,
     expired_rows,
     held_runs,
@@ -45,9 +45,9 @@ if TYPE_CHECKING:
 
 DAY_US: Final = 86_400 * SECOND_US
 GRACE_US: Final = DAY_US
-LOOK_US_MAX: Final = 2 * DAY_US
+CHECK_GAP_MAX_US: Final = 2 * DAY_US
 """A longer gap between retention checks means that the node was down or the clock jumped."""
-_NAMED: Final = """
+_ARCHIVE_FILE_NAME: Final = """
 SELECT
     count(*),
     format('seg-{:012d}-{:012d}-{:016x}',
@@ -89,7 +89,7 @@ class Retention:
         limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
         return any(days is not None for days in limits)
 
-    def outlived(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
+    def expiry_condition(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
         """Return the SQL condition for rows that are past their retention, and its parameters."""
         today = now_us - now_us % DAY_US
 
@@ -119,7 +119,7 @@ class Retention:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Held:
+class LegalHoldScope:
     """The namespaces, jobs and runs that retention must not delete, whatever their age.
 
     Attributes:
@@ -137,10 +137,12 @@ class Held:
     runs: frozenset[str] = frozenset()
     open_runs: frozenset[str] = frozenset()
 
-    def __or__(self, other: Held) -> Held:
+    def __or__(self, other: LegalHoldScope) -> LegalHoldScope:
         """Return the union of two legal hold scopes."""
         names = (field.name for field in fields(self))
-        return Held(**{name: getattr(self, name) | getattr(other, name) for name in names})
+        return LegalHoldScope(
+            **{name: getattr(self, name) | getattr(other, name) for name in names}
+        )
 
     @property
     def condition(self) -> str:
@@ -166,13 +168,13 @@ class Held:
     def count_runs(self, db: duckdb.DuckDBPyConnection) -> int:
         """Return the number of finished runs that legal holds protect."""
         query = f"SELECT count(*) FROM ({held_runs(self.condition)})"  # noqa: S608  # trusted SQL
-        return int(db.execute(*condition(query, self.values)).fetchall()[0][0])
+        return int(db.execute(*bind_condition(query, self.values)).fetchall()[0][0])
 
 
-NOTHING_HELD: Final = Held()
+NOTHING_HELD: Final = LegalHoldScope()
 
 
-class Settled:
+class ClockStability:
     """Tracks whether the clock has run without jumps for a day, so that retention is safe.
 
     Args:
@@ -191,7 +193,7 @@ class Settled:
         with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
             noted = orjson.loads(self._path.read_bytes())
             since, last = int(noted["since_us"]), int(noted["last_us"])
-        if not 0 <= now_us - last <= LOOK_US_MAX:
+        if not 0 <= now_us - last <= CHECK_GAP_MAX_US:
             since = now_us
         spare = self._path.with_suffix(".tmp")
         spare.write_bytes(orjson.dumps({"since_us": since, "last_us": now_us}))
@@ -215,7 +217,7 @@ def prune(
         NotReady: the legal holds cannot be evaluated; nothing is deleted.
         OSError: the archive cannot be written; nothing is deleted.
     """
-    of_runs, values = retention.outlived(now_us)
+    of_runs, values = retention.expiry_condition(now_us)
     for number, (namespace, from_us) in enumerate(beyond.items()):
         if from_us:
             values |= {f"full{number}": namespace, f"from{number}": from_us}
@@ -225,13 +227,14 @@ def prune(
     if retention.incident_days is not None:
         values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
 
-    def expired(held: Held) -> dict[Table, Condition]:
+    def expired(held: LegalHoldScope) -> dict[Table, Condition]:
         conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
         if retention.incident_days is not None:
             is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
             conditions |= expired_incidents(is_old, held.condition)
         return {
-            table: condition(f"({sql})", values | held.values) for table, sql in conditions.items()
+            table: bind_condition(f"({sql})", values | held.values)
+            for table, sql in conditions.items()
         }
 
     held = history.held()
@@ -241,7 +244,9 @@ def prune(
             days[table] = _days(db, table, *expiry)
             if (archive := retention.archive) is not None:
                 for day in days[table]:
-                    set_apart(db, history.export_dir, table, day, *expiry, archive, table.name)
+                    archive_expired_rows(
+                        db, history.export_dir, table, day, *expiry, archive, table.name
+                    )
     if not any(days.values()):
         return 0
     held |= history.held()  # archiving can take long, and a hold may have been set meanwhile
@@ -269,7 +274,7 @@ def _days(
     return sorted(day for (day,) in rows)
 
 
-def set_apart(
+def archive_expired_rows(
     db: duckdb.DuckDBPyConnection,
     spare: Path,
     table: Table,
@@ -281,13 +286,13 @@ def set_apart(
 ) -> None:
     """Write one day's expired rows of a table, read from `source`, to the archive."""
     condition = f"recorded_at::DATE = DATE '{day}' AND {expired_sql}"
-    with _written(db, spare, table, condition, values, source) as (file, rows, name):
+    with _temporary_parquet(db, spare, table, condition, values, source) as (file, rows, name):
         if rows:
             _move(file, archive / table.name / f"d={day}" / f"{name}.parquet")
 
 
 @contextlib.contextmanager
-def _written(
+def _temporary_parquet(
     db: duckdb.DuckDBPyConnection,
     export_dir: Path,
     table: Table,
@@ -310,8 +315,8 @@ def _written(
     try:
         name = str(path).replace("'", "''")
         db.execute(f"COPY temp.pruned TO '{name}' (FORMAT parquet, COMPRESSION zstd)")
-        row = db.execute(_NAMED).fetchone()
-        _flush(path)
+        row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
+        _fsync(path)
         assert row is not None
         yield path, row[0], row[1]
     finally:
@@ -324,11 +329,11 @@ def _move(file: Path, to: Path) -> None:
     to.parent.mkdir(parents=True, exist_ok=True)
     spare = to.with_suffix(".tmp")
     shutil.copyfile(file, spare)
-    _flush(spare)
+    _fsync(spare)
     spare.replace(to)
 
 
-def _flush(path: Path) -> None:
+def _fsync(path: Path) -> None:
     descriptor = os.open(path, os.O_RDONLY)
     try:
         os.fsync(descriptor)
@@ -336,10 +341,10 @@ def _flush(path: Path) -> None:
         os.close(descriptor)
 
 
-def in_words(retention: Retention) -> Sequence[str]:
+def describe_retention(retention: Retention) -> Sequence[str]:
     """Describe the retention settings, with one phrase for each rule.
 
-    >>> in_words(Retention(days=90, rules=(Rule(days=None, namespace="audit"),)))
+    >>> describe_retention(Retention(days=90, rules=(Rule(days=None, namespace="audit"),)))
     ['namespace audit for ever', 'all others for 90 days']
     """
     phrases = [

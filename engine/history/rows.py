@@ -15,13 +15,20 @@ import orjson
 from msgspec import UNSET
 
 from engine.core.ids import Instant, JobId
-from engine.history.audited import changes_of, copy_rows, erased_records, halves, noted, signed
+from engine.history.audited import (
+    changes_of,
+    copy_rows,
+    erased_records,
+    noted_attempts,
+    signed_head_detail,
+    split_salt,
+)
 from engine.history.changes import incident_changes, resource_change
 from engine.history.events import event_rows
 from engine.history.journal import journal_rows, undelivered_rows, watched_rows
 from engine.history.schema import STORED
 from engine.history.workflow_records import record_row
-from engine.model.change import change_document, changed
+from engine.model.change import change_document, job_with_change
 from engine.model.document import job_document
 from engine.model.execution import AttemptResult, Effect, Execution, Injection, Status
 from engine.model.job import Job, JobSpec
@@ -52,7 +59,7 @@ Rows: TypeAlias = dict[str, list[Row]]
 
 _AUTOMATIC: Final = frozenset(name for name, kind in COMMANDS.items() if kind.IS_AUTOMATIC)
 AUDIT_IDS_MAX: Final = 100
-SAID_MAX: Final = 16_384
+JOB_COLUMNS_CACHE_SIZE: Final = 16_384
 """Maximum number of jobs whose row columns are cached. The cache is cleared when it is full."""
 _RARE: Final = frozenset(
     {
@@ -90,7 +97,7 @@ _ONE_ROW: Final = (_RARE | {AttemptEnded, ExecutionEnded, FiresSkipped}) - {
     FlowPrepared,
     StepSpread,
 }
-_OF_EVENTS: Final[dict[type[Event], tuple[str, Callable[[Any], Iterator[Row]]]]] = {
+_EVENT_ROW_BUILDERS: Final[dict[type[Event], tuple[str, Callable[[Any], Iterator[Row]]]]] = {
     EventsTaken: ("events", event_rows),
     EventsLeft: ("events", event_rows),
     EventsPublished: ("journal", journal_rows),
@@ -103,12 +110,12 @@ _RUNNING: Final = Status.RUNNING
 _actions: dict[str, str] = {}
 
 
-def empty() -> Rows:
+def empty_rows() -> Rows:
     """Return an empty list of rows for every history table."""
     return {table.name: [] for table in STORED}
 
 
-class _Said(msgspec.Struct, frozen=True, gc=False):
+class _JobColumns(msgspec.Struct, frozen=True, gc=False):
     """The job columns shared by the rows of all runs of one job version. `tags` is JSON."""
 
     spec: JobSpec
@@ -119,11 +126,11 @@ class _Said(msgspec.Struct, frozen=True, gc=False):
     tags: str
 
 
-_said: dict[JobId, _Said] = {}
+_job_columns_cache: dict[JobId, _JobColumns] = {}
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
 
-def weight(committed: Committed) -> int:
+def estimate_row_count(committed: Committed) -> int:
     """Estimate how many history rows a log entry produces, without building them; 0 if none."""
     kinds = list(map(type, committed.events))
     count = sum(map(_ONE_ROW.__contains__, kinds)) + _is_audited(committed)
@@ -137,7 +144,7 @@ def weight(committed: Committed) -> int:
             for event in committed.events
             if isinstance(event, IncidentChanged)
         )
-    if not _OF_EVENTS.keys().isdisjoint(kinds):
+    if not _EVENT_ROW_BUILDERS.keys().isdisjoint(kinds):
         count += sum(
             len(event.events) for event in committed.events if isinstance(event, _SEVERAL_EVENTS)
         )
@@ -243,7 +250,7 @@ def _project_rare(
         ]
         return len(changes)
     if isinstance(event, _SEVERAL_EVENTS):
-        table, values_of = _OF_EVENTS[type(event)]
+        table, values_of = _EVENT_ROW_BUILDERS[type(event)]
         index, recorded_us = head
         rows[table] += [
             (index, row_position, recorded_us, *values)
@@ -251,11 +258,11 @@ def _project_rare(
         ]
         return len(event.events)
     if isinstance(event, AttemptsNoted):
-        attempts = _noted(head, position, event)
+        attempts = _noted_audit_rows(head, position, event)
         rows["audit"] += attempts
         return len(attempts)
     if isinstance(event, AuditSigned):
-        columns = (actor, SIGNING, "", "accepted", signed(event))
+        columns = (actor, SIGNING, "", "accepted", signed_head_detail(event))
         salts = (event.salt, "")
         rows["audit"].append(_row(head, position, (*columns, "", "", 1, [], "", *salts, None)))
     elif isinstance(event, FindingChanged):
@@ -267,7 +274,7 @@ def _project_rare(
     elif isinstance(event, StepSettled):
         if event.settled.status is StepStatus.WAITING:
             return 0
-        rows["workflow_steps"].append(_settled(head, position, event))
+        rows["workflow_steps"].append(_settled_step(head, position, event))
     elif isinstance(event, FlowPrepared | StepSpread):
         if not event.namespace:
             return 0
@@ -306,25 +313,29 @@ def action_of(kind: str) -> str:
     return action
 
 
-def _said_of(job: Job) -> _Said:
+def _cached_job_columns(job: Job) -> _JobColumns:
     """Return a job's cached columns. Edits replace the spec; enabling or disabling does not."""
     spec = job.spec
-    columns = _said.get(job.id)
+    columns = _job_columns_cache.get(job.id)
     if columns is None or columns.spec is not spec:
-        if len(_said) >= SAID_MAX:
-            _said.clear()
-        columns = _said[job.id] = _say(spec)
+        if len(_job_columns_cache) >= JOB_COLUMNS_CACHE_SIZE:
+            _job_columns_cache.clear()
+        columns = _job_columns_cache[job.id] = _job_columns(spec)
     return columns
 
 
-def _say(spec: JobSpec) -> _Said:
+def _job_columns(spec: JobSpec) -> _JobColumns:
     url = _clean(redacted_url(spec.url))
-    return _Said(spec, spec.name, spec.namespace, url, spec.method, _json(spec.tags))
+    return _JobColumns(spec, spec.name, spec.namespace, url, spec.method, _json(spec.tags))
 
 
 def _execution(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     execution, job, result = event.execution, event.job, event.result
-    columns = _say(changed(job, execution.change).spec) if execution.change else _said_of(job)
+    columns = (
+        _job_columns(job_with_change(job, execution.change).spec)
+        if execution.change
+        else _cached_job_columns(job)
+    )
     started = execution.started_us or None
     return (
         head[0],
@@ -370,7 +381,7 @@ def _step(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Ro
     return _row(head, position, (*values, started, event.completed_us, output, error, ""))
 
 
-def _settled(head: tuple[int, Instant], position: int, event: StepSettled) -> Row:
+def _settled_step(head: tuple[int, Instant], position: int, event: StepSettled) -> Row:
     """Return the row for a finished workflow step that did not run a job."""
     step = event.settled
     values = (step.run, event.job.namespace, step.node, None, "", step.status.value)
@@ -385,7 +396,7 @@ def _planned(execution: Execution) -> Instant:
 
 
 def _skipped(head: tuple[int, Instant], position: int, event: FiresSkipped) -> Row:
-    job, columns = event.job, _said_of(event.job)
+    job, columns = event.job, _cached_job_columns(event.job)
     return (
         head[0],
         position,
@@ -473,7 +484,7 @@ def imported_by(label: str) -> str:
 def _attempt(
     head: tuple[int, Instant], position: int, event: AttemptEnded, follows: Event | None
 ) -> Row:
-    execution, result, columns = event.execution, event.result, _said_of(event.job)
+    execution, result, columns = event.execution, event.result, _cached_job_columns(event.job)
     started = result.started_us or None
     trace = _trace(result.trace)
     if type(follows) is RetryScheduled:
@@ -587,7 +598,7 @@ def _audit(head: tuple[int, Instant], position: int, committed: Committed) -> Ro
         1,
         _json(changes_of(committed)),
         committed.person,
-        *halves(committed.origin.salt),
+        *split_salt(committed.origin.salt),
         None,
     )
 
@@ -609,7 +620,7 @@ def _row(head: tuple[int, Instant], position: int, values: Iterable[object]) -> 
     )
 
 
-def _noted(head: tuple[int, Instant], position: int, event: AttemptsNoted) -> list[Row]:
+def _noted_audit_rows(head: tuple[int, Instant], position: int, event: AttemptsNoted) -> list[Row]:
     """Return audit rows for requests refused before reaching the log, and for secret use."""
     return [
         _row(
@@ -623,10 +634,10 @@ def _noted(head: tuple[int, Instant], position: int, event: AttemptsNoted) -> li
                     "rejected" if attempt.code else "accepted",
                 ),
                 *(detail, attempt.namespace, attempt.address, attempt.times, []),
-                *(person, *halves(attempt.salt), None),
+                *(person, *split_salt(attempt.salt), None),
             ),
         )
-        for row_position, (attempt, person, detail) in enumerate(noted(event), position)
+        for row_position, (attempt, person, detail) in enumerate(noted_attempts(event), position)
     ]
 
 

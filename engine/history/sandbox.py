@@ -22,10 +22,10 @@ import engine
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, new_query_id
-from engine.guard.sight import ALL, Sight
-from engine.history.elsewhere import Elsewhere, TooMuch
-from engine.history.export import progress
-from engine.history.sandbox_protocol import ASK_LESS, read_frame, write_frame
+from engine.guard.sight import FULL_VISIBILITY, Visibility
+from engine.history.elsewhere import ColdCacheLimitExceeded, ColdStorageCache
+from engine.history.export import export_progress
+from engine.history.sandbox_protocol import REDUCE_QUERY_HINT, read_frame, write_frame
 from engine.history.schema import DAY, JOBS, STEPS, STORED, Column
 from engine.model.job import Document
 
@@ -36,12 +36,12 @@ KILL_EXTRA_S: Final = 3.0
 STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
-NARROWED: Final = (JOBS.name, *(table.name for table in STORED))
+FILTERED_SQL_TABLES: Final = (JOBS.name, *(table.name for table in STORED))
 """The tables whose rows are filtered by what the caller may see. `steps` follows `attempts`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SqlAnswer:
+class SqlQueryResult:
     """The result of a SQL query: `rows` for JSON, or `data` as bytes in another format.
 
     `columns` are `{name, type}` with DuckDB's types. `truncated` means that there were more rows.
@@ -60,13 +60,13 @@ class SqlAnswer:
 
 
 @dataclass(slots=True)
-class Running:
+class RunningQuery:
     """A SQL query that is running or waiting for a worker."""
 
     id: str
     sql: str
     started_us: Instant
-    sight: Sight
+    sight: Visibility
     process: subprocess.Popen[bytes] | None = None
     cancelled: bool = False
 
@@ -83,8 +83,8 @@ class Sql(Protocol):
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Sight = ALL,
-    ) -> SqlAnswer:
+        sight: Visibility = FULL_VISIBILITY,
+    ) -> SqlQueryResult:
         """Run one SELECT over the published tables."""
         ...
 
@@ -92,7 +92,7 @@ class Sql(Protocol):
         """Return the schema of the published tables."""
         ...
 
-    def running(self) -> list[Running]:
+    def running(self) -> list[RunningQuery]:
         """Return the SQL queries that are currently running."""
         ...
 
@@ -116,14 +116,14 @@ class SqlSandbox:
     def __init__(
         self,
         export_dir: Path,
-        elsewhere: Elsewhere | None = None,
+        elsewhere: ColdStorageCache | None = None,
         *,
         rows_max: int = 100_000,
         seconds_max: float = 5.0,
         memory_mb: int = 512,
     ) -> None:
         self._export_dir = export_dir.resolve()
-        self._elsewhere = elsewhere or Elsewhere(self._export_dir)
+        self._elsewhere = elsewhere or ColdStorageCache(self._export_dir)
         self._rows_max = rows_max
         self._seconds_max = seconds_max
         self._memory_mb = memory_mb
@@ -131,7 +131,7 @@ class SqlSandbox:
         self._lock = threading.Lock()
         self._idle: list[subprocess.Popen[bytes]] = []
         self._alive: set[subprocess.Popen[bytes]] = set()
-        self._running: dict[str, Running] = {}
+        self._running: dict[str, RunningQuery] = {}
         self._open = True
 
     def stop(self) -> None:
@@ -140,7 +140,7 @@ class SqlSandbox:
         with self._lock:
             alive, self._idle = list(self._alive), []
         for process in alive:
-            self._end(process)
+            self._kill_worker(process)
 
     def query(
         self,
@@ -151,8 +151,8 @@ class SqlSandbox:
         parameters: Document | None = None,
         explain: Explain = "",
         query_id: str = "",
-        sight: Sight = ALL,
-    ) -> SqlAnswer:
+        sight: Visibility = FULL_VISIBILITY,
+    ) -> SqlQueryResult:
         """Run one SELECT over the published tables. This blocks, so call it from a thread.
 
         Args:
@@ -168,29 +168,31 @@ class SqlSandbox:
             InvalidDocument: the SQL was rejected, failed, timed out or was cancelled; the reason
                 says which.
         """
-        running = self._enter(query_id or new_query_id(), sql, sight)
+        running = self._register_query(query_id or new_query_id(), sql, sight)
         request: Document = {
             "sql": sql,
             "limit": max(1, min(limit, self._rows_max)),
             "format": "json" if explain else format,
             "parameters": parameters or {},
             "explain": explain,
-            "rows": {name: sight.rows(name) for name in NARROWED} if sight != ALL else None,
+            "rows": {name: sight.rows(name) for name in FILTERED_SQL_TABLES}
+            if sight != FULL_VISIBILITY
+            else None,
             "older": [] if explain == "plan" else None,
         }
         try:
-            outcome = self._take_turn(running, request)
-            if isinstance(outcome, SqlAnswer):
+            outcome = self._run_in_slot(running, request)
+            if isinstance(outcome, SqlQueryResult):
                 return outcome
-            with self._reaching(outcome, sight) as older:
-                outcome = self._take_turn(running, request | {"older": older})
-            assert isinstance(outcome, SqlAnswer)  # it needs no further days
+            with self._cold_files(outcome, sight) as older:
+                outcome = self._run_in_slot(running, request | {"older": older})
+            assert isinstance(outcome, SqlQueryResult)  # it needs no further days
             return outcome
         finally:
             with self._lock:
                 del self._running[running.id]
 
-    def _take_turn(self, running: Running, request: Document) -> SqlAnswer | list[str]:
+    def _run_in_slot(self, running: RunningQuery, request: Document) -> SqlQueryResult | list[str]:
         if not self._slots.acquire(timeout=self._seconds_max + KILL_EXTRA_S):
             raise _problem("was not run: other queries are running", "try again in a moment")
         try:
@@ -199,14 +201,14 @@ class SqlSandbox:
             self._slots.release()
 
     @contextmanager
-    def _reaching(self, day_names: list[str], sight: Sight) -> Iterator[list[str]]:
+    def _cold_files(self, day_names: list[str], sight: Visibility) -> Iterator[list[str]]:
         """Provide local copies of these days' attempts from cold storage while a query runs."""
         manifests = self._elsewhere.days()
         days = [manifests[day] for day in day_names if day in manifests]
         try:
-            with self._elsewhere.at_hand(days, 0, FOREVER_US) as paths:
+            with self._elsewhere.local_copies(days, 0, FOREVER_US) as paths:
                 yield [str(path) for path in paths]
-        except TooMuch as error:
+        except ColdCacheLimitExceeded as error:
             if not sight.runs.is_everywhere:  # the size and days would reveal other namespaces
                 reason = "needs more old attempts than a node can read at once"
                 raise _problem(
@@ -215,7 +217,7 @@ class SqlSandbox:
             hint = f"name days, as in WHERE d >= DATE '{day_names[-1]}'"
             raise _problem(str(error), hint) from error
 
-    def running(self) -> list[Running]:
+    def running(self) -> list[RunningQuery]:
         """Return the SQL queries that are running or waiting for a worker, oldest first."""
         with self._lock:
             return list(self._running.values())
@@ -231,8 +233,8 @@ class SqlSandbox:
                 running.process.kill()
         return True
 
-    def _enter(self, query_id: str, sql: str, sight: Sight) -> Running:
-        running = Running(query_id, sql, SystemClock().now_us(), sight)
+    def _register_query(self, query_id: str, sql: str, sight: Visibility) -> RunningQuery:
+        running = RunningQuery(query_id, sql, SystemClock().now_us(), sight)
         with self._lock:
             if query_id in self._running:
                 reason = f"{query_id!r} is the id of a query that is still running"
@@ -253,9 +255,9 @@ class SqlSandbox:
             for table, columns in tables
         ]
 
-    def _ask(self, running: Running, request: Document) -> SqlAnswer | list[str]:
+    def _ask(self, running: RunningQuery, request: Document) -> SqlQueryResult | list[str]:
         """Run a query in a worker. Return its result, or the days it needs from cold storage."""
-        as_of = progress(self._export_dir)[1]
+        as_of = export_progress(self._export_dir)[1]
         idle = self._take_idle_worker()
         process = idle or self._spawn()
         with self._lock:
@@ -280,14 +282,14 @@ class SqlSandbox:
         if running.cancelled:
             response = None  # its process is dead, or about to be
         if response is None or late.is_set():
-            self._end(process)
+            self._kill_worker(process)
             if running.cancelled:
                 raise _problem("was cancelled", "run it again")
             if late.is_set() or process.returncode == -14:  # SIGALRM from the worker's own timer
                 reason = f"took longer than {self._seconds_max:g} s"
             else:
                 reason = "exceeded the memory limit for queries"
-            raise _problem(reason, ASK_LESS)
+            raise _problem(reason, REDUCE_QUERY_HINT)
         with self._lock:
             if self._open:
                 self._idle.append(process)
@@ -299,7 +301,7 @@ class SqlSandbox:
             return days
         plain = request["format"] == "json"
         loaded = orjson.loads(payload) if plain else None
-        return SqlAnswer(
+        return SqlQueryResult(
             columns=header["columns"],
             rows=None if request["explain"] else loaded,
             data=None if plain else payload,
@@ -314,7 +316,7 @@ class SqlSandbox:
         with self._lock:
             process = self._idle.pop() if self._idle else None
         if process is not None and process.poll() is not None:
-            self._end(process)
+            self._kill_worker(process)
             return None
         return process
 
@@ -338,7 +340,7 @@ class SqlSandbox:
             self._alive.add(process)
         return process
 
-    def _end(self, process: subprocess.Popen[bytes]) -> None:
+    def _kill_worker(self, process: subprocess.Popen[bytes]) -> None:
         process.kill()
         process.wait()
         for pipe in (process.stdin, process.stdout):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import BinaryIO, Final
 
-ASK_LESS: Final = (
+REDUCE_QUERY_HINT: Final = (
     "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )
 

@@ -25,21 +25,21 @@ import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are
 
 from engine.core.errors import InvalidDocument
 from engine.history.answers import encode
-from engine.history.elsewhere import FOLDER, NONE, days_elsewhere
-from engine.history.gate import Checked, check, refuse
-from engine.history.parameters import bound as bound_values
+from engine.history.elsewhere import FOLDER, NONE, days_in_cold_storage
+from engine.history.gate import ValidatedQuery, sql_error, validate_sql
+from engine.history.parameters import bind_parameters as bound_values
 from engine.history.plan import plan_document
 from engine.history.published import PUBLISHED, PublishedTables
-from engine.history.reach import days_read, empty_files, publish_empty
-from engine.history.sandbox_protocol import ASK_LESS, read_frame, write_frame
+from engine.history.reach import days_read, placeholder_files, publish_placeholders
+from engine.history.sandbox_protocol import REDUCE_QUERY_HINT, read_frame, write_frame
 from engine.history.schema import ATTEMPTS, STEPS
 
 ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
 FILES_MAX: Final = 256
 BATCH_ROWS: Final = 2048
-ANSWER_BYTES_MAX: Final = 64 * 1024 * 1024
+RESULT_BYTES_MAX: Final = 64 * 1024 * 1024
 ALARM_EXTRA_S: Final = 2
-ATTEMPTS_AT_FILES: Final = 3
+FILE_READ_TRIES: Final = 3
 SEE_SCHEMA: Final = "see the tables and columns of the schema"
 OUT_OF_MEMORY: Final = (duckdb.OutOfMemoryException, MemoryError, pa.ArrowMemoryError)
 _LINE: Final = re.compile(r"LINE (\d+):")
@@ -87,7 +87,7 @@ class Worker:
         begun = time.monotonic_ns()
         try:
             with self.tables.cursor() as parser:
-                checked = check(parser, request["sql"], PUBLISHED)
+                checked = validate_sql(parser, request["sql"], PUBLISHED)
             header, payload = self._run(request, checked)
         except InvalidDocument as error:
             problems = [[p.field, p.reason, p.hint] for p in error.problems]
@@ -95,14 +95,16 @@ class Worker:
         header["elapsed_ms"] = (time.monotonic_ns() - begun) / 1e6
         return header, payload
 
-    def _run(self, request: dict[str, Any], checked: Checked) -> tuple[dict[str, Any], bytes]:
+    def _run(
+        self, request: dict[str, Any], checked: ValidatedQuery
+    ) -> tuple[dict[str, Any], bytes]:
         question, values = request["sql"], bound_values(checked.parameters, request["parameters"])
         older = [Path(path) for path in request["older"] or ()]
-        for attempt in range(ATTEMPTS_AT_FILES):
+        for attempt in range(FILE_READ_TRIES):
             try:
                 signal.alarm(int(self._seconds_max) + ALARM_EXTRA_S)
                 if request["older"] is None and (
-                    needed_days := self._wanted(request, values, checked)
+                    needed_days := self._needed_cold_days(request, values, checked)
                 ):
                     return {"wanted": needed_days}, b""
                 with (
@@ -116,36 +118,36 @@ class Worker:
                 raise
             except Exception as error:  # the worker must respond to any error that a query causes
                 # A segment that vanished was merged into another one, which the next try will find.
-                if not _is_vanished(error) or attempt + 1 == ATTEMPTS_AT_FILES:
+                if not _is_vanished(error) or attempt + 1 == FILE_READ_TRIES:
                     raise self._refusal(error) from error
             finally:
                 signal.alarm(0)
-        raise refuse("could not be read", "try again")
+        raise sql_error("could not be read", "try again")
 
-    def _wanted(
-        self, request: dict[str, Any], values: dict[str, Any], checked: Checked
+    def _needed_cold_days(
+        self, request: dict[str, Any], values: dict[str, Any], checked: ValidatedQuery
     ) -> list[str]:
         """Return the days of attempts that a query reads and that are only in cold storage."""
         if not checked.tables & {ATTEMPTS.name, STEPS.name}:
             return []
-        days = days_elsewhere(self._export_dir)
+        days = days_in_cold_storage(self._export_dir)
         if not days:
             return []
         with (
             self.tables.cursor(checked.tables, request["rows"]) as cursor,
             _locating_errors(cursor, request["sql"], values),
         ):
-            publish_empty(cursor, empty_files(self._export_dir / FOLDER / NONE, days))
+            publish_placeholders(cursor, placeholder_files(self._export_dir / FOLDER / NONE, days))
             return days_read(cursor, request["sql"], values, days)
 
     def _refusal(self, error: Exception) -> InvalidDocument:
         """Convert a query failure to an error for the user. Arrow may wrap DuckDB's errors."""
         text = _reason(error)
         if isinstance(error, duckdb.InterruptException) or "INTERRUPT Error" in text:
-            return refuse(f"took longer than {self._seconds_max:g} s", ASK_LESS)
+            return sql_error(f"took longer than {self._seconds_max:g} s", REDUCE_QUERY_HINT)
         if isinstance(error, OUT_OF_MEMORY) or "Out of Memory Error" in text:
-            return refuse("exceeded the memory limit for queries", ASK_LESS)
-        return refuse(text or type(error).__name__, SEE_SCHEMA)
+            return sql_error("exceeded the memory limit for queries", REDUCE_QUERY_HINT)
+        return sql_error(text or type(error).__name__, SEE_SCHEMA)
 
 
 @contextmanager
@@ -160,7 +162,7 @@ def _locating_errors(
             cursor.execute(f"EXPLAIN\n{question}", values)
         except duckdb.Error as error:
             text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(error))
-            raise refuse(text, SEE_SCHEMA) from error
+            raise sql_error(text, SEE_SCHEMA) from error
         raise
 
 
@@ -189,7 +191,7 @@ def _fetch(
         batches.append(included)
         rows += included.num_rows
         size += included.nbytes
-        if included.num_rows < batch.num_rows or size > ANSWER_BYTES_MAX:
+        if included.num_rows < batch.num_rows or size > RESULT_BYTES_MAX:
             truncated = True
             break
     header = {"columns": types, "row_count": rows, "truncated": truncated}

@@ -29,7 +29,7 @@ def segment_path(export_dir: Path, table: str, day: str, first: int, last: int) 
     return export_dir / table / f"d={day}" / f"seg-{first:012d}-{last:012d}.parquet"
 
 
-def days(export_dir: Path, table: str) -> list[Path]:
+def day_folders(export_dir: Path, table: str) -> list[Path]:
     """Return the daily export folders of a table, oldest first."""
     return sorted((export_dir / table).glob("d=*"))
 
@@ -52,4 +52,4 @@ def read_day(folder: Path) -> tuple[list[Segment], list[Segment]]:
 
 def live_paths(export_dir: Path, table: str) -> list[Path]:
     """Return the paths of a table's current segments, in log order."""
-    return [segment.path for day in days(export_dir, table) for segment in read_day(day)[0]]
+    return [segment.path for day in day_folders(export_dir, table) for segment in read_day(day)[0]]

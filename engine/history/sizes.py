@@ -29,7 +29,7 @@ GROUP BY ALL ORDER BY day DESC
 """  # noqa: S608  # trusted constant
 
 
-class Size(NamedTuple):
+class NamespaceSize(NamedTuple):
     """The size in bytes of a namespace's run history, and where its quota cuts it off.
 
     Runs before `keeps_from_us` exceed the quota. It is the start of a day, or 0 if the namespace is
@@ -40,9 +40,9 @@ class Size(NamedTuple):
     keeps_from_us: Instant = 0
 
 
-def sizes_of(db: duckdb.DuckDBPyConnection, most: Mapping[str, int]) -> dict[str, Size]:
+def sizes_of(db: duckdb.DuckDBPyConnection, most: Mapping[str, int]) -> dict[str, NamespaceSize]:
     """Return the history size of each namespace in `most`, which maps it to its byte quota."""
-    sizes = dict.fromkeys(most, Size(0))
+    sizes = dict.fromkeys(most, NamespaceSize(0))
     if not most:
         return sizes
     for namespace, day, size in db.execute(_BY_DAY, {"names": list(most)}).fetchall():
@@ -51,5 +51,5 @@ def sizes_of(db: duckdb.DuckDBPyConnection, most: Mapping[str, int]) -> dict[str
         keeps_from_us = before.keeps_from_us
         if before.bytes and total > most[namespace] and not keeps_from_us:
             keeps_from_us = day + DAY_US
-        sizes[namespace] = Size(total, keeps_from_us)
+        sizes[namespace] = NamespaceSize(total, keeps_from_us)
     return sizes

@@ -25,18 +25,23 @@ from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history import rows as rowing
 from engine.history import transfer
-from engine.history.amend import amend
-from engine.history.database import is_damage, is_over, note_damage, open_database
-from engine.history.derived import Deriving, one_moment
-from engine.history.elsewhere import Elsewhere
+from engine.history.amend import amend_after_time_reset
+from engine.history.database import (
+    is_corruption_error,
+    is_fatal_error,
+    mark_history_damaged,
+    open_database,
+)
+from engine.history.derived import DerivedTableUpdater, transaction
+from engine.history.elsewhere import ColdStorageCache
 from engine.history.export import INTERVAL_S, Exporter
 from engine.history.jobs import JobsSource
 from engine.history.load import LOAD_HOURS, LOAD_QUARTERS
-from engine.history.marks import Marks
-from engine.history.places import PLACES
+from engine.history.marks import EventBloomFilter
+from engine.history.places import RUN_POSITIONS
 from engine.history.profile import WEEK_PROFILES
-from engine.history.renewal import renew_later
-from engine.history.retention import NOTHING_HELD, Held, Retention
+from engine.history.renewal import mark_for_rewrite
+from engine.history.retention import NOTHING_HELD, LegalHoldScope, Retention
 from engine.history.schema import STORED
 from engine.proof.record import ERASURE
 from engine.state.messages import Committed
@@ -51,11 +56,11 @@ EMPTY_US: Final = SECOND_US
 RETRY_S: Final = 1.0
 ALARM_FAILURES: Final = 10
 """Number of consecutive failed history writes that raises an alarm."""
-PATIENCE_S: Final = 5.0
-QUEUE_LOUD: Final = 100_000
+WRITE_WAIT_S: Final = 5.0
+QUEUE_WARNING_LENGTH: Final = 100_000
 KEEP_ALL: Final = Retention()
 PRUNE_EVERY: Final = 10_000  # groups written before old progress rows are deleted
-DERIVED: Final = (PLACES, WEEK_PROFILES, LOAD_QUARTERS, LOAD_HOURS)
+DERIVED: Final = (RUN_POSITIONS, WEEK_PROFILES, LOAD_QUARTERS, LOAD_HOURS)
 _log = logging.getLogger(__name__)
 
 
@@ -106,12 +111,12 @@ class History:
     ) -> None:
         self.data_dir = data_dir
         self.export_dir = data_dir / "export"
-        self.elsewhere = Elsewhere(self.export_dir)
+        self.elsewhere = ColdStorageCache(self.export_dir)
         self._node = node
         self._clock = clock
         self._alone = alone
         self.retention = retention
-        self.held: Callable[[], Held] = lambda: NOTHING_HELD
+        self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
         self.retention_fault = ""
         self.removed = 0
         self.imports = 0
@@ -121,7 +126,7 @@ class History:
         self.on_over: Callable[[], None] = lambda: None
         self.bytes_max: Callable[[], Mapping[str, int]] = dict
         self.sizes: Mapping[str, int] = {}
-        self.marks = Marks()
+        self.marks = EventBloomFilter()
         self.before_write: Callable[[], None] = lambda: None
         self._connection: duckdb.DuckDBPyConnection | None = None
         self._thread: threading.Thread | None = None
@@ -138,12 +143,12 @@ class History:
         self._job_changes = 0
         self._in_doubt = False
         self._groups = 0
-        self._fault = ""
+        self._write_error = ""
         self._failures = 0
-        self._loud = False
+        self._has_logged_backlog = False
         self._export_every_s = export_every_s
         self._exporter: Exporter | None = None
-        self.deriving = Deriving(self, DERIVED, clock=clock)
+        self.deriving = DerivedTableUpdater(self, DERIVED, clock=clock)
         self.jobs_source: JobsSource | None = None
 
     # ---- lifecycle -------------------------------------------------------------------------------
@@ -207,14 +212,14 @@ class History:
             if committed.index <= self._taken:
                 return
             self._taken = committed.index
-            rows, before = rowing.weight(committed), self._queued_rows
+            rows, before = rowing.estimate_row_count(committed), self._queued_rows
             self._queue.append(_Queued(committed, rows))
             self._queued_rows = after = before + rows
             first = len(self._queue) == 1 or before == 0 < after
             if first or before < GROUP_ROWS <= after:
                 self._changed.notify_all()
-        if len(self._queue) > QUEUE_LOUD and not self._loud:
-            self._loud = True
+        if len(self._queue) > QUEUE_WARNING_LENGTH and not self._has_logged_backlog:
+            self._has_logged_backlog = True
             _log.error("%s: the history is %d entries behind", self._node, len(self._queue))
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
@@ -234,8 +239,8 @@ class History:
 
         It does not wait while writes are failing.
         """
-        if index > self._watermark and not self._fault:
-            self.wait_for(index, PATIENCE_S)
+        if index > self._watermark and not self._write_error:
+            self.wait_for(index, WRITE_WAIT_S)
         return self._watermark
 
     @property
@@ -267,7 +272,7 @@ class History:
         return max(0, self._taken - self._watermark)
 
     @property
-    def has_news(self) -> bool:
+    def has_pending_events(self) -> bool:
         """Whether entries with events are waiting to be written, as during a burst of runs."""
         with self._changed:
             return any(queued.committed.events for queued in self._queue)
@@ -275,7 +280,7 @@ class History:
     @property
     def fault(self) -> str:
         """The error from the last history write, or an empty string if it succeeded."""
-        return self._fault
+        return self._write_error
 
     @property
     def keeps_failing(self) -> bool:
@@ -324,7 +329,7 @@ class History:
             self.before_write()
             self._write(group)
         except Exception as error:  # if the writer died, the lag would grow unnoticed
-            self._fault = str(error) or type(error).__name__
+            self._write_error = str(error) or type(error).__name__
             self._failures += 1
             _log.exception(
                 "%s: entries %d to %d are not in the history yet; trying again",
@@ -333,7 +338,7 @@ class History:
                 group[-1].index,
             )
             return False
-        self._fault, self._failures = "", 0
+        self._write_error, self._failures = "", 0
         return True
 
     def _count(self, cursor: duckdb.DuckDBPyConnection) -> None:
@@ -351,27 +356,29 @@ class History:
 
     def _write(self, group: list[Committed]) -> None:
         with self._writing:
-            self._settle()
+            self._resolve_uncertain_commit()
             fresh = [entry for entry in group if entry.index > self._watermark]
             if fresh:
-                rows = rowing.empty()
+                rows = rowing.empty_rows()
                 for entry in fresh:
                     rowing.project(entry, rows)
                 batches = {
-                    table.name: transfer.known_json(table, transfer.batch(table, rows[table.name]))
+                    table.name: transfer.with_json_types(
+                        table, transfer.batch(table, rows[table.name])
+                    )
                     for table in STORED
                     if rows[table.name]
                 }
-                self._commit(batches, fresh[-1].index, _erased(fresh))
+                self._commit(batches, fresh[-1].index, _erased_names(fresh))
         with self._changed:
             last = group[-1].index
             while self._queue and self._queue[0].committed.index <= last:
                 self._queued_rows -= self._queue.popleft().rows
-            if len(self._queue) < QUEUE_LOUD // 2:
-                self._loud = False
+            if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
+                self._has_logged_backlog = False
             self._changed.notify_all()
 
-    def _settle(self) -> None:
+    def _resolve_uncertain_commit(self) -> None:
         """Reload the counters after a failed commit, which may have taken effect anyway.
 
         For example, only the checkpoint that follows it may have failed.
@@ -398,7 +405,7 @@ class History:
                     # trusted table names
                     cursor.execute(f"INSERT INTO {name} BY NAME SELECT * FROM batch")  # noqa: S608
                     cursor.unregister("batch")
-                amend(cursor, batches)
+                amend_after_time_reset(cursor, batches)
                 audit = batches.get("audit")
                 if audit is not None and ERASURE in audit["action"].to_pylist():
                     _erase(cursor, erased or {}, self._watermark)
@@ -426,10 +433,10 @@ class History:
             self._changed.notify_all()
 
     @contextlib.contextmanager
-    def changing(self) -> Iterator[duckdb.DuckDBPyConnection]:
+    def exclusive_transaction(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Provide a cursor for changing existing rows in one transaction, with writes paused."""
         with self._writing, self.cursor() as cursor:
-            with one_moment(cursor):
+            with transaction(cursor):
                 yield cursor
             with contextlib.suppress(duckdb.Error):  # a checkpoint also happens automatically
                 cursor.execute("CHECKPOINT h")  # makes the space of deleted rows reusable
@@ -440,7 +447,7 @@ class History:
 
         `people` maps pseudonyms to names.
         """
-        with self.changing() as cursor:
+        with self.exclusive_transaction() as cursor:
             _erase(cursor, people, 0)
 
     def remove(
@@ -450,13 +457,13 @@ class History:
 
         The derived tables, and the exported files of these (table, day) pairs, are rebuilt later.
         """
-        with self.deriving.forgotten() as forget, self.changing() as cursor:
+        with self.deriving.forgotten() as forget, self.exclusive_transaction() as cursor:
             counts = [cursor.execute(text, values).fetchone() for text, values in statements]
             count = sum(int(row[0]) for row in counts if row)
             if count:
                 forget(cursor)
                 for table, day in days:
-                    renew_later(cursor, table, day)
+                    mark_for_rewrite(cursor, table, day)
         self.removed += count
         return count
 
@@ -476,17 +483,17 @@ class History:
             cursor.execute("USE h")
             yield cursor
         except duckdb.Error as error:
-            self._judge(error)
+            self._record_fatal_error(error)
             raise
         finally:
             cursor.close()
 
-    def _judge(self, error: duckdb.Error) -> None:
+    def _record_fatal_error(self, error: duckdb.Error) -> None:
         """Mark the history as unusable if an error shows that it is corrupt or invalidated."""
-        if self.over or not (is_damage(error) or is_over(error)):
+        if self.over or not (is_corruption_error(error) or is_fatal_error(error)):
             return
-        if is_damage(error) and not self._alone:
-            note_damage(self.data_dir, str(error))
+        if is_corruption_error(error) and not self._alone:
+            mark_history_damaged(self.data_dir, str(error))
         self.over = str(error)
         _log.critical("%s: the history is no longer usable: %s", self._node, error)
         self.on_over()
@@ -531,7 +538,7 @@ class History:
             CorruptData: the bytes are damaged, or the range starts above the watermark.
         """
         with self._writing:
-            self._settle()
+            self._resolve_uncertain_commit()
             upto, batches = transfer.unpack(data, self._watermark)
             if upto > self._watermark:
                 self.imports += 1
@@ -544,7 +551,7 @@ def _erase(cursor: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: i
     erase(cursor, names, after)
 
 
-def _erased(entries: Sequence[Committed]) -> dict[str, str]:
+def _erased_names(entries: Sequence[Committed]) -> dict[str, str]:
     """Return the names that these log entries erase, by pseudonym."""
     return {
         event.person: event.name

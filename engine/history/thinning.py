@@ -14,9 +14,9 @@ from msgspec import structs
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.history.elsewhere import Day, Piece
-from engine.history.expiry import condition, expired_rows
+from engine.history.expiry import bind_condition, expired_rows
 from engine.history.moving import TABLES, write_rows
-from engine.history.retention import DAY_US, Held, Retention, set_apart
+from engine.history.retention import DAY_US, LegalHoldScope, Retention, archive_expired_rows
 from engine.history.schema import ATTEMPTS, Table
 
 if TYPE_CHECKING:
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 FOREVER_US: Final = 1 << 60
 
 
-def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
+def retention_digest(retention: Retention, held: LegalHoldScope, now_us: Instant, day: Day) -> str:
     """Return a hash of the legal holds and of the retention rules that expire a day.
 
     Return "" if no rule expires it. While the hash stays the same, nothing more of that day can be
     deleted.
     """
-    _, values = retention.outlived(now_us)
+    _, values = retention.expiry_condition(now_us)
     end = from_datetime(datetime.fromisoformat(day.day).replace(tzinfo=UTC)) + DAY_US
     rules = [
         values.get(f"of{name.removeprefix('bound')}")
@@ -41,7 +41,9 @@ def judged(retention: Retention, held: Held, now_us: Instant, day: Day) -> str:
     return sha256(repr((rules, sorted(held.entries))).encode()).hexdigest()[:16] if rules else ""
 
 
-def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) -> Day:
+def apply_retention_to_day(
+    history: History, day: Day, held: LegalHoldScope, now_us: Instant, folder: Path
+) -> Day:
     """Write a day's unexpired rows to a folder, and return the day's next edition.
 
     If an archive is configured, expired rows are written to it first.
@@ -50,28 +52,28 @@ def thin(history: History, day: Day, held: Held, now_us: Instant, folder: Path) 
         OSError: the archive cannot be written.
         NotReady: the cold storage cannot be read.
     """
-    is_old, all_values = history.retention.outlived(now_us)
+    is_old, all_values = history.retention.expiry_condition(now_us)
     # A day is not checked again when a run ends, so only open runs on hold keep their rows here.
     all_values |= replace(held, open_runs=frozenset()).values
     conditions = expired_rows(is_old, held.condition)
     pieces: list[Piece] = []
     for table in TABLES:
-        expired_sql, values = condition(f"({conditions[table]})", all_values)
-        at_hand = history.elsewhere.at_hand([day], 0, FOREVER_US, table, patience_s=None)
+        expired_sql, values = bind_condition(f"({conditions[table]})", all_values)
+        at_hand = history.elsewhere.local_copies([day], 0, FOREVER_US, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if paths:
-                pieces += _thin(
+                pieces += _apply_retention_to_table(
                     db, table, paths, day, expired_sql, values, folder, history.retention
                 )
     return structs.replace(
         day,
         pieces=tuple(pieces),
         edition=day.edition + 1,
-        judged=judged(history.retention, held, now_us, day),
+        judged=retention_digest(history.retention, held, now_us, day),
     )
 
 
-def _thin(
+def _apply_retention_to_table(
     db: duckdb.DuckDBPyConnection,
     table: Table,
     paths: list[Path],
@@ -87,7 +89,9 @@ def _thin(
     )
     # runs were archived from the local tables
     if retention.archive is not None and table is ATTEMPTS:
-        set_apart(db, folder, table, day.day, expired_sql, values, retention.archive, "temp.whole")
+        archive_expired_rows(
+            db, folder, table, day.day, expired_sql, values, retention.archive, "temp.whole"
+        )
     # trusted SQL
     (count,) = db.execute(f"DELETE FROM temp.whole WHERE {expired_sql}", values).fetchall()[0]  # noqa: S608
     if not count:

@@ -44,7 +44,7 @@ _SCHEMA_9: Final = tuple(table for table in STORED if table not in (WORKFLOW_REC
 
 _MAGIC: Final = b"CHRH"
 _JSON: Final = pa.json_(pa.string())
-PIECE_ROWS: Final = 1_024
+ARROW_CHUNK_ROWS: Final = 1_024
 """Rows converted to Arrow arrays at once. Larger arrays would need fresh memory pages each time."""
 
 
@@ -53,14 +53,14 @@ def batch(table: Table, rows: list[tuple[Any, ...]]) -> pa.Table:
     schema = table.arrow
     types = schema.types
     pieces = []
-    for start in range(0, len(rows), PIECE_ROWS):
-        columns = zip(*rows[start : start + PIECE_ROWS], strict=True)
+    for start in range(0, len(rows), ARROW_CHUNK_ROWS):
+        columns = zip(*rows[start : start + ARROW_CHUNK_ROWS], strict=True)
         arrays = [pa.array(values, type=kind) for values, kind in zip(columns, types, strict=True)]
         pieces.append(pa.RecordBatch.from_arrays(arrays, schema=schema))
     return pa.Table.from_batches(pieces, schema)
 
 
-def known_json(table: Table, rows: pa.Table) -> pa.Table:
+def with_json_types(table: Table, rows: pa.Table) -> pa.Table:
     """Mark an Arrow table's JSON columns as JSON, so that DuckDB does not parse them again."""
     schema = table.arrow
     for index, column in enumerate(table.columns):
@@ -89,7 +89,7 @@ def pack(
         raise CorruptData(
             f"rows up to entry {upto} were requested, but this node has them only up to {watermark}"
         )
-    upto = _end_of(cursor, after, upto, rows_max)
+    upto = _range_end(cursor, after, upto, rows_max)
     streams = []
     tables = _tables_of(schema)
     for table in tables:
@@ -125,7 +125,7 @@ def _tables_of(schema: int) -> tuple[Table, ...]:
     return _SCHEMA_9 if schema > RELEASED_SCHEMA else RELEASED
 
 
-def _end_of(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:
+def _range_end(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:
     """Return the entry at which the rows after `after` reach `rows_max`, otherwise `upto`."""
     union = " UNION ALL ".join(
         # trusted table names
@@ -140,7 +140,7 @@ def _end_of(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: 
     return int(rows[0][0]) if rows else upto
 
 
-def end_of(data: bytes) -> int:
+def packed_range_end(data: bytes) -> int:
     """Return the index of the last log entry in a packed range of history rows."""
     return int(orjson.loads(data[8 : 8 + int.from_bytes(data[4:8], "big")])["upto"])
 

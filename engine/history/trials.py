@@ -26,7 +26,7 @@ EXCLUDED: Final = f"^(paused by|policy|{HANDLED_IN}|{ASSIGNED_TO}) "
 """Matches the reasons of deliberate skips. Every other skip counts against an experiment."""
 
 
-class Point(NamedTuple):
+class RunCountPoint(NamedTuple):
     """Counts of the runs due in one interval from `at_us`. `late_us` is their highest lateness."""
 
     at_us: Instant
@@ -179,9 +179,12 @@ class DueRuns:
             and not (job.id in changed or job.spec.calendar in calendars or job.spec.runs_elsewhere)
         )
 
-    def points(self, step_us: int) -> list[Point]:
+    def points(self, step_us: int) -> list[RunCountPoint]:
         """Return a time series of finished run counts, omitting intervals without runs."""
         parameters = {"jobs": self._ids, "since": self._since, "until": self._until}
         parameters |= {"excluded": EXCLUDED, "step": step_us}
         with self._history.cursor() as db:
-            return [Point(*row) for row in db.execute(sql("trial_points"), parameters).fetchall()]
+            return [
+                RunCountPoint(*row)
+                for row in db.execute(sql("trial_points"), parameters).fetchall()
+            ]

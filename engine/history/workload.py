@@ -12,7 +12,7 @@ from engine.history.readable import Readable
 from engine.history.sqlfiles import sql
 
 
-def habits(
+def recent_runs_per_job(
     history: Readable, jobs: Sequence[JobId], since: Instant, until: Instant, most: int
 ) -> pa.Table:
     """Return the latest `most` runs of each job in a time window, for capacity planning."""
@@ -20,12 +20,14 @@ def habits(
     return _table(history, "capacity_habits", parameters)
 
 
-def runs(history: Readable, jobs: Sequence[JobId], since: Instant, most: int) -> pa.Table:
+def recent_runs_overall(
+    history: Readable, jobs: Sequence[JobId], since: Instant, most: int
+) -> pa.Table:
     """Return the latest `most` runs across all of the given jobs, for capacity planning."""
     return _table(history, "capacity_runs", {"jobs": list(jobs), "since": since, "most": most})
 
 
-def ended(history: Readable, jobs: Sequence[JobId], since: Instant) -> pa.Table:
+def finished_run_intervals(history: Readable, jobs: Sequence[JobId], since: Instant) -> pa.Table:
     """Return the intervals during which the runs that finished since `since` were active."""
     return _table(history, "capacity_ended", {"jobs": list(jobs), "since": since})
 

@@ -6,7 +6,7 @@ from engine.core.ids import Instant
 from engine.core.value import Record
 
 
-class Archived(Record, frozen=True, kw_only=True):
+class BackupProgress(Record, frozen=True, kw_only=True):
     """How much of the cluster a backup contains.
 
     A `chain` starts with a full copy and continues with incremental ones. `since_us` is the start

@@ -11,30 +11,30 @@ from pydantic_core import to_jsonable_python
 from engine.model.job import HEARTBEAT, WORKFLOW, Document, JobSpec
 from engine.model.redaction import (
     HIDDEN,
+    is_secret_reference,
     is_sensitive,
     redacted_body,
     redacted_headers,
     redacted_url,
-    refers,
 )
 from engine.model.target_document import request_document
 from engine.model.targets import PROTOCOLS
 
-APART: Final = ("headers", "body")
+HTTP_LIKE_OPTIONS: Final = ("headers", "body")
 """Protocol options that are shown in the same fields as the headers and body of HTTP."""
-PLACE: Final = ("connection", "url")
+SERVER_OPTIONS: Final = ("connection", "url")
 """Protocol options that identify the server, which the address already shows."""
 
 
-def asked(spec: JobSpec) -> Document:
+def public_request(spec: JobSpec) -> Document:
     """Return the redacted request that a run of this job spec sends."""
     if spec.target is None:
         webhook = spec.webhook
         return request_document(spec.url, spec.method, webhook.headers, webhook.body)
-    return asked_by_options(spec.protocol, spec.url, spec.method, spec.target.options)
+    return public_request_from_options(spec.protocol, spec.url, spec.method, spec.target.options)
 
 
-def asked_by_options(
+def public_request_from_options(
     protocol: str, address: str, method: str, options: Mapping[str, Any]
 ) -> Document:
     """Return a redacted non-HTTP request, with its protocol-specific fields in `options`.
@@ -51,9 +51,9 @@ def asked_by_options(
     non_default = {
         name: value
         for name, value in options.items()
-        if name not in (*APART, *PLACE) and usual.get(name, _NOTHING) != value
+        if name not in (*HTTP_LIKE_OPTIONS, *SERVER_OPTIONS) and usual.get(name, _NOTHING) != value
     }
-    return document | {"options": shown_options(non_default)}
+    return document | {"options": redacted_options(non_default)}
 
 
 _NOTHING: Final = object()
@@ -70,24 +70,24 @@ def _defaults(protocol: str) -> Document:
     }
 
 
-def shown_options(options: Mapping[str, Any]) -> Document:
+def redacted_options(options: Mapping[str, Any]) -> Document:
     """Return protocol options with everything that looks like a secret redacted.
 
-    >>> shown_options({"body": "a=1&token=b", "env": {"API_KEY": "c"}, "url": "x://u:p@h"})
+    >>> redacted_options({"body": "a=1&token=b", "env": {"API_KEY": "c"}, "url": "x://u:p@h"})
     {'body': 'a=1&token=***', 'env': {'API_KEY': '***'}, 'url': 'x://***@h'}
     """
-    return {name: _shown(name, value) for name, value in options.items()}
+    return {name: _redacted_option(name, value) for name, value in options.items()}
 
 
-def _shown(name: str, value: Any) -> Any:
+def _redacted_option(name: str, value: Any) -> Any:
     if isinstance(value, str):
         if is_sensitive(name) and value:
-            return value if refers(value) else HIDDEN
+            return value if is_secret_reference(value) else HIDDEN
         return redacted_url(value) if name == "url" else redacted_body(value)
     if isinstance(value, Mapping):
         if all(isinstance(entry, str) for entry in value.values()):
             return redacted_headers(value)
-        return shown_options(value)
+        return redacted_options(value)
     if isinstance(value, list | tuple):
-        return [_shown(name, entry) for entry in value]
+        return [_redacted_option(name, entry) for entry in value]
     return value

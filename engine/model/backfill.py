@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from engine.core.ids import Instant, JobId
-from engine.timing.schedule import Schedule, Span, Within
+from engine.timing.schedule import BoundedSchedule, Schedule, Span
 
 
 class BackfillState(StrEnum):
@@ -59,13 +59,13 @@ class Backfill:
 
     def fires(self, schedule: Schedule) -> Schedule:
         """Return the job's schedule restricted to the backfill's time ranges."""
-        return Within(schedule, self.spans)
+        return BoundedSchedule(schedule, self.spans)
 
 
-def merged(spans: list[Span]) -> tuple[Span, ...]:
+def merge_spans(spans: list[Span]) -> tuple[Span, ...]:
     """Sort time ranges and merge those that overlap or touch.
 
-    >>> merged([(5, 7), (1, 3), (2, 5)])
+    >>> merge_spans([(5, 7), (1, 3), (2, 5)])
     ((1, 7),)
     """
     disjoint: list[Span] = []
@@ -77,7 +77,7 @@ def merged(spans: list[Span]) -> tuple[Span, ...]:
     return tuple(disjoint)
 
 
-def clipped(spans: tuple[Span, ...], start: Instant, end: Instant) -> tuple[Span, ...]:
+def clip_spans(spans: tuple[Span, ...], start: Instant, end: Instant) -> tuple[Span, ...]:
     """Return the parts of the time ranges that lie within start <= t < end."""
     first = bisect_right([span[1] for span in spans], start)
     pairs = [(max(a, start), min(b, end)) for a, b in spans[first:]]

@@ -11,7 +11,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import NAME, WEEKDAYS, Calendar
 from engine.model.job import Document
-from engine.model.reader import Reader, meant, one_of, shown
+from engine.model.reader import Reader, match_spelling, one_of, shown
 
 ICS_BYTES_MAX: Final = 256 * 1024
 DATES_MAX: Final = 2_000
@@ -106,7 +106,7 @@ def calendar_document(calendar: Calendar) -> Document:
 def _weekend(reader: Reader) -> tuple[int, ...]:
     weekdays = set()
     for index, value in enumerate(_list(reader, "weekend", '["SAT", "SUN"]')):
-        name = meant(value, _DAYS) if isinstance(value, str) else value
+        name = match_spelling(value, _DAYS) if isinstance(value, str) else value
         if name in _DAYS:
             weekdays.add(_DAYS.index(name) % len(WEEKDAYS))
         else:

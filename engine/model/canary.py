@@ -8,16 +8,16 @@ from engine.core.ids import Instant
 from engine.core.value import Value
 from engine.model.job import JobSpec
 
-TRIED: Final = frozenset(
+CANARY_FIELDS: Final = frozenset(
     {
         *("webhook", "report", "target", "steps", "secrets", "written", "description"),
         *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
     }
 )
 """Job fields in which a canary's two versions may differ: those that define what a run does."""
-_TURN: Final = 0x9E3779B97F4A7C15
+_GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
 _WHOLE: Final = 1 << 64
-_SAID: Final = {"timeout_us": "timeout", "target": "dispatch"}
+_PUBLIC_FIELD_NAMES: Final = {"timeout_us": "timeout", "target": "dispatch"}
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):
@@ -76,13 +76,13 @@ class Canary(Value, frozen=True, kw_only=True):
         >>> [run for run in range(20) if canary.takes(run)]
         [0, 5, 10, 13, 18]
         """
-        return run * _TURN % _WHOLE * 100 < self.percent * _WHOLE
+        return run * _GOLDEN_RATIO_STEP % _WHOLE * 100 < self.percent * _WHOLE
 
 
-def untried(before: JobSpec, after: JobSpec) -> str:
+def first_unsupported_difference(before: JobSpec, after: JobSpec) -> str:
     """Return the public name of the first changed field that a canary cannot vary, or ""."""
     for field in JobSpec.__struct_fields__:
-        if field not in TRIED and getattr(before, field) != getattr(after, field):
-            return _SAID.get(field, field.removesuffix("_us"))
+        if field not in CANARY_FIELDS and getattr(before, field) != getattr(after, field):
+            return _PUBLIC_FIELD_NAMES.get(field, field.removesuffix("_us"))
     kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
     return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""

@@ -1,6 +1,7 @@
 """Changes that a replay makes to its job's request. They belong to the run, not the job.
 
-A change takes effect only through `changed`, which dispatch, the history and documents all use.
+A change takes effect only through `job_with_change`, which dispatch, the history and documents all
+use.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Any, Final
 from msgspec import structs
 
 from engine.core.durations import format_duration
-from engine.model.asked import APART, shown_options
+from engine.model.asked import HTTP_LIKE_OPTIONS, redacted_options
 from engine.model.execution import Change
 from engine.model.job import Document, Job
 from engine.model.redaction import redacted_body, redacted_headers, redacted_url
@@ -35,7 +36,7 @@ class Difference:
         return {"field": self.field, "before": self.before, "after": self.after}
 
 
-def changed(job: Job, change: Change | None) -> Job:
+def job_with_change(job: Job, change: Change | None) -> Job:
     """Return a job with one run's change applied.
 
     Args:
@@ -76,8 +77,8 @@ def change_document(change: Change | None) -> Document | None:
         return None
     document: Document = {}
     if change.options is not None:
-        options = shown_options(change.options)
-        document = {name: options.pop(name) for name in APART if name in options}
+        options = redacted_options(change.options)
+        document = {name: options.pop(name) for name in HTTP_LIKE_OPTIONS if name in options}
         document |= {"options": options} if options else {}
     elif change.url is not None:
         document["url"] = redacted_url(change.url)

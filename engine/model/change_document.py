@@ -13,13 +13,13 @@ from typing import Any, Final
 from msgspec import structs
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.change import FIELDS, REQUEST_FIELDS, changed
+from engine.model.change import FIELDS, REQUEST_FIELDS, job_with_change
 from engine.model.document import job_document, parse_job
 from engine.model.execution import Change
 from engine.model.job import Job
 from engine.model.redaction import revealed_body
 from engine.model.request_checks import malformed_references
-from engine.model.target_change import change_of_target
+from engine.model.target_change import parse_target_change
 
 _HINT: Final = 'e.g. {"body": "{}"}; any of ' + ", ".join(FIELDS)
 
@@ -29,7 +29,7 @@ def parse_change(document: Any, job: Job) -> Change:
 
     Args:
         document: any of url, method, headers (the whole set), body, and timeout ("30s"). For
-            protocols other than HTTP, see `change_of_target`.
+            protocols other than HTTP, see `parse_target_change`.
         job: the job that is run again.
 
     Raises:
@@ -39,7 +39,7 @@ def parse_change(document: Any, job: Job) -> Change:
     stored = {*malformed_references(job.spec)}
     problems = [
         replace(problem, field=f"change.{problem.field}")
-        for problem in malformed_references(changed(job, change).spec)
+        for problem in malformed_references(job_with_change(job, change).spec)
         if problem not in stored
     ]
     if problems:
@@ -57,7 +57,7 @@ def _read_change(document: Any, job: Job) -> Change:
         )
         raise InvalidDocument([Problem("change", reason, hint)])
     if job.spec.target is not None and not job.spec.runs_elsewhere:
-        return change_of_target(document, job)
+        return parse_target_change(document, job)
     problems = [
         Problem(f"change.{str(name)[:60]}", "is not a known field", "one of " + ", ".join(FIELDS))
         for name in document
@@ -80,7 +80,7 @@ def _read_change(document: Any, job: Job) -> Change:
         problems.append(Problem("change", "changes nothing", _HINT))
     if problems:
         raise InvalidDocument(problems)
-    checked = _checked(document, job)
+    checked = _validated_job(document, job)
     webhook = checked.spec.webhook
     body, missing = revealed_body(webhook.body, job.spec.webhook.body)
     if "body" in document and missing:
@@ -95,7 +95,7 @@ def _read_change(document: Any, job: Job) -> Change:
     )
 
 
-def _checked(document: Mapping[str, Any], job: Job) -> Job:
+def _validated_job(document: Mapping[str, Any], job: Job) -> Job:
     """Apply a change to the job's document, and validate the result with the job parser."""
     merged_document = job_document(job)
     if job.spec.calls_a_url:

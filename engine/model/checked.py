@@ -10,7 +10,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.expression import Faulty, check
+from engine.model.expression import ExpressionError, check
 from engine.timing.zones import find_zone
 
 LINE_MAX: Final = 8_000
@@ -23,7 +23,7 @@ class Checked(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", str_strip_whitespace=False)
 
 
-def names(*kinds: str) -> dict[str, Any]:
+def reference_schema(*kinds: str) -> dict[str, Any]:
     """Return `json_schema_extra` that marks a field as naming resources of these kinds.
 
     Use it as `Field(json_schema_extra=names("job"))`. `@rota` means an on-call schedule that is
@@ -39,7 +39,7 @@ JobNames = Annotated[
         description=(
             "Job name patterns such as etl/*. A pattern without a / matches in any namespace."
         ),
-        json_schema_extra=names("job"),
+        json_schema_extra=reference_schema("job"),
     ),
 ]
 JobTags = Annotated[
@@ -48,7 +48,7 @@ JobTags = Annotated[
 """Field type for job tags. With `JobNames`, it selects a resource's jobs; see `selecting`."""
 
 
-def has_lines(field: Mapping[str, Any]) -> bool:
+def is_multiline_field(field: Mapping[str, Any]) -> bool:
     """Return whether a field's schema describes a multi-line text."""
     return int(field.get("maxLength", 0)) > LINE_MAX
 
@@ -99,7 +99,9 @@ def _is_zone(text: str) -> str:
         raise ValueError(error.problems[0].reason) from None
 
 
-TimeZone = Annotated[str, AfterValidator(_is_zone), Field(json_schema_extra=names("timezone"))]
+TimeZone = Annotated[
+    str, AfterValidator(_is_zone), Field(json_schema_extra=reference_schema("timezone"))
+]
 """Field type for an IANA time zone name such as "Europe/Berlin"."""
 
 
@@ -107,7 +109,7 @@ def _is_expression(text: str) -> str:
     if text.strip():
         try:
             check(text)
-        except Faulty as error:
+        except ExpressionError as error:
             raise ValueError(str(error)) from None
     return text
 

@@ -15,7 +15,7 @@ from pydantic import AfterValidator, Field
 MODE: Final = "mode"
 BINARY, STRUCTURED = "binary", "structured"
 ATTRIBUTES_MAX: Final = 50
-OF_THE_RUN: Final = {
+RESERVED_ATTRIBUTES: Final = {
     "specversion": "is 1.0",
     "id": "is the run's id",
     "time": "is the fire time",
@@ -26,7 +26,7 @@ OF_THE_RUN: Final = {
 _NAME: Final = re.compile("[a-z0-9]{1,20}")
 _URI: Final = re.compile(r"[A-Za-z0-9._~:/?#\[\]@!$&'()*+,;=%-]+")
 _ABSOLUTE: Final = re.compile(rf"[A-Za-z][A-Za-z0-9+.-]*:{_URI.pattern}")
-_SHAPES: Final = {
+_ATTRIBUTE_FORMATS: Final = {
     "source": (_URI, "is not a URI reference, such as /backups or https://example.org/backups"),
     "dataschema": (_ABSOLUTE, "is not a URI, such as https://example.org/schema.json"),
 }
@@ -55,10 +55,10 @@ BINDINGS: Final = {"http": HTTP, "kafka": KAFKA, "mqtt": MQTT, "nats": NATS, "ra
 """The standard CloudEvents bindings by protocol. Other protocols use the Kafka binding."""
 
 
-def checked_event(written: Mapping[str, str]) -> dict[str, str]:
+def validate_event_attributes(written: Mapping[str, str]) -> dict[str, str]:
     """Validate a job's CloudEvent attributes and return them unchanged.
 
-    >>> checked_event({"type": "com.example.backup", "team": "data"})
+    >>> validate_event_attributes({"type": "com.example.backup", "team": "data"})
     {'type': 'com.example.backup', 'team': 'data'}
 
     Raises:
@@ -67,8 +67,8 @@ def checked_event(written: Mapping[str, str]) -> dict[str, str]:
     if len(written) > ATTRIBUTES_MAX:
         raise ValueError(f"has more than {ATTRIBUTES_MAX} attributes")
     for name, value in written.items():
-        if name in OF_THE_RUN:
-            raise ValueError(f"sets {name}, which {OF_THE_RUN[name]}; leave it out")
+        if name in RESERVED_ATTRIBUTES:
+            raise ValueError(f"sets {name}, which {RESERVED_ATTRIBUTES[name]}; leave it out")
         if not _NAME.fullmatch(name):
             reason = "attribute names must be 1 to 20 lower-case letters and digits"
             raise ValueError(f"has {name[:40]!r}; {reason}")
@@ -78,14 +78,18 @@ def checked_event(written: Mapping[str, str]) -> dict[str, str]:
             raise ValueError(f"has a {name} that is empty or contains a control character")
         if "${" in value:
             raise ValueError(f"has a {name} that names a secret; anyone can read attributes")
-        shape, reason = _SHAPES.get(name, (None, ""))
+        shape, reason = _ATTRIBUTE_FORMATS.get(name, (None, ""))
         if shape and not shape.fullmatch(value):
             raise ValueError(f"has a {name} that {reason}")
     return dict(written)
 
 
-ABOUT: Final = (
+CLOUD_EVENT_DESCRIPTION: Final = (
     "Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, "
     "or mode (binary or structured). Setting any of them turns this on."
 )
-CloudEvent = Annotated[dict[str, str], Field(description=ABOUT), AfterValidator(checked_event)]
+CloudEvent = Annotated[
+    dict[str, str],
+    Field(description=CLOUD_EVENT_DESCRIPTION),
+    AfterValidator(validate_event_attributes),
+]

@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from engine.model.expression import EXPRESSION, Faulty
+from engine.model.expression import EXPRESSION, ExpressionError
 from engine.model.texts import texts_in
 
 _ARGUMENT_FIELDS: Final = ("entrypoint", "command", "args")
@@ -26,14 +26,14 @@ def split_line(line: str) -> list[str]:
     ['greet', '--name', "${{ inputs['first name'] }}", 'a b']
 
     Raises:
-        Faulty: the quotation marks outside its expressions are unbalanced.
+        ExpressionError: the quotation marks outside its expressions are unbalanced.
     """
     expressions = (match[0] for match in EXPRESSION.finditer(line))
     try:
         words = shlex.split(EXPRESSION.sub("\0", line))  # no valid line contains NUL
     except ValueError:
         reason = "a quotation mark in a command line is closed only inside an expression"
-        raise Faulty(reason) from None
+        raise ExpressionError(reason) from None
     return [re.sub("\0", lambda _: next(expressions), word) for word in words]
 
 

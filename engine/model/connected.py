@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from engine.model.resource import CONNECTION
 
 
-class Connected:
+class ConnectionMixin:
     """Mixin for resource specs that have a `connection` field.
 
     List it before `Spec` in the base classes. Each kind declares the field itself.

@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, unquote, urlsplit
 
-from engine.model.hosts import Place
+from engine.model.hosts import HostPort
 
 _REFERENCE: Final = r"\$\{[^{}]*\}"
 _URL: Final = re.compile(
@@ -16,7 +16,7 @@ _URL: Final = re.compile(
     r"([^/?#@\x00-\x20\x7f]*)([/?#][^\x00-\x20\x7f]*)?",
     re.IGNORECASE,
 )
-_WRITTEN: Final = "use scheme://host:port"
+_URL_HINT: Final = "use scheme://host:port"
 
 
 class Connection(NamedTuple):
@@ -60,14 +60,14 @@ class Connection(NamedTuple):
         parts = split_url(self.url)
         return f"{parts.scheme}://{parts.netloc}"
 
-    def hosts(self, port: int) -> list[Place]:
+    def hosts(self, port: int) -> list[HostPort]:
         """Return the connection's hosts, using `port` for those without one; see `hosts_of`.
 
         >>> Connection("kafka://a:1,b").hosts(9092)
         [Place(host='a', port=1), Place(host='b', port=9092)]
         """
         addresses = map(urlsplit, (f"//{host}" for host in split_url(self.url).netloc.split(",")))
-        return [Place(host.hostname or "", host.port or port) for host in addresses]
+        return [HostPort(host.hostname or "", host.port or port) for host in addresses]
 
     @property
     def scheme(self) -> str:
@@ -119,9 +119,9 @@ def connection_of(url: str) -> Connection:
     """
     match = _URL.fullmatch(url)
     if match is None:
-        raise ValueError(f"is not a server URL; {_WRITTEN}")
+        raise ValueError(f"is not a server URL; {_URL_HINT}")
     scheme, username, password, hosts, rest = match.groups(default="")
     server = Connection(f"{scheme.lower()}://{hosts}{rest}", unquote(username), unquote(password))
     if not all(host and 0 < port <= 0xFFFF for host, port in server.hosts(1)):
-        raise ValueError(f"names no host; {_WRITTEN}")
+        raise ValueError(f"names no host; {_URL_HINT}")
     return server

@@ -12,11 +12,11 @@ from engine.core.durations import format_duration
 from engine.core.value import Value
 from engine.model.reader import Reader
 
-MOST: Final = 100
+DEPENDENCIES_MAX: Final = 100
 TIMEOUT_US: Final = 24 * 3600 * SECOND_US
 TIMEOUT_US_MAX: Final = 31 * TIMEOUT_US
 FIELD: Final = "dependencies"
-ALSO: Final = ("depends_on", "dependsOn")
+DEPENDENCY_ALIASES: Final = ("depends_on", "dependsOn")
 """Aliases of the `dependencies` field that other systems use."""
 _HINT: Final = "names of jobs, such as [extract, billing/close]"
 
@@ -52,7 +52,9 @@ def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | 
         namespace: the job's namespace.
         name: the job's name.
     """
-    present = [key for key in (FIELD, *ALSO) if job.take(key) not in (None, "", [], {})]
+    present = [
+        key for key in (FIELD, *DEPENDENCY_ALIASES) if job.take(key) not in (None, "", [], {})
+    ]
     if not present:
         return None
     field = present[0]
@@ -61,16 +63,20 @@ def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | 
     if isinstance(job.take(field), Mapping):
         dependencies = _read(Reader(job.take(field), field, job.problems), namespace)
     else:
-        dependencies = Dependencies(depends_on=job.names(field, namespace, most=MOST, hint=_HINT))
+        dependencies = Dependencies(
+            depends_on=job.names(field, namespace, most=DEPENDENCIES_MAX, hint=_HINT)
+        )
     if f"{namespace}/{name}" in dependencies.depends_on:
         job.fault(field, f"{name} would wait for itself", "name other jobs")
     return dependencies if dependencies.depends_on else None
 
 
 def _read(reader: Reader, namespace: str) -> Dependencies:
-    key = next((key for key in ALSO if reader.take(key) is not None), ALSO[0])
+    key = next(
+        (key for key in DEPENDENCY_ALIASES if reader.take(key) is not None), DEPENDENCY_ALIASES[0]
+    )
     dependencies = Dependencies(
-        depends_on=reader.names(key, namespace, most=MOST, hint=_HINT),
+        depends_on=reader.names(key, namespace, most=DEPENDENCIES_MAX, hint=_HINT),
         condition=reader.choice("condition", Condition, Condition.ALL_SUCCESS),
         timeout_us=reader.duration("timeout", TIMEOUT_US, low=SECOND_US, high=TIMEOUT_US_MAX),
     )
@@ -91,14 +97,14 @@ def dependencies_document(
     }
 
 
-def in_order(waits: Mapping[str, Collection[str]]) -> tuple[list[str], list[str]]:
+def sort_by_dependencies(waits: Mapping[str, Collection[str]]) -> tuple[list[str], list[str]]:
     """Sort jobs after the jobs that they wait for, and return them with one cycle, if any.
 
     Jobs that are in a cycle, or that depend on one, come last.
 
-    >>> in_order({"report": ["extract", "else"], "extract": []})
+    >>> sort_by_dependencies({"report": ["extract", "else"], "extract": []})
     (['extract', 'report'], [])
-    >>> in_order({"a": ["b"], "b": ["c"], "c": ["b"], "d": []})
+    >>> sort_by_dependencies({"a": ["b"], "b": ["c"], "c": ["b"], "d": []})
     (['d', 'a', 'b', 'c'], ['b', 'c', 'b'])
 
     Args:
@@ -130,7 +136,7 @@ def in_order(waits: Mapping[str, Collection[str]]) -> tuple[list[str], list[str]
     return ordered + blocked, path[path.index(current) :]
 
 
-def circle_through(
+def find_dependency_cycle(
     waits: Mapping[str, Collection[str]], existing: Callable[[str], Collection[str]]
 ) -> list[str]:
     """Return a dependency cycle that these dependencies would create, or an empty list.
@@ -145,9 +151,9 @@ def circle_through(
         if job not in waits:
             waits[job] = existing(job)
             following += waits[job]
-    return in_order(waits)[1]
+    return sort_by_dependencies(waits)[1]
 
 
-def circle_words(circle: Sequence[str]) -> str:
+def cycle_message(circle: Sequence[str]) -> str:
     """Return the error message for a dependency cycle."""
     return f"these would wait for each other for ever: {' -> '.join(circle)}"

@@ -15,9 +15,9 @@ from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.model.asked import asked
+from engine.model.asked import public_request
 from engine.model.calendar import NAME as CALENDAR_NAME
-from engine.model.change import change_document, changed
+from engine.model.change import change_document, job_with_change
 from engine.model.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.execution import Execution, Status
 from engine.model.job import (
@@ -39,7 +39,12 @@ from engine.model.job import (
     WindowStart,
 )
 from engine.model.reader import NAME, Reader, shown
-from engine.model.references import has_escapes, is_level_4_name, named_in, named_in_options
+from engine.model.references import (
+    has_escapes,
+    is_level_4_name,
+    secrets_in_options,
+    secrets_in_webhook,
+)
 from engine.model.region_config import read_region_config, region_config_document
 from engine.model.target_document import read_target, target_document
 from engine.model.texts import texts_in, webhook_texts
@@ -54,7 +59,7 @@ from engine.timing.schedule import Schedule
 WINDOW_US_MAX = 24 * 3600 * 1_000_000
 LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
 """Maximum timeout of a command or a workflow, in microseconds."""
-ONCE = RetryPolicy(max_attempts=1)
+NO_RETRIES = RetryPolicy(max_attempts=1)
 CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
 ATTEMPTS_MAX = 200
 SEMAPHORES_MAX = 20
@@ -110,7 +115,7 @@ def parse_job(
     namespace = reader.text("namespace", stored.namespace if stored else "default") or "default"
     if not NAME.match(namespace):
         reader.fault("namespace", f"{shown(namespace)} is not a name", "letters, digits, . _ -")
-    timed = _timed(reader, stored.id if stored else "")
+    timed = _timing_spec(reader, stored.id if stored else "")
     webhook, report, target = read_target(reader, stored, defaults.report_kinds, namespace)
     guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
     calls = bool(webhook.url or webhook.connection)
@@ -126,7 +131,7 @@ def parse_job(
     is_workflow = target is not None and target.protocol == WORKFLOW
     retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, CALL_TIMEOUT_US_MAX
     if is_workflow:  # its steps have their own
-        retries, timeout_us, most_us = ONCE, CALL_TIMEOUT_US_MAX, LONG_TIMEOUT_US_MAX
+        retries, timeout_us, most_us = NO_RETRIES, CALL_TIMEOUT_US_MAX, LONG_TIMEOUT_US_MAX
     elif target is not None and target.protocol in COMMAND_PROTOCOLS:
         most_us = LONG_TIMEOUT_US_MAX
     spec = structs.replace(
@@ -192,10 +197,12 @@ def _secrets(
     Text that was not treated as a secret reference when the job was stored remains literal.
     """
     if target is not None:
-        return tuple(sorted(named_in_options(target.options, namespace)))
-    named = named_in(webhook, namespace)
+        return tuple(sorted(secrets_in_options(target.options, namespace)))
+    named = secrets_in_webhook(webhook, namespace)
     if stored is not None:
-        literal = named_in(stored.spec.webhook, stored.namespace).difference(stored.spec.secrets)
+        literal = secrets_in_webhook(stored.spec.webhook, stored.namespace).difference(
+            stored.spec.secrets
+        )
         # A name with `!` was meant as a reference, but release 0.1.0 did not recognize it.
         named -= {name for name in literal if not is_level_4_name(name)}
     return tuple(sorted(named))
@@ -219,7 +226,7 @@ def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
-    spec = _timed(reader, key)
+    spec = _timing_spec(reader, key)
     reader.close()
     if problems:
         raise InvalidDocument(problems)
@@ -233,7 +240,7 @@ def document_timing(document: Mapping[str, Any]) -> JobSpec:
         InvalidDocument: a timing field is invalid.
     """
     problems: list[Problem] = []
-    spec = _timed(Reader(document, "", problems), "")
+    spec = _timing_spec(Reader(document, "", problems), "")
     if problems:
         raise InvalidDocument(problems)
     return spec
@@ -250,7 +257,7 @@ def _timing(reader: Reader) -> Timing:
     )
 
 
-def _timed(reader: Reader, key: str) -> JobSpec:
+def _timing_spec(reader: Reader, key: str) -> JobSpec:
     timing, calendar = _timing(reader), _calendar(reader)
     if calendar and is_reboot(timing.text):
         reader.fault("calendar", "cannot be combined with @reboot", "remove the calendar")
@@ -264,12 +271,12 @@ def _timed(reader: Reader, key: str) -> JobSpec:
         ends_us=timing.ends_us,
         calendar=calendar,
         on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
-        window_us=_window(reader, _parsed(timing, key, reader)),
+        window_us=_window(reader, _parse_schedule(timing, key, reader)),
         window_start=reader.choice("window_start", WindowStart, WindowStart.DRAWN),
     )
 
 
-def _parsed(timing: Timing, key: str, reader: Reader) -> Schedule | None:
+def _parse_schedule(timing: Timing, key: str, reader: Reader) -> Schedule | None:
     if timing.text:
         try:
             return schedule_of(timing, key)
@@ -386,7 +393,7 @@ def job_document(
 
 def execution_document(execution: Execution, job: Job | None) -> Document:
     """Return an unfinished run as an API document. Finished runs come from the history."""
-    spec = changed(job, execution.change).spec if job else None
+    spec = job_with_change(job, execution.change).spec if job else None
     label = execution.injection
     return {
         "id": execution.id,
@@ -399,7 +406,7 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
         "started_at": rfc3339(execution.started_us or None),
         "completed_at": None,
         "status": execution.status.value,
-        "reason": _waits(execution),
+        "reason": _pending_reason(execution),
         "attempts": execution.attempt,
         "status_code": 0,
         "response": execution.said,
@@ -407,7 +414,7 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
         "duration": 0,
         "node_id": execution.node,
         "trigger": execution.trigger.value,
-        "request": asked(spec) if spec else None,
+        "request": public_request(spec) if spec else None,
         "replay_of": execution.replay_of,
         "change": change_document(execution.change),
         "replay_count": 0,
@@ -415,7 +422,7 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
     }
 
 
-def _waits(execution: Execution) -> str:
+def _pending_reason(execution: Execution) -> str:
     """Return what a pending run is waiting for, or "" if it is not pending."""
     if execution.status is not Status.PENDING:
         return ""

@@ -24,7 +24,7 @@ DEFINITIONS: Final = frozenset({"config", "body"})
 
 Only their fields that name people are erased.
 """
-KEPT: Final = frozenset(
+PRESERVED_FIELDS: Final = frozenset(
     {
         *("spec", "template", "sql", "sealed", "change", "inputs", "values", "outputs"),
         *("tags", "headers", "env"),
@@ -39,7 +39,7 @@ IDENTIFIERS: Final = frozenset(
     }
 )
 """History columns that identify something other than a person, and are not erased."""
-REMAINS: Final = (
+NOT_ERASED: Final = (
     "backups, retention archives, written reports, downloaded exports and server logs",
     "the Raft log on each node, until it is compacted",
     "the name itself in the replicated state for 30 days, so that nodes that are down erase it",
@@ -94,7 +94,7 @@ class Eraser:
     def erase(self, value: T, field: str = "", *, is_definition: bool = False) -> T:
         """Return a copy of a value with the name erased, or the same object if nothing changes."""
         result: Any = value
-        if field in KEPT or isinstance(value, Enum | int | float | None):
+        if field in PRESERVED_FIELDS or isinstance(value, Enum | int | float | None):
             return value
         if isinstance(value, str):
             result = self._text(value, field, is_definition)

@@ -28,18 +28,18 @@ DEPTH_MAX: Final = 250
 
 orjson encodes 254 levels, and API responses wrap an event in four.
 """
-AT_ONCE_MAX: Final = 1_000
+EVENTS_PER_REQUEST_MAX: Final = 1_000
 TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
 PREFIX: Final = "ce-"
-OWN: Final = "chronos."
+CLUSTER_EVENT_PREFIX: Final = "chronos."
 """Type prefix of the cluster's own events. A trigger must name it explicitly to receive them."""
-RUN_STARTED: Final = f"{OWN}run.started"
-RUN_RETRYING: Final = f"{OWN}run.retrying"
-NODE_LEADS: Final = f"{OWN}cluster.leader"
-NODE_JOINED: Final = f"{OWN}cluster.node"
-WATCHED: Final = (RUN_STARTED, RUN_RETRYING, NODE_LEADS, NODE_JOINED)
+RUN_STARTED: Final = f"{CLUSTER_EVENT_PREFIX}run.started"
+RUN_RETRYING: Final = f"{CLUSTER_EVENT_PREFIX}run.retrying"
+NODE_LEADS: Final = f"{CLUSTER_EVENT_PREFIX}cluster.leader"
+NODE_JOINED: Final = f"{CLUSTER_EVENT_PREFIX}cluster.node"
+ON_DEMAND_EVENT_TYPES: Final = (RUN_STARTED, RUN_RETRYING, NODE_LEADS, NODE_JOINED)
 """Cluster event types that are recorded only while something listens. Others always are."""
 HOPS: Final = "chronoshops"
 """The event attribute that counts how often subscriptions have delivered the event."""
@@ -54,17 +54,17 @@ TOO_DEEP: Final = Problem(
 )
 
 
-def is_wanted(type_: str, patterns: Sequence[str]) -> bool:
+def matches_event_type(type_: str, patterns: Sequence[str]) -> bool:
     """Return whether an event type matches any of the patterns.
 
     The cluster's own events match only patterns that start with their prefix.
 
-    >>> is_wanted("order.paid", ["order.*"]), is_wanted("chronos.job.failed", ["*"])
+    >>> matches_event_type("order.paid", ["order.*"]), matches_event_type("chronos.job.failed", ["*"])
     (True, False)
     """
-    if type_.startswith(OWN):
+    if type_.startswith(CLUSTER_EVENT_PREFIX):
         # Otherwise a listener for all events would receive the events that it causes itself.
-        patterns = [pattern for pattern in patterns if pattern.startswith(OWN)]
+        patterns = [pattern for pattern in patterns if pattern.startswith(CLUSTER_EVENT_PREFIX)]
     return any(fnmatchcase(type_, pattern) for pattern in patterns)
 
 

@@ -59,7 +59,7 @@ class EventBatch(Record, frozen=True, kw_only=True):
     from_us: Instant = 0
 
 
-class Begun(NamedTuple):
+class PartialSequence(NamedTuple):
     """The events received so far of a sequence, which starts `run` once it is complete."""
 
     run: ExecutionId
@@ -67,12 +67,12 @@ class Begun(NamedTuple):
     events: tuple[str, ...]
 
 
-def due_us(intake: Intake, first_us: Instant, last_us: Instant) -> Instant:
+def batch_due_us(intake: Intake, first_us: Instant, last_us: Instant) -> Instant:
     """Return when a batch that is not full starts, if no more events arrive.
 
-    >>> due_us(Intake("", "", debounce_us=5, within_us=8), 0, 2)
+    >>> batch_due_us(Intake("", "", debounce_us=5, within_us=8), 0, 2)
     7
-    >>> due_us(Intake("", "", debounce_us=5, within_us=8), 0, 4)
+    >>> batch_due_us(Intake("", "", debounce_us=5, within_us=8), 0, 4)
     8
     """
     waits = []

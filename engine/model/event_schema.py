@@ -28,10 +28,10 @@ def validator_of(definition: Mapping[str, Any]) -> Validator:
         raise ValueError(f"is not a valid JSON Schema: {error.message[:200]}") from None
 
 
-def fault_of(validator: Validator, data: Any) -> str:
+def schema_violation(validator: Validator, data: Any) -> str:
     """Describe where and how a value violates a schema; return "" if it is valid.
 
-    >>> fault_of(validator_of({"required": ["total"]}), {})
+    >>> schema_violation(validator_of({"required": ["total"]}), {})
     'data is invalid: "total" is a required property'
     """
     if validator.is_valid(data):

@@ -15,7 +15,7 @@ from msgspec import UNSET, UnsetType, structs
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record, Value
 
-ELSEWHERE: Final = 1 << 62
+EXTERNAL_EPOCH: Final = 1 << 62
 """The epoch of attempts that run outside the nodes, which survive a change of leader."""
 EARLIER_RUN: Final = "an earlier run of the job"
 """The wait reason of a run in its job's queue."""
@@ -161,8 +161,9 @@ class Execution(Record, frozen=True, kw_only=True):
         due_us: the earliest time at which a pending run may start.
         planned_us: the random start time within the job's window, or the time at which its
             dependencies were met; 0 if neither applies.
-        epoch: the leadership epoch in which the running attempt started, or `ELSEWHERE` if no node
-            is running it. Such an attempt either has a `lease` or was not dispatched by Chronos.
+        epoch: the leadership epoch in which the running attempt started, or `EXTERNAL_EPOCH` if no
+            node is running it. Such an attempt either has a `lease` or was not dispatched by
+            Chronos.
         run: the external name, if any, of a run that Chronos did not dispatch.
         said: what a run outside the nodes has reported so far.
         permits: the keys of the concurrency slots that the run holds, or waits for before it
@@ -232,7 +233,7 @@ class Execution(Record, frozen=True, kw_only=True):
         label = self.injection
         return label.experiment if label and label.effect is Effect.FAILURE else ""
 
-    def exposed(self, experiment: str, *, fails_attempt: bool) -> Execution:
+    def with_exposure(self, experiment: str, *, fails_attempt: bool) -> Execution:
         """Return a copy of the run that records whether an experiment fails this attempt."""
         before = min(self.exposure.failed_attempts if self.exposure else 0, self.attempt - 1)
         count = self.attempt if fails_attempt and before == self.attempt - 1 else before
@@ -255,7 +256,7 @@ class Execution(Record, frozen=True, kw_only=True):
         return self.waited == EARLIER_RUN and not self.started_us
 
     @property
-    def is_timed(self) -> bool:
+    def starts_at_due_time(self) -> bool:
         """Whether the run is pending and waits only for `due_us`."""
         return self.status is Status.PENDING and not (
             self.in_line or self.wants or self.awaits or self.after
@@ -275,7 +276,7 @@ class Execution(Record, frozen=True, kw_only=True):
     @property
     def is_reported(self) -> bool:
         """Whether an external system performs the run and only reports it to Chronos."""
-        return self.epoch == ELSEWHERE and self.lease is None
+        return self.epoch == EXTERNAL_EPOCH and self.lease is None
 
 
 class AttemptResult(Record, frozen=True, kw_only=True):

@@ -30,7 +30,7 @@ NAMES: Final = ("inputs", "variables", "steps", "item", "index", "run", "event",
 """The variables that an expression may use. Which of them exist depends on its context."""
 LENGTH_MAX: Final = 1_000
 VALUES_MAX: Final = 100_000
-LOOPED_MAX: Final = 1_000
+LOOP_VALUES_MAX: Final = 1_000
 """The most input values for an expression with a loop.
 
 Building a list of this size takes about 50 ms, and the time grows quadratically.
@@ -49,11 +49,11 @@ _CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(
 _INTEGERS: Final = range(-(2**63), 2**63)
 
 
-class Faulty(ValueError):
+class ExpressionError(ValueError):
     """An expression is invalid or cannot be evaluated; the message gives the reason."""
 
 
-class _TooMany(Exception):
+class _ValueLimitExceeded(Exception):
     """An expression's inputs contain more values than the limit allows."""
 
 
@@ -61,7 +61,7 @@ def check(text: str) -> None:
     """Check the syntax of an expression.
 
     Raises:
-        Faulty: the expression is invalid.
+        ExpressionError: the expression is invalid.
     """
     if not _PATH.fullmatch(text):
         _compiled(text)
@@ -76,37 +76,37 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     True
 
     Raises:
-        Faulty: the expression is invalid, refers to a missing value, or takes too long.
+        ExpressionError: the expression is invalid, refers to a missing value, or takes too long.
     """
-    path, select, loops, splits = _read(text)
+    path, select, loops, splits = _analyze(text)
     if path:
-        return _found(path, known)
+        return _look_up(path, known)
     program = _compiled(text)
-    most = LOOPED_MAX if loops else VALUES_MAX
+    most = LOOP_VALUES_MAX if loops else VALUES_MAX
     budget = [most]
     try:
-        named = _plain(select(known), budget, splits)
-    except _TooMany:
+        named = _to_cel(select(known), budget, splits)
+    except _ValueLimitExceeded:
         message = f"{text[:60]!r} would process more than {most:,} values; refer to a specific one"
-        raise Faulty(message) from None
+        raise ExpressionError(message) from None
     except OverflowError:
-        raise Faulty(f"{text[:60]!r} uses a number that is too large") from None
+        raise ExpressionError(f"{text[:60]!r} uses a number that is too large") from None
     try:
         result = program.eval(data=named)
     except RuntimeError as error:
-        raise Faulty(_reason(text, str(error))) from None
+        raise ExpressionError(_error_message(text, str(error))) from None
     value = result.plain_value()
     if value is True or value is False:  # the usual result of a filter
         return value
     if result.type().name() == "ERROR":
-        raise Faulty(_reason(text, str(value)))
-    return _shown(value)
+        raise ExpressionError(_error_message(text, str(value)))
+    return _to_json(value)
 
 
-def filled(text: str, known: Mapping[str, Any]) -> str:
+def interpolate(text: str, known: Mapping[str, Any]) -> str:
     """Replace each expression in a string with its value.
 
-    >>> filled("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
+    >>> interpolate("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
     'Mon: [1]'
     """
     return "".join(pieces_of(text, known))
@@ -156,13 +156,13 @@ def url_pieces_of(text: str, variables: Mapping[str, Any]) -> list[str]:
     'http://h/a%2Fb%26c?q=a%2Fb%26c'
 
     Raises:
-        Faulty: a value makes a path segment `.` or `..`, which no encoding can make safe.
+        ExpressionError: a value makes a path segment `.` or `..`, which no encoding can make safe.
     """
     pieces = pieces_of(text, variables, partial(quote, safe=""))
     actual, neutral = "".join(pieces), "x".join(pieces[::2])
     for segment, written in zip(_segments(actual), _segments(neutral), strict=True):
         if segment != written and unquote(re.split("[;#]", segment)[0]) in (".", ".."):
-            raise Faulty(
+            raise ExpressionError(
                 f"an expression's value would create the unsafe URL path segment {segment!r}"
             )
     return pieces
@@ -200,7 +200,7 @@ def _env() -> Env:
 
 
 @lru_cache(4_096)
-def _read(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
+def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
     """Analyze an expression before evaluating it.
 
     Return the match if it is a plain path, a function that selects its inputs, whether it loops,
@@ -245,26 +245,26 @@ def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
 @lru_cache(4_096)
 def _compiled(text: str) -> Expression:
     if len(text) > LENGTH_MAX:
-        raise Faulty(f"an expression can have at most {LENGTH_MAX:,} characters")
+        raise ExpressionError(f"an expression can have at most {LENGTH_MAX:,} characters")
     if not text.strip():
-        raise Faulty("the expression is empty")
+        raise ExpressionError("the expression is empty")
     try:
         return _env().compile(text)
     except RuntimeError as error:
-        raise Faulty(_reason(text, str(error))) from None
+        raise ExpressionError(_error_message(text, str(error))) from None
 
 
-def _reason(text: str, message: str) -> str:
+def _error_message(text: str, message: str) -> str:
     """Reformat an error from the CEL library as one line without error codes."""
     line = _CODES.sub("", message.partition("\n")[0])
     return f"{text.strip()[:60]!r}: {line[:1].lower()}{line[1:200]}"
 
 
-def _found(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
+def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
     """Return the value at a plain path such as `steps.list.output`."""
     name = path[1]
     if name not in variables:
-        raise Faulty(f"there is no {name} here")
+        raise ExpressionError(f"there is no {name} here")
     value = variables[name]
     for part in _PARTS.findall(path[2]):
         key = part[1:] if part[0] == "." else part[1:-1].strip("\"'")
@@ -276,42 +276,42 @@ def _found(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
                 continue
         except (KeyError, IndexError):
             pass
-        raise Faulty(f"{name} has no {key}")
+        raise ExpressionError(f"{name} has no {key}")
     # `steps` is a lazy mapping, which cannot be encoded as JSON.
-    return _loaded(value)
+    return _materialize(value)
 
 
-def _loaded(value: Any) -> Any:
+def _materialize(value: Any) -> Any:
     if type(value) is dict or not isinstance(value, Mapping):
         return value
-    return {key: _loaded(child) for key, child in value.items()}
+    return {key: _materialize(child) for key, child in value.items()}
 
 
-def _plain(value: Any, budget: list[int], splits: bool) -> Any:
+def _to_cel(value: Any, budget: list[int], splits: bool) -> Any:
     """Convert a value to CEL input, in which integers are limited to 64 bits.
 
     Each nested value reduces the budget `budget` by one. If the expression splits strings, a string
     reduces it by its length.
 
     Raises:
-        _TooMany: the budget is used up.
+        _ValueLimitExceeded: the budget is used up.
     """
     kind = type(value)
     budget[0] -= len(value) if splits and kind is str else 1
     if budget[0] < 0:
-        raise _TooMany
+        raise _ValueLimitExceeded
     if kind is str:
         return value
     if kind is int:
         return value if value in _INTEGERS else float(value)
     if kind is dict or isinstance(value, Mapping):
-        return {str(key): _plain(child, budget, splits) for key, child in value.items()}
+        return {str(key): _to_cel(child, budget, splits) for key, child in value.items()}
     if isinstance(value, list | tuple):
-        return [_plain(child, budget, splits) for child in value]
+        return [_to_cel(child, budget, splits) for child in value]
     return value
 
 
-def _shown(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
     """Convert a CEL result to a JSON value."""
     if isinstance(value, datetime):
         return rfc3339(from_datetime(value))
@@ -319,9 +319,9 @@ def _shown(value: Any) -> Any:
         sign = "-" if value < timedelta() else ""
         return sign + format_duration(abs(value) // timedelta(microseconds=1))
     if isinstance(value, Mapping):
-        return {as_text(key): _shown(child) for key, child in value.items()}
+        return {as_text(key): _to_json(child) for key, child in value.items()}
     if isinstance(value, list | tuple):
-        return [_shown(child) for child in value]
+        return [_to_json(child) for child in value]
     if isinstance(value, bytes | bytearray):
         return bytes(value).decode(errors="replace")
     if value is None or isinstance(value, str | bool | int | float):

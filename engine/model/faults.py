@@ -22,7 +22,7 @@ class FaultKind(NamedTuple):
     once: bool = False
 
 
-def _of_node(effect: str, *, costs_node: bool = False, once: bool = False) -> FaultKind:
+def _node_fault(effect: str, *, costs_node: bool = False, once: bool = False) -> FaultKind:
     return FaultKind("{node} " + effect, on_node=True, costs_node=costs_node, once=once)
 
 
@@ -36,14 +36,14 @@ FAULTS: Final = {
     FAILS: FaultKind("targets of {jobs} answer with errors"),
     HANGS: FaultKind("targets of {jobs} do not answer"),
     SLOW: FaultKind("targets of {jobs} answer late"),
-    LEADER: _of_node("hands over to another leader", once=True),
-    "partition": _of_node("is cut off from {peers}", costs_node=True),
-    LATENCY: _of_node("has a slow connection to {peers}", costs_node=True),
-    "silence": _of_node("answers nobody", costs_node=True),
-    RESTART: _of_node("stops abruptly and restarts", costs_node=True, once=True),
-    "clock": _of_node("has its clock ahead", costs_node=True),
-    "cpu": _of_node("has little CPU left"),
-    "memory": _of_node("has little memory left"),
-    "disk-full": _of_node("has no disk space for its history"),
-    "disk-slow": _of_node("writes its history slowly"),
+    LEADER: _node_fault("hands over to another leader", once=True),
+    "partition": _node_fault("is cut off from {peers}", costs_node=True),
+    LATENCY: _node_fault("has a slow connection to {peers}", costs_node=True),
+    "silence": _node_fault("answers nobody", costs_node=True),
+    RESTART: _node_fault("stops abruptly and restarts", costs_node=True, once=True),
+    "clock": _node_fault("has its clock ahead", costs_node=True),
+    "cpu": _node_fault("has little CPU left"),
+    "memory": _node_fault("has little memory left"),
+    "disk-full": _node_fault("has no disk space for its history"),
+    "disk-slow": _node_fault("writes its history slowly"),
 }

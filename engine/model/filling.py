@@ -21,7 +21,7 @@ from engine.model.template import Template, VariableType
 PLACEHOLDER: Final = re.compile(r"\{\{\s*([A-Za-z_][A-Za-z0-9_]*)\s*\}\}")
 FORM: Final = "application/x-www-form-urlencoded"
 _AUTHORITY: Final = re.compile(r"(?:[a-z]+://)?[^/?#]*", re.IGNORECASE)
-_TEXTS_OF: Final = ("headers", "auth")
+_STRING_MAPPING_FIELDS: Final = ("headers", "auth")
 
 Path: TypeAlias = tuple[str, ...]
 Write: TypeAlias = Callable[[str, Any], str]
@@ -41,7 +41,7 @@ def placeholders(tree: Any, path: str = "") -> Iterator[tuple[str, str]]:
             yield from placeholders(value, f"{path}[{position}]")
 
 
-def fill(template: Template, values: Mapping[str, Any]) -> Document:
+def render_template(template: Template, values: Mapping[str, Any]) -> Document:
     """Return a template's job document with its placeholders replaced by values.
 
     Every variable that the template uses must have a value.
@@ -50,27 +50,27 @@ def fill(template: Template, values: Mapping[str, Any]) -> Document:
     for key, value in template.job.items():
         is_object = isinstance(value, Mapping)
         if key == "webhook" and is_object:
-            document[key] = _webhook(template, value, values)
+            document[key] = _render_webhook(template, value, values)
         elif key == "dispatch" and is_object:
-            document[key] = _dispatch(template, value, values)
+            document[key] = _render_dispatch(template, value, values)
         else:
-            document[key] = _filled(value, values)
+            document[key] = _substitute(value, values)
     document.setdefault("name", template.name)
     if isinstance(document.get("tags"), Mapping):
         document["tags"] = {key: as_text(value) for key, value in document["tags"].items()}
     return document
 
 
-def _dispatch(
+def _render_dispatch(
     template: Template, dispatch: Mapping[str, Any], values: Mapping[str, Any]
 ) -> Document:
     """Render a template's `dispatch` section, where string options may be written as JSON."""
     document = {}
     for name, value in dispatch.items():
         if name == "http" and isinstance(value, Mapping):
-            document[name] = _webhook(template, value, values)
+            document[name] = _render_webhook(template, value, values)
             continue
-        document[name] = _filled(value, values)
+        document[name] = _substitute(value, values)
         if name in PROTOCOLS and isinstance(value, Mapping):
             kinds = {key: field.annotation for key, field in PROTOCOLS[name].model_fields.items()}
             document[name] = {
@@ -82,36 +82,40 @@ def _dispatch(
 def _as_option(value: Any, kind: Any) -> Any:
     """Convert a rendered value to the type of the protocol option that receives it."""
     if kind is str:
-        return _body(value, form=False) if isinstance(value, Mapping | list) else as_text(value)
+        return (
+            _encode_body(value, form=False) if isinstance(value, Mapping | list) else as_text(value)
+        )
     if kind == dict[str, str] and isinstance(value, Mapping):
         return {name: as_text(item) for name, item in value.items()}
     return value
 
 
-def _webhook(template: Template, webhook: Mapping[str, Any], values: Mapping[str, Any]) -> Document:
-    filled = {key: _filled(value, values) for key, value in webhook.items()}
-    for key in _TEXTS_OF:
+def _render_webhook(
+    template: Template, webhook: Mapping[str, Any], values: Mapping[str, Any]
+) -> Document:
+    filled = {key: _substitute(value, values) for key, value in webhook.items()}
+    for key in _STRING_MAPPING_FIELDS:
         if isinstance(filled.get(key), Mapping):
             filled[key] = {name: as_text(value) for name, value in filled[key].items()}
     if isinstance(webhook.get("url"), str):
-        filled["url"] = _url(template, webhook["url"], values)
+        filled["url"] = _render_url(template, webhook["url"], values)
     if isinstance(filled.get("body"), Mapping | list):
-        filled["body"] = _body(filled["body"], _is_form(webhook))
+        filled["body"] = _encode_body(filled["body"], _is_form(webhook))
     elif "body" in filled:
         filled["body"] = as_text(filled["body"])
     return filled
 
 
-def _filled(tree: Any, values: Mapping[str, Any]) -> Any:
+def _substitute(tree: Any, values: Mapping[str, Any]) -> Any:
     if isinstance(tree, str):
         full_match = PLACEHOLDER.fullmatch(tree.strip())
         if full_match:
             return values[full_match[1]]
         return PLACEHOLDER.sub(lambda match: as_text(values[match[1]]), tree)
     if isinstance(tree, Mapping):
-        return {key: _filled(value, values) for key, value in tree.items()}
+        return {key: _substitute(value, values) for key, value in tree.items()}
     if isinstance(tree, list):
-        return [_filled(value, values) for value in tree]
+        return [_substitute(value, values) for value in tree]
     return tree
 
 
@@ -126,14 +130,14 @@ def as_text(value: Any) -> Any:
     return str(value) if isinstance(value, int | float) else value
 
 
-def _url(template: Template, text: str, values: Mapping[str, Any]) -> str:
+def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str:
     """Render a template's URL, percent-encoding the values that come after the host.
 
     In the path, slashes and percent signs are left as they are, so that users can write `%2F` for a
     slash that does not separate segments.
     """
     written = []
-    for position, piece in enumerate(_pieces(text)):
+    for position, piece in enumerate(_split_at_placeholders(text)):
         if position % 2 == 0:
             written.append(piece)
             continue
@@ -146,7 +150,7 @@ def _url(template: Template, text: str, values: Mapping[str, Any]) -> str:
     return "".join(written)
 
 
-def _pieces(text: str) -> list[str]:
+def _split_at_placeholders(text: str) -> list[str]:
     """Split a string into alternating literal text and placeholder names."""
     return PLACEHOLDER.split(text)
 
@@ -162,7 +166,7 @@ def _is_form(webhook: Mapping[str, Any]) -> bool:
     return any(kind.split(";")[0].strip().lower() == FORM for kind in kinds)
 
 
-def _body(tree: Any, form: bool) -> str:
+def _encode_body(tree: Any, form: bool) -> str:
     if form and isinstance(tree, Mapping):
         return urlencode({key: as_text(value) for key, value in tree.items()})
     return json.dumps(tree, ensure_ascii=False)
@@ -171,35 +175,41 @@ def _body(tree: Any, form: bool) -> str:
 # Recovering values from a rendered document
 
 
-def recover(template: Template, document: Mapping[str, Any]) -> dict[str, str]:
+def recover_values(template: Template, document: Mapping[str, Any]) -> dict[str, str]:
     """Infer, as text, the template values from which a job document was rendered.
 
     Fields that were edited afterwards are ignored. A variable is omitted if two fields imply
     different values for it.
     """
     candidates: dict[str, set[str]] = {}
-    for name, value in _told(template, template.job, document, ()):
+    for name, value in _recovered_values(template, template.job, document, ()):
         candidates.setdefault(name, set()).add(value)
     return {name: values.pop() for name, values in candidates.items() if len(values) == 1}
 
 
-def _told(template: Template, written: Any, live: Any, path: Path) -> Iterator[tuple[str, str]]:
+def _recovered_values(
+    template: Template, written: Any, live: Any, path: Path
+) -> Iterator[tuple[str, str]]:
     if isinstance(written, Mapping | list) and isinstance(live, str):  # a serialized request body
         live = _read_body(live, _is_form(template.job.get("webhook", {})))
     if isinstance(written, Mapping) and isinstance(live, Mapping):
         for key, value in written.items():
             if key in live:
-                yield from _told(template, value, live[key], (*path, str(key)))
+                yield from _recovered_values(template, value, live[key], (*path, str(key)))
     elif isinstance(written, list) and isinstance(live, list) and len(written) == len(live):
         for value, lives in zip(written, live, strict=True):
-            yield from _told(template, value, lives, path)
+            yield from _recovered_values(template, value, lives, path)
     elif isinstance(written, str) and isinstance(live, str | int | float):
         decode = unquote if path == ("webhook", "url") else str
-        yield from _matched(written, str(as_text(live)), decode)
+        yield from _match_placeholders(written, str(as_text(live)), decode)
 
 
-def _matched(written: str, live: str, decode: Callable[[str], str]) -> Iterator[tuple[str, str]]:
-    pieces = _pieces(written.strip() if PLACEHOLDER.fullmatch(written.strip()) else written)
+def _match_placeholders(
+    written: str, live: str, decode: Callable[[str], str]
+) -> Iterator[tuple[str, str]]:
+    pieces = _split_at_placeholders(
+        written.strip() if PLACEHOLDER.fullmatch(written.strip()) else written
+    )
     names = pieces[1::2]
     if not names:
         return

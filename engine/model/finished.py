@@ -35,7 +35,7 @@ NAME_MAX: Final = 128
 ERROR_MAX: Final = 2_000
 RUN_ID_MAX: Final = 500
 NUMBER_MAX: Final = 1_000_000
-CLOCKS_APART_US: Final = 60 * SECOND_US
+CLOCK_SKEW_MAX_US: Final = 60 * SECOND_US
 _JOINERS: Final = dict.fromkeys((0x200C, 0x200D))
 """Zero-width joiners and non-joiners, which occur in Persian and Hindi words and in emoji."""
 _TIME_HINT: Final = "an RFC 3339 time with a UTC offset, such as 2026-01-31T09:00:00Z"
@@ -134,7 +134,7 @@ class _Reader:
     def __init__(self, document: Mapping[Any, Any]):
         self.document = document
         self.problems = [
-            Problem(_shown(key), "is not a known field", "one of " + ", ".join(FIELDS))
+            Problem(_short_repr(key), "is not a known field", "one of " + ", ".join(FIELDS))
             for key in document
             if key not in FIELDS
         ]
@@ -147,7 +147,7 @@ class _Reader:
         if value is None:
             return ""
         if not isinstance(value, str):
-            self.fault(field, f"{_shown(value)} is not text", "a string")
+            self.fault(field, f"{_short_repr(value)} is not text", "a string")
             return ""
         return value
 
@@ -169,7 +169,7 @@ class _Reader:
                 or not text.translate(_JOINERS).isprintable()
             ):
                 hint = f"use 1 to {NAME_MAX} printable characters and no slash"
-                self.fault(field, f"{_shown(text)} is not a name", hint)
+                self.fault(field, f"{_short_repr(text)} is not a name", hint)
         return "", space or namespace, name
 
     def time(self, field: str) -> Instant | None:
@@ -179,7 +179,7 @@ class _Reader:
         try:
             return from_datetime(datetime.fromisoformat(value))
         except (ValueError, TypeError, OverflowError):
-            self.fault(field, f"{_shown(value)} is not a time", _TIME_HINT)
+            self.fault(field, f"{_short_repr(value)} is not a time", _TIME_HINT)
             return None
 
     def word(self, field: str, choices: tuple[str, ...], default: str | None) -> str:
@@ -187,7 +187,9 @@ class _Reader:
         if value in (None, "") and default is not None:
             return default
         if value not in choices:
-            reason = "is missing" if value in (None, "") else f"{_shown(value)} is not a {field}"
+            reason = (
+                "is missing" if value in (None, "") else f"{_short_repr(value)} is not a {field}"
+            )
             self.fault(field, reason, "one of " + ", ".join(choices))
             return ""
         return str(value)
@@ -197,7 +199,7 @@ class _Reader:
         if value is None:
             return default
         if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= NUMBER_MAX:
-            self.fault(field, f"{_shown(value)} is not a count", f"0 to {NUMBER_MAX}")
+            self.fault(field, f"{_short_repr(value)} is not a count", f"0 to {NUMBER_MAX}")
             return default
         return value
 
@@ -206,18 +208,18 @@ class _Reader:
     ) -> None:
         if completed < 0:
             self.fault("completed_at", "lies before 1970", "give the time when it ended")
-        if completed > now + CLOCKS_APART_US:
+        if completed > now + CLOCK_SKEW_MAX_US:
             reason = f"{rfc3339(completed)} is in the future"
             self.fault("completed_at", reason, "only finished runs can be imported")
         if started is not None and not 0 <= started <= completed:
             self.fault("started_at", "is after the end of the run", "started_at <= completed_at")
         if scheduled is not None:
-            latest = completed if started is None else started + CLOCKS_APART_US
+            latest = completed if started is None else started + CLOCK_SKEW_MAX_US
             if not 0 <= scheduled <= latest:
                 hint = "scheduled_time <= started_at"
                 self.fault("scheduled_time", "is after the start of the run", hint)
 
 
-def _shown(value: object) -> str:
+def _short_repr(value: object) -> str:
     text = repr(value)
     return text if len(text) <= 60 else text[:57] + "..."

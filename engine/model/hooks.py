@@ -11,7 +11,7 @@ import msgspec
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.event import TOO_DEEP, Event
-from engine.model.signatures import SCHEMES, Hook, equal
+from engine.model.signatures import SCHEMES, Hook, constant_time_equal
 
 
 class Sender(NamedTuple):
@@ -25,66 +25,72 @@ class Sender(NamedTuple):
     event: Callable[[Hook, Any], tuple[Any, Any]]
 
 
-def _by_gitlab(secret: str, hook: Hook, now: Instant) -> bool:
+def _verify_gitlab(secret: str, hook: Hook, now: Instant) -> bool:
     """Verify a GitLab webhook by its signature, or else by the legacy plain-text token."""
     if hook.said("webhook-signature"):
         return SCHEMES["standard"].is_signed(secret, hook, now)
-    return equal(hook.said("x-gitlab-token"), secret)
+    return constant_time_equal(hook.said("x-gitlab-token"), secret)
 
 
-def _by_token(secret: str, hook: Hook, _: Instant) -> bool:
-    return equal(hook.said("authorization"), f"Bearer {secret}")
+def _verify_bearer_token(secret: str, hook: Hook, _: Instant) -> bool:
+    return constant_time_equal(hook.said("authorization"), f"Bearer {secret}")
 
 
-def _of_github(hook: Hook, data: Any) -> tuple[Any, Any]:
+def _github_identity(hook: Hook, data: Any) -> tuple[Any, Any]:
     return hook.said("x-github-delivery"), _with_action(hook.said("x-github-event"), data)
 
 
-def _of_gitlab(hook: Hook, data: Any) -> tuple[Any, Any]:
+def _gitlab_identity(hook: Hook, data: Any) -> tuple[Any, Any]:
     identity = hook.said("webhook-id") or hook.said("idempotency-key")
-    return identity, _with_action(_in(data, "object_kind"), _in(data, "object_attributes"))
+    return identity, _with_action(
+        _get_field(data, "object_kind"), _get_field(data, "object_attributes")
+    )
 
 
 def _with_action(kind: Any, data: Any) -> str:
-    action = _in(data, "action")
+    action = _get_field(data, "action")
     return f"{kind}.{action}" if action and isinstance(action, str) else str(kind)
 
 
-def _in(data: Any, name: str) -> Any:
+def _get_field(data: Any, name: str) -> Any:
     return (data.get(name) or "") if isinstance(data, Mapping) else ""
 
 
-def _of_headers(identity: str, kind: str = "") -> Callable[[Hook, Any], tuple[Any, Any]]:
+def _identity_from_headers(identity: str, kind: str = "") -> Callable[[Hook, Any], tuple[Any, Any]]:
     """Return a function that reads an event's ID and type from the named headers.
 
     The type falls back to the `type` field of the payload.
     """
-    return lambda hook, data: (hook.said(identity), hook.said(kind) or _in(data, "type"))
+    return lambda hook, data: (hook.said(identity), hook.said(kind) or _get_field(data, "type"))
 
 
-def _of_slack(_: Hook, data: Any) -> tuple[Any, Any]:
+def _slack_identity(_: Hook, data: Any) -> tuple[Any, Any]:
     """Return the event ID and type of a request from the Slack Events API."""
-    return _in(data, "event_id"), _in(_in(data, "event"), "type") or _in(data, "type")
+    return _get_field(data, "event_id"), _get_field(
+        _get_field(data, "event"), "type"
+    ) or _get_field(data, "type")
 
 
 SenderName: TypeAlias = Literal[
     "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
 ]
 SENDERS: Final[dict[SenderName, Sender]] = {
-    "github": Sender(SCHEMES["github"].is_signed, _of_github),
-    "gitlab": Sender(_by_gitlab, _of_gitlab),
+    "github": Sender(SCHEMES["github"].is_signed, _github_identity),
+    "gitlab": Sender(_verify_gitlab, _gitlab_identity),
     "stripe": Sender(
-        SCHEMES["stripe"].is_signed, lambda _, data: (_in(data, "id"), _in(data, "type"))
+        SCHEMES["stripe"].is_signed,
+        lambda _, data: (_get_field(data, "id"), _get_field(data, "type")),
     ),
-    "standard": Sender(SCHEMES["standard"].is_signed, _of_headers("webhook-id")),
+    "standard": Sender(SCHEMES["standard"].is_signed, _identity_from_headers("webhook-id")),
     "bitbucket": Sender(
-        SCHEMES["bitbucket"].is_signed, _of_headers("x-request-uuid", "x-event-key")
+        SCHEMES["bitbucket"].is_signed, _identity_from_headers("x-request-uuid", "x-event-key")
     ),
     "shopify": Sender(
-        SCHEMES["shopify"].is_signed, _of_headers("x-shopify-event-id", "x-shopify-topic")
+        SCHEMES["shopify"].is_signed,
+        _identity_from_headers("x-shopify-event-id", "x-shopify-topic"),
     ),
-    "token": Sender(_by_token, _of_headers("idempotency-key")),
-    "slack": Sender(SCHEMES["slack"].is_signed, _of_slack),
+    "token": Sender(_verify_bearer_token, _identity_from_headers("idempotency-key")),
+    "slack": Sender(SCHEMES["slack"].is_signed, _slack_identity),
 }
 """Webhook senders by the name used in triggers. `token` suits any that can set a header."""
 
@@ -121,4 +127,6 @@ def challenge_of(hook: Hook) -> str:
         data = msgspec.json.decode(hook.body)
     except (msgspec.DecodeError, RecursionError):
         return ""
-    return str(_in(data, "challenge")) if _in(data, "type") == "url_verification" else ""
+    return (
+        str(_get_field(data, "challenge")) if _get_field(data, "type") == "url_verification" else ""
+    )

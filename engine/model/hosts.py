@@ -29,7 +29,7 @@ _PORT: Final = re.compile(r":[0-9]+\Z")
 _EXAMPLES: Final = "write api.example.com, *.example.com or 10.0.0.1:8443"
 
 
-class Place(NamedTuple):
+class HostPort(NamedTuple):
     """A lower-case ASCII host name or address, and a port."""
 
     host: str
@@ -40,7 +40,7 @@ class Place(NamedTuple):
         return f"{host}:{self.port}"
 
 
-class Bound(NamedTuple):
+class SecretHostRestriction(NamedTuple):
     """A secret, named as `namespace/name`, and the only hosts to which it may be sent."""
 
     secret: str
@@ -59,12 +59,12 @@ class _Pattern(NamedTuple):
     below: bool
 
 
-def place_of(url: str) -> Place | None:
+def host_port_of(url: str) -> HostPort | None:
     r"""Return a URL's host and port, or None if URL parsers might disagree about them.
 
-    >>> place_of("https://api.example.com@Other.Test./run"), place_of("http://[::1]:81")
+    >>> host_port_of("https://api.example.com@Other.Test./run"), host_port_of("http://[::1]:81")
     (Place(host='other.test', port=443), Place(host='::1', port=81))
-    >>> place_of("https://api.example.com\\@other.test/"), place_of("http://127.1/")
+    >>> host_port_of("https://api.example.com\\@other.test/"), host_port_of("http://127.1/")
     (None, None)
     """
     try:
@@ -74,11 +74,11 @@ def place_of(url: str) -> Place | None:
     if match is None:
         return None
     scheme, written, digits = match.groups()
-    host, port = _one_spelling(written.lower()), int(digits or _PORTS[scheme.lower()])
-    return Place(host, port) if host and 0 < port <= PORT_MAX else None
+    host, port = _canonical_host(written.lower()), int(digits or _PORTS[scheme.lower()])
+    return HostPort(host, port) if host and 0 < port <= PORT_MAX else None
 
 
-def _one_spelling(host: str) -> str:
+def _canonical_host(host: str) -> str:
     """Return the canonical form of a host; "" if it is invalid or a non-standard address."""
     try:
         if host.startswith("["):
@@ -105,18 +105,18 @@ def read_host(text: str) -> _Pattern:
     host = text[2:] if below else text
     if host.count(":") > 1 and "[" not in host:
         host = f"[{host}]"
-    endpoint = place_of(f"http://{host}/") if _AUTHORITY.fullmatch(host) else None
-    if endpoint is None or (below and not _is_name(endpoint.host)):
+    endpoint = host_port_of(f"http://{host}/") if _AUTHORITY.fullmatch(host) else None
+    if endpoint is None or (below and not _is_domain_name(endpoint.host)):
         raise ValueError(f"{text[:60]!r} is not a valid host; {_EXAMPLES}")
     return _Pattern(endpoint.host, endpoint.port if _PORT.search(host) else None, below)
 
 
-def _is_name(host: str) -> bool:
+def _is_domain_name(host: str) -> bool:
     """Return whether a host is a domain name rather than an IP address."""
     return ":" not in host and not _NUMBER.fullmatch(host.rpartition(".")[2])
 
 
-def _admits(hosts: Iterable[str], endpoint: Place) -> bool:
+def _allows(hosts: Iterable[str], endpoint: HostPort) -> bool:
     for host, port, below in map(read_host, hosts):
         is_host = endpoint.host.endswith(f".{host}") if below else endpoint.host == host
         if is_host and port in (None, endpoint.port):
@@ -124,10 +124,12 @@ def _admits(hosts: Iterable[str], endpoint: Place) -> bool:
     return False
 
 
-def withheld(bounds: Iterable[Bound], url: str, named: Sequence[str] = ()) -> str:
+def host_restriction_error(
+    bounds: Iterable[SecretHostRestriction], url: str, named: Sequence[str] = ()
+) -> str:
     """Return why a request may not be sent with its secrets, or "" if it may.
 
-    >>> withheld([Bound("default/slack", ("slack.com",))], "https://other.test/")
+    >>> host_restriction_error([SecretHostRestriction("default/slack", ("slack.com",))], "https://other.test/")
     'other.test:443 is not among the hosts of the secret default/slack'
 
     Args:
@@ -135,9 +137,9 @@ def withheld(bounds: Iterable[Bound], url: str, named: Sequence[str] = ()) -> st
         url: the request's URL.
         named: the values of the request's own `Host` headers, by which shared servers route.
     """
-    endpoint, scheme = place_of(url), url.partition("://")[0]
+    endpoint, scheme = host_port_of(url), url.partition("://")[0]
     header_hosts = [
-        place_of(f"{scheme}://{header}/") for header in named if _AUTHORITY.fullmatch(header)
+        host_port_of(f"{scheme}://{header}/") for header in named if _AUTHORITY.fullmatch(header)
     ]
     is_odd = len(header_hosts) < len(named)
     for secret, hosts in bounds:
@@ -146,11 +148,11 @@ def withheld(bounds: Iterable[Bound], url: str, named: Sequence[str] = ()) -> st
                 f"its host can be read in more than one way, and the secret {secret} is "
                 "restricted to certain hosts"
             )
-        if not _admits(hosts, endpoint):
+        if not _allows(hosts, endpoint):
             return f"{endpoint} is not among the hosts of the secret {secret}"
         # The message omits the header's value, which may itself be a secret.
         if is_odd or not all(
-            header_host and _admits(hosts, header_host) for header_host in header_hosts
+            header_host and _allows(hosts, header_host) for header_host in header_hosts
         ):
             return f"its Host header is not among the hosts of the secret {secret}"
     return ""

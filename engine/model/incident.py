@@ -35,7 +35,7 @@ class AlertKind(StrEnum):
     EXPERIMENT = "experiment"
 
 
-class News(StrEnum):
+class NotificationReason(StrEnum):
     """The reason why a notification about an incident is sent."""
 
     OPENED = "opened"
@@ -55,7 +55,7 @@ class Message(Record, frozen=True, kw_only=True):
 
     id: str
     channel: str
-    news: News
+    news: NotificationReason
     made_us: Instant
     due_us: Instant | None = 0
     attempts: int = 0
@@ -137,13 +137,17 @@ class Incident(Record, frozen=True, kw_only=True):
         job = self.affected.get(job_id)
         return job.recovered_us if job else 0
 
-    def message(self, channel: str, news: News, at: Instant) -> Message:
+    def message(self, channel: str, news: NotificationReason, at: Instant) -> Message:
         """Create a notification about this incident for a channel.
 
         Its ID is fixed for each opening of the incident, except for updates and reminders, which
         can repeat.
         """
-        subject = f"{news}:{at}" if news in (News.UPDATED, News.REMINDER) else news.value
+        subject = (
+            f"{news}:{at}"
+            if news in (NotificationReason.UPDATED, NotificationReason.REMINDER)
+            else news.value
+        )
         identity = message_id(self.id, self.openings, channel, subject)
         return Message(id=identity, channel=channel, news=news, made_us=at, due_us=at)
 

@@ -16,28 +16,28 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from engine.core.errors import Problem
-from engine.model.asked import PLACE
+from engine.model.asked import SERVER_OPTIONS
 from engine.model.checked import problem_of
 from engine.model.execution import Change, Trigger
 from engine.model.expression import (
     EXPRESSION,
-    Faulty,
+    ExpressionError,
     as_text,
     check,
     evaluate,
     expressions_in,
-    filled,
+    interpolate,
     json_pieces_of,
     pieces_of,
     url_pieces_of,
 )
 from engine.model.job import JobSpec, Target
-from engine.model.references import REFERENCE, join_values, writer_of
+from engine.model.references import REFERENCE, body_escaper, join_values
 from engine.model.targets import PROTOCOLS, Options
 from engine.model.texts import map_texts, request_texts, texts_in
 
 MARK: Final = "${{"
-_ALONE: Final = re.compile(r"\s*\$\{\{((?:(?!\}\}).)*)\}\}\s*", re.DOTALL)
+_SINGLE_EXPRESSION: Final = re.compile(r"\s*\$\{\{((?:(?!\}\}).)*)\}\}\s*", re.DOTALL)
 _PLACEHOLDER: Final = re.compile(f"{EXPRESSION.pattern}|{REFERENCE.pattern}", re.DOTALL)
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
@@ -58,7 +58,7 @@ def lacks_values(spec: JobSpec, trigger: str) -> bool:
     return not had_none and not spec.is_workflow and takes_values(spec)
 
 
-def misplaced(spec: JobSpec) -> Iterator[Problem]:
+def expression_problems(spec: JobSpec) -> Iterator[Problem]:
     """Yield a problem for each invalid or disallowed expression in a job's request."""
     for field, text in _texts(spec):
         if MARK not in text:
@@ -71,14 +71,14 @@ def misplaced(spec: JobSpec) -> Iterator[Problem]:
                 "is code, so it cannot contain an expression",
                 f"pass the value in {CODE[name]}",
             )
-        elif name in PLACE and (spec.target is not None or MARK in host):
+        elif name in SERVER_OPTIONS and (spec.target is not None or MARK in host):
             yield Problem(
                 field, "has an expression in the server's address", "write the address literally"
             )
         for expression in expressions_in(text):
             try:
                 check(expression)
-            except Faulty as error:
+            except ExpressionError as error:
                 yield Problem(field, str(error))
 
 
@@ -95,7 +95,7 @@ def unsafe_expressions(spec: JobSpec) -> Iterator[Problem]:
 
     try:
         options = _with_split_lines(spec.target)
-    except Faulty as error:
+    except ExpressionError as error:
         yield Problem(
             "command", f"cannot be split into arguments: {error}", "write the arguments as a list"
         )
@@ -106,7 +106,7 @@ def unsafe_expressions(spec: JobSpec) -> Iterator[Problem]:
             yield Problem(field, reason, f"pass the value in {CODE['run']}")
 
 
-def with_values(spec: JobSpec, variables: Mapping[str, Any]) -> Change | None:
+def evaluate_request(spec: JobSpec, variables: Mapping[str, Any]) -> Change | None:
     """Evaluate the expressions in a job's request and return the overrides for one run.
 
     Return None if the request has no expressions.
@@ -116,82 +116,93 @@ def with_values(spec: JobSpec, variables: Mapping[str, Any]) -> Change | None:
         variables: the variables available to the expressions, by name.
 
     Raises:
-        Faulty: an expression cannot be evaluated, or its value is not valid in that field.
+        ExpressionError: an expression cannot be evaluated, or its value is not valid in that field.
     """
     if not takes_values(spec):
         return None
     for problem in unsafe_expressions(spec):
-        raise Faulty(f"{problem.field} {problem.reason}; {problem.hint}")
+        raise ExpressionError(f"{problem.field} {problem.reason}; {problem.hint}")
     if spec.target is None:
-        return _request(spec, variables)
+        return _interpolate_webhook(spec, variables)
     kind = PROTOCOLS.get(spec.target.protocol)
     if kind is None:
-        raise Faulty(f"this node does not support the protocol {spec.target.protocol}")
-    written, fill = spec.target.options, partial(_filled, kind, variables)
+        raise ExpressionError(f"this node does not support the protocol {spec.target.protocol}")
+    written, fill = spec.target.options, partial(_interpolate_option, kind, variables)
     options = written | {
         name: map_texts(value, fill, name)
         for name, value in _with_split_lines(spec.target).items()
-        if name not in (*PLACE, *CODE) and any(MARK in text for _, text in texts_in(value))
+        if name not in (*SERVER_OPTIONS, *CODE) and any(MARK in text for _, text in texts_in(value))
     }
     try:
         checked = kind.model_validate(options)
     except ValidationError as error:
         first_problem = problem_of(error.errors()[0], kind)
-        raise Faulty(f"{first_problem.field} {first_problem.reason}") from None
+        raise ExpressionError(f"{first_problem.field} {first_problem.reason}") from None
     differing = {name: value for name, value in options.items() if value != written[name]}
     url = checked.address
     return Change(options=differing, url=None if url == spec.target.address else url)
 
 
-def resolved(written: Any, variables: Mapping[str, Any]) -> Any:
+def resolve_expressions(written: Any, variables: Mapping[str, Any]) -> Any:
     """Evaluate the expressions in a nested value.
 
     A string that consists of a single expression becomes that expression's value, with its type.
 
-    >>> resolved({"a": "${{ inputs.n }}", "b": "n${{ inputs.n }}"}, {"inputs": {"n": 2}})
+    >>> resolve_expressions({"a": "${{ inputs.n }}", "b": "n${{ inputs.n }}"}, {"inputs": {"n": 2}})
     {'a': 2, 'b': 'n2'}
     """
     if isinstance(written, str):
-        if (alone := _ALONE.fullmatch(written)) is not None:
+        if (alone := _SINGLE_EXPRESSION.fullmatch(written)) is not None:
             return evaluate(alone[1], variables)
-        return filled(written, variables) if MARK in written else written
+        return interpolate(written, variables) if MARK in written else written
     if isinstance(written, Mapping):
-        return {name: resolved(child, variables) for name, child in written.items()}
+        return {name: resolve_expressions(child, variables) for name, child in written.items()}
     if isinstance(written, list | tuple):
-        return [resolved(child, variables) for child in written]
+        return [resolve_expressions(child, variables) for child in written]
     return written
 
 
-def _request(spec: JobSpec, known: Mapping[str, Any]) -> Change:
+def _interpolate_webhook(spec: JobSpec, known: Mapping[str, Any]) -> Change:
     webhook = spec.webhook
-    headers = {name: _header(name, text, known) for name, text in webhook.headers.items()}
+    headers = {
+        name: _interpolate_header(name, text, known) for name, text in webhook.headers.items()
+    }
     url = join_values(url_pieces_of(webhook.url, known))
     return Change(
         url=None if url == webhook.url else url,
         headers=None if headers == webhook.headers else headers,
-        body=_body(webhook.body, webhook.headers, known) if MARK in webhook.body else None,
+        body=_interpolate_body(webhook.body, webhook.headers, known)
+        if MARK in webhook.body
+        else None,
     )
 
 
-def _header(name: str, text: str, variables: Mapping[str, Any]) -> str:
+def _interpolate_header(name: str, text: str, variables: Mapping[str, Any]) -> str:
     pieces = pieces_of(text, variables)
     if any(map(_CONTROL.search, pieces[1::2])):
-        raise Faulty(f"the header {name} would have a line break or another control character")
+        raise ExpressionError(
+            f"the header {name} would have a line break or another control character"
+        )
     return join_values(pieces)
 
 
-def _body(body: str, headers: Mapping[str, str], variables: Mapping[str, Any]) -> str:
+def _interpolate_body(body: str, headers: Mapping[str, str], variables: Mapping[str, Any]) -> str:
     """Substitute expression values into a request body, escaped for the body's format."""
     if body.lstrip().startswith(("{", "[", '"')):
         return join_values(json_pieces_of(body, variables))
-    return join_values(pieces_of(body, variables, writer_of(body, headers)))
+    return join_values(pieces_of(body, variables, body_escaper(body, headers)))
 
 
-def _filled(kind: type[Options], variables: Mapping[str, Any], field: str, text: str) -> Any:
+def _interpolate_option(
+    kind: type[Options], variables: Mapping[str, Any], field: str, text: str
+) -> Any:
     """Substitute expression values into one string of a protocol's options."""
     if MARK not in text:
         return text
-    if field.partition(".")[0] in kind.TYPED and (alone := _ALONE.fullmatch(text)) is not None:
+    if (
+        field.partition(".")[0] in kind.TYPED
+        and (alone := _SINGLE_EXPRESSION.fullmatch(text)) is not None
+    ):
         value = evaluate(alone[1], variables)
         is_typed = value is None or isinstance(value, bool)
         return value if is_typed else join_values(["", as_text(value)])

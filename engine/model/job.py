@@ -11,12 +11,12 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.dependencies import Dependencies
 from engine.model.region_config import RegionConfig
-from engine.timing.closures import ClosedRule, Closures, Observing
+from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule import Schedule
-from engine.timing.windows import drawn_start
+from engine.timing.windows import jittered_start
 from engine.timing.zones import find_zone
 
 SECOND_US = 1_000_000
@@ -262,9 +262,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
         schedule = schedule_of(self.timing, key)
         if closures is None:
             return schedule
-        return Observing(schedule, closures, self.on_closed, find_zone(self.timezone))
+        return CalendarSchedule(schedule, closures, self.on_closed, find_zone(self.timezone))
 
-    def fires_like(self, other: JobSpec) -> bool:
+    def has_same_fire_times(self, other: JobSpec) -> bool:
         """Return whether both specs produce the same fire times for the same job ID."""
         own_timing, other_timing = (
             (spec.timing, spec.calendar, spec.on_closed if spec.calendar else None)
@@ -272,7 +272,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         )
         return own_timing == other_timing
 
-    def calls_like(self, other: JobSpec) -> bool:
+    def has_same_request(self, other: JobSpec) -> bool:
         """Return whether both specs have the same webhook, report and target."""
         return (self.webhook, self.report, self.target) == (
             other.webhook,
@@ -395,7 +395,7 @@ class Job(Value, frozen=True, kw_only=True):
         spec = self.spec
         if not spec.window_us or spec.window_start is WindowStart.FIXED:
             return fire_us
-        return drawn_start(self.id, fire_us, spec.window_us)
+        return jittered_start(self.id, fire_us, spec.window_us)
 
     @property
     def name(self) -> str:
@@ -408,7 +408,7 @@ class Job(Value, frozen=True, kw_only=True):
         return self.spec.namespace
 
 
-def unsaved(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id: JobId = "") -> Job:
+def unsaved_job(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id: JobId = "") -> Job:
     """Wrap a spec in a job that is not stored, to preview it or send its request."""
     return Job(
         id=job_id,

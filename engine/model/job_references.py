@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from engine.model.dependencies import in_order, read_dependencies
+from engine.model.dependencies import read_dependencies, sort_by_dependencies
 from engine.model.job import Job, JobSpec
 from engine.model.reader import Reader
 from engine.model.resource import Resource
@@ -34,7 +34,7 @@ def deletion_order(jobs: Iterable[Job]) -> list[Job]:
     """Sort jobs so that each comes before the jobs that it refers to."""
     by_name = {f"{job.namespace}/{job.name}": job for job in jobs}
     uses = {name: jobs_used_by(job.spec) - {name} for name, job in by_name.items()}
-    users = [name for name in reversed(in_order(uses)[0]) if uses[name]]
+    users = [name for name in reversed(sort_by_dependencies(uses)[0]) if uses[name]]
     return [by_name[name] for name in (*users, *(name for name in uses if not uses[name]))]
 
 
@@ -57,7 +57,7 @@ def creation_order(documents: Sequence[Mapping[str, Any]]) -> list[int]:
         full_name = f"{namespace}/{name}"
         indexes.setdefault(full_name, []).append(index)
         uses[full_name] = used - {full_name}
-    return [index for name in in_order(uses)[0] for index in indexes[name]]
+    return [index for name in sort_by_dependencies(uses)[0] for index in indexes[name]]
 
 
 def _step_references(workflow: Mapping[str, Any], namespace: str) -> frozenset[str]:

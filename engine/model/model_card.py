@@ -68,6 +68,6 @@ class ModelCard:
         return f"{self.job_id}/{self.kind.value}"
 
     @property
-    def is_told(self) -> bool:
+    def has_visible_predictions(self) -> bool:
         """Whether users are shown predictions, from either the model or its baseline."""
         return self.verdict in (Verdict.SHOWN, Verdict.BASELINE)

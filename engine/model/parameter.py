@@ -16,7 +16,14 @@ Given: TypeAlias = str | int | float | bool | None
 """A query parameter's value as it appears in JSON."""
 
 INTEGER_MAX: Final = 2**63 - 1
-_WORDS: Final = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+_BOOLEAN_WORDS: Final = {
+    "true": True,
+    "yes": True,
+    "1": True,
+    "false": False,
+    "no": False,
+    "0": False,
+}
 
 
 class ParameterType(StrEnum):
@@ -69,10 +76,10 @@ def names_in(sql: str) -> list[str]:
     return list(dict.fromkeys(name.lower() for name in names if name))
 
 
-def inferred(value: Given) -> ParameterType:
+def infer_parameter_type(value: Given) -> ParameterType:
     """Infer a parameter's type from its value, recognizing dates and times in strings.
 
-    >>> [inferred(one).value for one in (True, 3, 2.5, "x", "2026-01-31", "2026-01-31T09:00:00Z")]
+    >>> [infer_parameter_type(one).value for one in (True, 3, 2.5, "x", "2026-01-31", "2026-01-31T09:00:00Z")]
     ['boolean', 'integer', 'double', 'text', 'date', 'timestamp']
     """
     if isinstance(value, bool):
@@ -83,17 +90,17 @@ def inferred(value: Given) -> ParameterType:
         return ParameterType.DOUBLE
     for kind in (ParameterType.DATE, ParameterType.TIMESTAMP):
         try:
-            typed(value or "", kind)
+            coerce_parameter(value or "", kind)
         except ValueError:
             continue
         return kind
     return ParameterType.TEXT
 
 
-def typed(value: Given, kind: ParameterType) -> Value:
+def coerce_parameter(value: Given, kind: ParameterType) -> Value:
     """Convert a parameter's value to its type for binding. None stays None (NULL).
 
-    >>> typed("2026-01-31T10:00:00+01:00", ParameterType.TIMESTAMP)
+    >>> coerce_parameter("2026-01-31T10:00:00+01:00", ParameterType.TIMESTAMP)
     datetime.datetime(2026, 1, 31, 9, 0)
 
     Raises:
@@ -126,9 +133,9 @@ def typed(value: Given, kind: ParameterType) -> Value:
 
 def _boolean(value: Given) -> bool:
     word = str(value).strip().lower()
-    if word not in _WORDS:
+    if word not in _BOOLEAN_WORDS:
         raise ValueError("no boolean")
-    return _WORDS[word]
+    return _BOOLEAN_WORDS[word]
 
 
 def _integer(value: str | int | float) -> int:
@@ -140,7 +147,7 @@ def _integer(value: str | int | float) -> int:
     return number
 
 
-def checked(name: str, value: Any, kind: ParameterType) -> Value:
+def validate_parameter(name: str, value: Any, kind: ParameterType) -> Value:
     """Validate and convert the value to bind to `$name`.
 
     Raises:
@@ -149,7 +156,7 @@ def checked(name: str, value: Any, kind: ParameterType) -> Value:
     """
     plain = value if value is None or isinstance(value, str | int | float) else str(value)
     try:
-        return typed(plain, kind)
+        return coerce_parameter(plain, kind)
     except (ValueError, OverflowError):
         article = "an" if kind is ParameterType.INTEGER else "a"
         excerpt = str(value)[:60]

@@ -21,7 +21,7 @@ _PART: Final = re.compile(
 )
 
 
-class TooLong(ValueError):
+class PatternInputTooLong(ValueError):
     """The input is too long to be matched against a pattern."""
 
 
@@ -35,7 +35,7 @@ class Pattern:
     def __init__(self, text: str):
         if len(text) > PATTERN_MAX:
             raise ValueError(f"is longer than {PATTERN_MAX} characters")
-        if weight(text) > WEIGHT_MAX:
+        if pattern_weight(text) > WEIGHT_MAX:
             raise ValueError(
                 f"expands to more than {WEIGHT_MAX:,} parts; use smaller repetition counts"
             )
@@ -45,14 +45,16 @@ class Pattern:
         except SchemaError as error:
             raise ValueError(f"is not a supported regular expression: {_reason(error)}") from None
 
-    def is_in(self, text: str) -> bool:
+    def is_found_in(self, text: str) -> bool:
         """Return whether the pattern matches anywhere in a string.
 
         Raises:
-            TooLong: the string is too long to search.
+            PatternInputTooLong: the string is too long to search.
         """
         if len(text) > TEXT_MAX:
-            raise TooLong(f"is longer than the {TEXT_MAX:,} characters that patterns can search")
+            raise PatternInputTooLong(
+                f"is longer than the {TEXT_MAX:,} characters that patterns can search"
+            )
         return self._validator.isinstance_python(text)
 
 
@@ -60,16 +62,16 @@ class Pattern:
 def pattern(text: str) -> Pattern:
     """Compile a regular expression, caching the result.
 
-    >>> pattern("^https://").is_in("https://example.org"), pattern("b$").is_in("abc")
+    >>> pattern("^https://").is_found_in("https://example.org"), pattern("b$").is_found_in("abc")
     (True, False)
     """
     return Pattern(text)
 
 
-def weight(text: str) -> int:
+def pattern_weight(text: str) -> int:
     """Return the number of parts in a pattern once its repetitions are expanded.
 
-    >>> weight("[a-z]{1,63}"), weight("(ab{2}){10}"), weight(r"[0-9]{4}-[0-9]{2}")
+    >>> pattern_weight("[a-z]{1,63}"), pattern_weight("(ab{2}){10}"), pattern_weight(r"[0-9]{4}-[0-9]{2}")
     (63, 30, 7)
     """
     sums, last = [0], 0

@@ -17,7 +17,7 @@ NOTE_BYTES_MAX = 500
 PAUSE_US_MAX = 5 * 366 * 24 * 3600 * 1_000_000
 
 _TAG = re.compile(r"[^=\s]+=\S*")
-_TAG_LIKE_OTHERS = re.compile(r"([^:\s]+):(\S*)")
+_TAG_WITH_COLON = re.compile(r"([^:\s]+):(\S*)")
 _HINT = 'scope: "job:NAMESPACE/NAME", "tag:KEY:VALUE", "namespace:NAME" or "all"'
 
 
@@ -35,7 +35,7 @@ def parse_scope(text: str) -> Scope:
     if kind not in list(ScopeKind) or (kind == "all") == bool(value):
         raise InvalidDocument([Problem("scope", f"{shown(text)} is not a scope", _HINT)])
     if kind == "tag" and not _TAG.fullmatch(value):
-        pair = _TAG_LIKE_OTHERS.fullmatch(value)
+        pair = _TAG_WITH_COLON.fullmatch(value)
         if pair is None:
             problem = Problem("scope", f"{shown(value)} is not a tag", "tag:KEY:VALUE")
             raise InvalidDocument([problem])
@@ -100,10 +100,10 @@ def pause_document(pause: Pause, now_us: Instant, job_name: str = "") -> Documen
     }
 
 
-def pause_words(pause: Pause) -> str:
+def describe_pause(pause: Pause) -> str:
     """Describe a pause as the reason why a fire time was skipped.
 
-    >>> pause_words(Pause(id="p", scope=Scope(ScopeKind.ALL), from_us=0, until_us=10**15,
+    >>> describe_pause(Pause(id="p", scope=Scope(ScopeKind.ALL), from_us=0, until_us=10**15,
     ...     note="upgrade", by="ann"))
     'paused by ann (all) until 2001-09-09T01:46:40Z: upgrade'
     """

@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 VERBS: Final = ("create", "read", "update", "delete")
-OWN: Final = {
+BUILT_IN_PERMISSIONS: Final = {
     "job": "create read update delete trigger enable disable",
     "execution": "create read cancel replay",
     "event": "create",

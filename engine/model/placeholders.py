@@ -34,43 +34,47 @@ _MYSQL: Final = re.compile(
     rf"|{_PARAMETER}",
     re.DOTALL,
 )
-_EDGE: Final = re.compile(r"/\*|\*/")
+_COMMENT_DELIMITER: Final = re.compile(r"/\*|\*/")
 
 
-class Placed(NamedTuple):
+class PositionalStatement(NamedTuple):
     """A SQL statement with positional placeholders, and the names of its values in order."""
 
     text: str
     names: tuple[str, ...]
 
 
-def for_postgresql(statement: str, parameters: Container[str]) -> Placed:
+def for_postgresql(statement: str, parameters: Container[str]) -> PositionalStatement:
     """Replace `:name` parameters with PostgreSQL's `$1`, `$2`, ..., one for each name.
 
     >>> for_postgresql("SELECT :day::date, ':day', :day + :n", {"day", "n"})
     Placed(text="SELECT $1::date, ':day', $1 + $2", names=('day', 'n'))
     """
-    pieces, occurrences = _divided(statement, parameters, _POSTGRESQL)
+    pieces, occurrences = _split_at_parameters(statement, parameters, _POSTGRESQL)
     names = tuple(dict.fromkeys(occurrences))
     marks = {name: f"${number}" for number, name in enumerate(names, 1)}
-    return Placed(_joined(pieces, [marks[name] for name in occurrences]), names)
+    return PositionalStatement(
+        _join_with_markers(pieces, [marks[name] for name in occurrences]), names
+    )
 
 
-def for_mysql(statement: str, parameters: Container[str]) -> Placed:
+def for_mysql(statement: str, parameters: Container[str]) -> PositionalStatement:
     """Replace each occurrence of a `:name` parameter with MySQL's `?`.
 
     >>> for_mysql("SELECT :day, 'it''s :day' -- :day", {"day"})
     Placed(text="SELECT ?, 'it''s :day' -- :day", names=('day',))
     """
-    pieces, occurrences = _divided(statement, parameters, _MYSQL)
-    return Placed(_joined(pieces, ["?"] * len(occurrences)), tuple(occurrences))
+    pieces, occurrences = _split_at_parameters(statement, parameters, _MYSQL)
+    return PositionalStatement(
+        _join_with_markers(pieces, ["?"] * len(occurrences)), tuple(occurrences)
+    )
 
 
-def _joined(pieces: list[str], marks: list[str]) -> str:
+def _join_with_markers(pieces: list[str], marks: list[str]) -> str:
     return "".join(f"{mark}{piece}" for mark, piece in zip(["", *marks], pieces, strict=True))
 
 
-def _divided(
+def _split_at_parameters(
     statement: str, parameters: Container[str], tokens: re.Pattern[str]
 ) -> tuple[list[str], list[str]]:
     """Return the SQL fragments around a statement's parameters, and the parameters' names."""
@@ -92,7 +96,7 @@ def _divided(
 
 def _after_comment(statement: str, position: int, *, nests: bool) -> int:
     depth = 1
-    while depth and (edge := _EDGE.search(statement, position)):
+    while depth and (edge := _COMMENT_DELIMITER.search(statement, position)):
         position = edge.end()
         if edge[0] == "*/":
             depth -= 1

@@ -8,19 +8,25 @@ from typing import Any, Final
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job import Document
-from engine.model.parameter import Parameter, ParameterType, checked, inferred, names_in
-from engine.model.reader import meant, one_of
+from engine.model.parameter import (
+    Parameter,
+    ParameterType,
+    infer_parameter_type,
+    names_in,
+    validate_parameter,
+)
+from engine.model.reader import match_spelling, one_of
 from engine.model.saved_query import CHART_KINDS, NAME, Chart, SavedQuery
 
 SQL_BYTES_MAX: Final = 100_000
 TEXT_MAX: Final = 2_000
-_TEXTS: Final = ("title", "description", "namespace")
-_GIVEN: Final = ("name", "sql", *_TEXTS, "parameters", "chart")
-_KEPT: Final = ("owner", "version", "updated_at", "updated_by", "built_in")
+_TEXT_FIELDS: Final = ("title", "description", "namespace")
+_WRITABLE_FIELDS: Final = ("name", "sql", *_TEXT_FIELDS, "parameters", "chart")
+_READ_ONLY_FIELDS: Final = ("owner", "version", "updated_at", "updated_by", "built_in")
 """Fields that the server adds to responses. Clients may send them back, and they are ignored."""
 
-_OF_PARAMETER: Final = ("name", "type", "default", "description")
-_OF_CHART: Final = tuple(field.name for field in fields(Chart))
+_PARAMETER_FIELDS: Final = ("name", "type", "default", "description")
+_CHART_FIELDS: Final = tuple(field.name for field in fields(Chart))
 
 
 def parse_query(document: Any) -> SavedQuery:
@@ -31,13 +37,13 @@ def parse_query(document: Any) -> SavedQuery:
     """
     if not isinstance(document, dict):
         raise InvalidDocument([Problem("body", "is not an object", '{"name": ..., "sql": ...}')])
-    problems = _unknown("", document, (*_GIVEN, *_KEPT))
+    problems = _unknown_field_problems("", document, (*_WRITABLE_FIELDS, *_READ_ONLY_FIELDS))
     name, sql = document.get("name", ""), document.get("sql", "")
     if not isinstance(name, str) or not NAME.fullmatch(name):
         hint = "use at most 80 lower-case letters, digits, _ and -"
         problems.append(Problem("name", f"{str(name)[:80]!r} is not a name", hint))
-    problems += faults_of_sql(document)
-    for key in _TEXTS:
+    problems += sql_field_problems(document)
+    for key in _TEXT_FIELDS:
         text = document.get(key)
         if text is not None and (not isinstance(text, str) or len(text) > TEXT_MAX):
             problems.append(Problem(key, f"must be text of at most {TEXT_MAX} characters"))
@@ -46,13 +52,13 @@ def parse_query(document: Any) -> SavedQuery:
     chart = _chart(document.get("chart") or {}, problems)
     if problems:
         raise InvalidDocument(problems)
-    texts = {key: document[key] for key in _TEXTS if document.get(key)}
+    texts = {key: document[key] for key in _TEXT_FIELDS if document.get(key)}
     return SavedQuery(name=name, sql=sql, parameters=parameters, chart=chart, **texts)
 
 
 def query_document(query: SavedQuery) -> Document:
     """Return a saved query's API document."""
-    chart = {name: getattr(query.chart, name) for name in _OF_CHART}
+    chart = {name: getattr(query.chart, name) for name in _CHART_FIELDS}
     return {
         "name": query.name,
         "title": query.title or query.name.replace("_", " ").replace("-", " ").capitalize(),
@@ -77,7 +83,7 @@ def query_document(query: SavedQuery) -> Document:
     }
 
 
-def values_of(query: SavedQuery, arguments: Document) -> Document:
+def query_parameter_values(query: SavedQuery, arguments: Document) -> Document:
     """Return the values to bind to a saved query: the caller's, plus defaults for the rest."""
     kinds = {parameter.name: parameter.type.value for parameter in query.parameters}
     values: Document = {
@@ -92,7 +98,9 @@ def values_of(query: SavedQuery, arguments: Document) -> Document:
     return values
 
 
-def _unknown(prefix: str, document: Document, allowed: tuple[str, ...]) -> list[Problem]:
+def _unknown_field_problems(
+    prefix: str, document: Document, allowed: tuple[str, ...]
+) -> list[Problem]:
     hint = "one of " + ", ".join(allowed)
     return [
         Problem(f"{prefix}{str(name)[:60]}", "is not a known field", hint)
@@ -101,7 +109,7 @@ def _unknown(prefix: str, document: Document, allowed: tuple[str, ...]) -> list[
     ]
 
 
-def faults_of_sql(document: Document) -> list[Problem]:
+def sql_field_problems(document: Document) -> list[Problem]:
     """Return the problems in a request's `sql` field that can be found without DuckDB."""
     sql = document.get("sql")
     if not isinstance(sql, str) or not sql.strip():
@@ -123,7 +131,7 @@ def _parameters(documents: Any, named: list[str], problems: list[Problem]) -> tu
         if not isinstance(document, dict):
             problems.append(Problem(path, "is not an object", '{"name": "since", "type": "date"}'))
             continue
-        problems += _unknown(f"{path}.", document, _OF_PARAMETER)
+        problems += _unknown_field_problems(f"{path}.", document, _PARAMETER_FIELDS)
         name = str(document.get("name", "")).lower()
         if name not in named or name in parameters:
             reason = (
@@ -144,11 +152,11 @@ def _parameters(documents: Any, named: list[str], problems: list[Problem]) -> tu
 def _parameter(path: str, name: str, document: Document) -> Parameter:
     default = document.get("default")
     kinds = [kind.value for kind in ParameterType]
-    kind = meant(str(document.get("type") or inferred(default).value), kinds)
+    kind = match_spelling(str(document.get("type") or infer_parameter_type(default).value), kinds)
     if kind not in kinds:
         reason = f"{kind[:60]!r} is not a type"
         raise InvalidDocument([Problem(f"{path}.type", reason, one_of(kind, kinds))])
-    checked(name, default, ParameterType(kind))
+    validate_parameter(name, default, ParameterType(kind))
     return Parameter(
         name=name,
         type=ParameterType(kind),
@@ -161,9 +169,9 @@ def _chart(document: Any, problems: list[Problem]) -> Chart:
     if not isinstance(document, dict):
         problems.append(Problem("chart", "is not an object", '{"kind": "bar", "x": "job_name"}'))
         return Chart()
-    problems += _unknown("chart.", document, _OF_CHART)
-    texts = {name: str(document.get(name) or "") for name in _OF_CHART}
-    kind = texts["kind"] = meant(texts["kind"], CHART_KINDS)
+    problems += _unknown_field_problems("chart.", document, _CHART_FIELDS)
+    texts = {name: str(document.get(name) or "") for name in _CHART_FIELDS}
+    kind = texts["kind"] = match_spelling(texts["kind"], CHART_KINDS)
     if kind and kind not in CHART_KINDS:
         reason = f"{kind[:60]!r} is not a kind of chart"
         problems.append(Problem("chart.kind", reason, one_of(kind, CHART_KINDS)))

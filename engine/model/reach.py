@@ -10,7 +10,7 @@ from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Any, Final, NamedTuple
 
-from engine.model.hosts import Place, place_of, read_host
+from engine.model.hosts import HostPort, host_port_of, read_host
 
 RULES_MAX: Final = 200
 
@@ -23,7 +23,7 @@ class _Rule(NamedTuple):
     network: IPv4Network | IPv6Network | None
     port: int | None
 
-    def covers(self, endpoint: Place, address: IPv4Address | IPv6Address | None) -> bool:
+    def covers(self, endpoint: HostPort, address: IPv4Address | IPv6Address | None) -> bool:
         if self.port not in (None, endpoint.port):
             return False
         if self.network is not None:
@@ -60,12 +60,12 @@ def _address(text: str) -> IPv4Address | IPv6Address | None:
     return (address.ipv4_mapped or address) if isinstance(address, IPv6Address) else address
 
 
-class Reach(NamedTuple):
+class EgressPolicy(NamedTuple):
     """The hosts that a namespace may and may not call.
 
     An empty `allowed` list allows every host. `denied` always takes precedence.
 
-    >>> reach = Reach("etl", denied=("10.0.0.0/8",))
+    >>> reach = EgressPolicy("etl", denied=("10.0.0.0/8",))
     >>> reach.refusal("db.test", 80), reach.refusal("db.test", 80, "10.0.0.5")
     ('', 'db.test:80 (10.0.0.5) is denied to the namespace etl, by 10.0.0.0/8')
     """
@@ -73,7 +73,7 @@ class Reach(NamedTuple):
     namespace: str
     allowed: tuple[str, ...] = ()
     denied: tuple[str, ...] = ()
-    also: Reach | None = None
+    also: EgressPolicy | None = None
     """The rules of a second namespace, which must allow a host as well."""
 
     @property
@@ -93,7 +93,7 @@ class Reach(NamedTuple):
         """
         if self.also is not None and (reason := self.also.refusal(host, port, address)):
             return reason
-        endpoint, ip = Place(host.lower().removesuffix("."), port), _address(address or host)
+        endpoint, ip = HostPort(host.lower().removesuffix("."), port), _address(address or host)
         label = f"{endpoint} ({address})" if address not in ("", endpoint.host) else str(endpoint)
         for text in self.denied:
             if read_rule(text).covers(endpoint, ip):
@@ -107,22 +107,22 @@ class Reach(NamedTuple):
 
     def refusal_of(self, url: str) -> str:
         """Return why a URL's host may not be called, or "" if nothing known so far forbids it."""
-        endpoint = place_of(url)
+        endpoint = host_port_of(url)
         if endpoint is not None:
             return self.refusal(*endpoint)
         restriction = f"the namespace {self.namespace} may call only some hosts"
         return f"its host can be read in more than one way, and {restriction}"
 
 
-def reach_of(namespace: str, body: Mapping[str, Any]) -> Reach | None:
+def egress_policy_of(namespace: str, body: Mapping[str, Any]) -> EgressPolicy | None:
     """Return the egress rules in a namespace's document; None if it has no restrictions."""
     allowed, denied = (tuple(body.get(name, ())) for name in ("allowed_hosts", "denied_hosts"))
-    return Reach(namespace, allowed, denied) if allowed or denied else None
+    return EgressPolicy(namespace, allowed, denied) if allowed or denied else None
 
 
-def reach_through(
-    reach_in: Callable[[str], Reach | None], namespace: str, connection: str
-) -> Reach | None:
+def combined_egress_policy(
+    reach_in: Callable[[str], EgressPolicy | None], namespace: str, connection: str
+) -> EgressPolicy | None:
     """Combine a namespace's egress rules with those of its connection's namespace.
 
     Args:

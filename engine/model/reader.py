@@ -17,7 +17,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 
 TEXT_MAX: Final = 2000
-UNKNOWN_SHOWN: Final = 20
+UNKNOWN_FIELDS_REPORTED_MAX: Final = 20
 """The most unknown fields to report, each with the closest known field as a suggestion."""
 
 PAIRS_MAX: Final = 200
@@ -31,7 +31,14 @@ E = TypeVar("E", bound=StrEnum)
 T = TypeVar("T")
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}\Z")
 """The pattern for the names of jobs and namespaces."""
-_TRUTHS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_BOOLEAN_WORDS: Final = {
+    "true": True,
+    "yes": True,
+    "on": True,
+    "false": False,
+    "no": False,
+    "off": False,
+}
 _NUMBER: Final = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _BETWEEN_WORDS: Final = re.compile(r"[\s_-]+")
 
@@ -84,7 +91,7 @@ class Reader:
         if value is None:
             return default
         if isinstance(value, str):
-            value = _TRUTHS.get(value.strip().lower(), value)
+            value = _BOOLEAN_WORDS.get(value.strip().lower(), value)
         if not isinstance(value, bool):
             self.fault(key, f"{shown(value)} is not a boolean", "true or false")
             return default
@@ -155,7 +162,7 @@ class Reader:
             return default
         names = [member.value for member in kind]
         try:
-            return kind(meant(value, names) if isinstance(value, str) else value)
+            return kind(match_spelling(value, names) if isinstance(value, str) else value)
         except ValueError:
             self.fault(key, f"{shown(value)} is unknown", one_of(value, names))
             return default
@@ -228,9 +235,9 @@ class Reader:
         """Report every field that was not read, so that a typo is not silently ignored."""
         known_keys = self.seen | set(ignored)
         unknown = [str(key) for key in self.document if key not in known_keys]
-        for key in unknown[:UNKNOWN_SHOWN]:
+        for key in unknown[:UNKNOWN_FIELDS_REPORTED_MAX]:
             self.fault(key, "is not a known field", one_of(key, sorted(self.seen)))
-        if len(unknown) > UNKNOWN_SHOWN:
+        if len(unknown) > UNKNOWN_FIELDS_REPORTED_MAX:
             self.fault("", f"has {len(unknown)} unknown fields", "only the first few are listed")
 
 
@@ -254,24 +261,24 @@ def shown(value: object) -> str:
     return text if len(text) <= 60 else text[:57] + "..."
 
 
-def meant(text: str, names: Iterable[str]) -> str:
+def match_spelling(text: str, names: Iterable[str]) -> str:
     """Return the name that a text matches, ignoring case and separators; else the text.
 
-    >>> meant(" Execute-All", ["ignore", "execute_all"]), meant("all", ["ignore", "execute_all"])
+    >>> match_spelling(" Execute-All", ["ignore", "execute_all"]), match_spelling("all", ["ignore", "execute_all"])
     ('execute_all', 'all')
     """
-    return {_letters(name): name for name in names}.get(_letters(text), text)
+    return {_normalize_spelling(name): name for name in names}.get(_normalize_spelling(text), text)
 
 
-def _letters(text: str) -> str:
+def _normalize_spelling(text: str) -> str:
     # NFKC also folds the full-width letters that Japanese keyboards produce.
     return _BETWEEN_WORDS.sub("_", normalize("NFKC", text).strip()).casefold()
 
 
 def one_of(value: object, names: Iterable[str]) -> str:
     """Return a hint that suggests the closest valid name, or else lists all of them."""
-    by_spelling = {_letters(name): name for name in names}
-    close = difflib.get_close_matches(_letters(str(value)), by_spelling, n=1)
+    by_spelling = {_normalize_spelling(name): name for name in names}
+    close = difflib.get_close_matches(_normalize_spelling(str(value)), by_spelling, n=1)
     return (
         f"did you mean {by_spelling[close[0]]}?"
         if close

@@ -22,7 +22,7 @@ HIDDEN: Final = "***"
 Change: TypeAlias = Callable[[str, str], str]
 """A function that returns the replacement for a secret, given its name and value."""
 
-_WORDS: Final = frozenset(
+_SENSITIVE_WORDS: Final = frozenset(
     {
         *("authorization", "bearer", "cookie", "cookies", "cred", "creds", "credential"),
         *("credentials", "jwt", "passcode", "passphrase", "passwd", "password", "passwords", "pwd"),
@@ -43,7 +43,7 @@ _ENDINGS: Final = (
 )
 """Endings of sensitive names written as one word, such as `clientsecret` and `jsessionid`."""
 
-_OPEN_KEYS: Final = frozenset(
+_NON_SECRET_KEY_PREFIXES: Final = frozenset(
     {
         *("cache", "dedup", "deduplication", "foreign", "idempotency", "object", "ordering"),
         *("partition", "primary", "public", "routing", "sort", "surrogate"),
@@ -51,7 +51,7 @@ _OPEN_KEYS: Final = frozenset(
 )
 """Words after which `key` means an identifier and not a credential."""
 
-NAME_LOOKED_AT: Final = 128
+NAME_SUFFIX_LENGTH: Final = 128
 """How many characters at the end of a name are checked; longer text is not a real name."""
 
 _REFERENCE: Final = re.compile(r"(?:[A-Za-z]+ )?(?:\$\{(?:secret|env|file):[^{}]+\})+")
@@ -67,9 +67,9 @@ _JSON_BEGINS: Final = ("{", "[", '"')
 _BLANK: Final = re.compile(r"[\ufeff \t\r\n]*")
 _AFTER_NAME: Final = re.compile(r"[:=]\s*")
 _BETWEEN_NAMES: Final = re.compile(r"""[][{}"',:;&=\\]+""")
-_APART: Final = re.compile(r'"(?:[{[]|\s+:)')
+_NEEDS_FULL_PARSE: Final = re.compile(r'"(?:[{[]|\s+:)')
 """Matches the start of a string that may itself be JSON, or a key followed by whitespace."""
-_REMEMBERED_MAX: Final = 10_000
+_CACHED_BODY_MAX: Final = 10_000
 """The longest body to cache. Longer ones belong to single runs and would fill memory."""
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
@@ -82,7 +82,7 @@ def is_sensitive(name: str) -> bool:
     >>> is_sensitive("Idempotency-Key"), is_sensitive("keyboard"), is_sensitive("max_tokens")
     (False, False, False)
     """
-    return _is_sensitive(name[-NAME_LOOKED_AT:])
+    return _is_sensitive(name[-NAME_SUFFIX_LENGTH:])
 
 
 @lru_cache(maxsize=20_000)
@@ -91,9 +91,13 @@ def _is_sensitive(name: str) -> bool:
     if not words:
         return False
     last, before = words[-1], words[-2] if len(words) > 1 else ""
-    if last == "key" and before in _OPEN_KEYS:
+    if last == "key" and before in _NON_SECRET_KEY_PREFIXES:
         return False
-    return last in _LAST_WORDS or not _WORDS.isdisjoint(words) or "".join(words).endswith(_ENDINGS)
+    return (
+        last in _LAST_WORDS
+        or not _SENSITIVE_WORDS.isdisjoint(words)
+        or "".join(words).endswith(_ENDINGS)
+    )
 
 
 def redacted_headers(headers: Mapping[str, str]) -> dict[str, str]:
@@ -116,10 +120,10 @@ def redacted_url(url: str) -> str:
     'https://***@example.org/run?token=***&day=1#x'
     """
     # Fast path: most URLs have no user and no parameter, so nothing needs redacting.
-    return changed_url(url, _hide) if "=" in url or "@" in url else url
+    return map_url_secrets(url, _hide) if "=" in url or "@" in url else url
 
 
-class _Kept:
+class _StoredSecrets:
     """Restores redacted values from stored secrets, matching them by name and order.
 
     `missing` lists the redacted names for which no secret is stored.
@@ -131,7 +135,7 @@ class _Kept:
 
     def learn(self, name: str, value: str) -> str:
         """Record a stored secret and return it unchanged."""
-        if not refers(value):  # references are never redacted
+        if not is_secret_reference(value):  # references are never redacted
             self._known.setdefault(name, []).append(value)
         return value
 
@@ -157,9 +161,9 @@ def revealed_url(url: str, stored: str) -> tuple[str, list[str]]:
     """
     if HIDDEN not in url:
         return url, []
-    secrets = _Kept()
-    changed_url(stored, secrets.learn)
-    return changed_url(url, secrets.reveal), secrets.missing
+    secrets = _StoredSecrets()
+    map_url_secrets(stored, secrets.learn)
+    return map_url_secrets(url, secrets.reveal), secrets.missing
 
 
 def revealed_headers(
@@ -209,7 +213,7 @@ def revealed_body(body: str, stored: str) -> tuple[str, list[str]]:
             stored_json = None
         restored = _revealed_json(value, stored_json, missing)
         return json.dumps(restored, ensure_ascii="\\u" in body), missing
-    secrets = _Kept()
+    secrets = _StoredSecrets()
     _pairs(stored, "&\n;", secrets.learn)
     return _pairs(body, "&\n;", secrets.reveal), secrets.missing
 
@@ -242,7 +246,7 @@ def _revealed_json(value: Any, stored: Any, missing: list[str]) -> Any:
     return value
 
 
-def changed_url(url: str, change: Change) -> str:
+def map_url_secrets(url: str, change: Change) -> str:
     """Apply `change` to each possible secret in a URL; credentials get the name `user`."""
     if "${secret:" in url and _FIELD_MARK not in url:
         marked = _IN_VAULT.sub(rf"\1{_FIELD_MARK}", url)
@@ -251,7 +255,7 @@ def changed_url(url: str, change: Change) -> str:
             def shown(name: str, value: str) -> str:
                 return change(name, value.replace(_FIELD_MARK, "#"))
 
-            return changed_url(marked, shown).replace(_FIELD_MARK, "#")
+            return map_url_secrets(marked, shown).replace(_FIELD_MARK, "#")
     match = _URL.fullmatch(url)
     assert match is not None  # the pattern matches any string
     scheme, authority, path, query, fragment = match.groups("")
@@ -267,7 +271,7 @@ def changed_url(url: str, change: Change) -> str:
     )
 
 
-def changed_body(body: str, change: Change) -> str:
+def map_body_secrets(body: str, change: Change) -> str:
     """Apply `change` to each string in a request body that may be a secret."""
     if not body.startswith(_JSON_BEGINS, _after_blank(body, 0)):
         return _pairs(body, "&\n;", change)
@@ -275,34 +279,34 @@ def changed_body(body: str, change: Change) -> str:
         value = json.loads(body)
     except (ValueError, RecursionError):
         return body
-    changed = _changed_json(value, change)
+    changed = _map_json_secrets(value, change)
     return body if changed == value else json.dumps(changed, ensure_ascii="\\u" in body)
 
 
-def _changed_json(value: Any, change: Change) -> Any:
+def _map_json_secrets(value: Any, change: Change) -> Any:
     if isinstance(value, list):
-        return [_changed_json(item, change) for item in value]
+        return [_map_json_secrets(item, change) for item in value]
     if isinstance(value, dict):
         return {
             name: change(name, member)
             if is_sensitive(name) and isinstance(member, str)
-            else _changed_json(member, change)
+            else _map_json_secrets(member, change)
             for name, member in value.items()
         }
     return value
 
 
-def refers(value: object) -> bool:
+def is_secret_reference(value: object) -> bool:
     """Return whether a value is a reference to a secret rather than a secret itself.
 
-    >>> refers("Bearer ${secret:slack}"), refers("x${secret:slack}")
+    >>> is_secret_reference("Bearer ${secret:slack}"), is_secret_reference("x${secret:slack}")
     (True, False)
     """
     return isinstance(value, str) and _REFERENCE.fullmatch(value) is not None
 
 
 def _hide(_name: str, value: str) -> str:
-    return value if refers(value) else HIDDEN
+    return value if is_secret_reference(value) else HIDDEN
 
 
 def redacted_body(body: str) -> str:
@@ -316,7 +320,7 @@ def redacted_body(body: str) -> str:
     >>> redacted_body("user=bob&client_secret=s")
     'user=bob&client_secret=***'
     """
-    return _redacted(body) if len(body) > _REMEMBERED_MAX else _remembered(body)
+    return _redacted(body) if len(body) > _CACHED_BODY_MAX else _redacted_cached(body)
 
 
 def _redacted(body: str) -> str:
@@ -326,7 +330,7 @@ def _redacted(body: str) -> str:
     return _pairs(body, "&\n;", _hide)
 
 
-_remembered: Final = lru_cache(maxsize=256)(_redacted)
+_redacted_cached: Final = lru_cache(maxsize=256)(_redacted)
 
 
 def _pairs(text: str, separators: str, change: Change) -> str:
@@ -352,9 +356,9 @@ def _pair(piece: str, separators: str, change: Change) -> str:
 
 def _redacted_json(text: str) -> str:
     """Redact one or more consecutive JSON values, leaving those without secrets as written."""
-    if _is_open(text):
+    if _has_no_sensitive_keys(text):
         return text
-    hider = _Hider()  # separate from the decoder, to avoid a reference cycle
+    hider = _JsonRedactor()  # separate from the decoder, to avoid a reference cycle
     decoder = json.JSONDecoder(object_pairs_hook=hider.take)
     # Escape the output only if the input had escapes, which alone can encode a lone surrogate.
     escaped = "\\u" in text
@@ -363,7 +367,7 @@ def _redacted_json(text: str) -> str:
         hider.hides = False
         try:
             value, end = decoder.raw_decode(text, position)
-            value = hider.look_into(value)
+            value = hider.redact_nested(value)
             redacted += (
                 json.dumps(value, ensure_ascii=escaped) if hider.hides else text[position:end]
             )
@@ -374,12 +378,12 @@ def _redacted_json(text: str) -> str:
     return redacted
 
 
-def _is_open(text: str) -> bool:
+def _has_no_sensitive_keys(text: str) -> bool:
     """Return whether a quick scan proves that a text is JSON without sensitive keys.
 
     That is true of most bodies, and the scan is several times faster than building objects.
     """
-    if "\\" in text or _APART.search(text):
+    if "\\" in text or _NEEDS_FULL_PARSE.search(text):
         return False
     try:
         _any_json.decode(text)  # validates without building objects
@@ -389,7 +393,7 @@ def _is_open(text: str) -> bool:
     return not any(map(is_sensitive, names))
 
 
-class _Hider:
+class _JsonRedactor:
     """Builds JSON objects with their secrets redacted, and records whether it found any."""
 
     def __init__(self) -> None:
@@ -403,16 +407,16 @@ class _Hider:
         if is_sensitive(name):
             if value is None or isinstance(value, bool) or value in ("", HIDDEN, [], {}):
                 return value
-            if refers(value):
+            if is_secret_reference(value):
                 return value
             self.hides = True
             return HIDDEN
-        return self.look_into(value)
+        return self.redact_nested(value)
 
-    def look_into(self, value: Any) -> Any:
+    def redact_nested(self, value: Any) -> Any:
         """Redact the JSON strings nested in a value that is not an object."""
         if isinstance(value, list):
-            return [self.look_into(item) for item in value]
+            return [self.redact_nested(item) for item in value]
         if isinstance(value, str) and value.startswith(_JSON_BEGINS[:2]):
             inner = redacted_body(value)
             self.hides = self.hides or inner != value
@@ -423,7 +427,7 @@ class _Hider:
 def _cut_at_secret(text: str) -> str:
     """Redact everything after the first sensitive name that is followed by a value."""
     for match in _AFTER_NAME.finditer(text):
-        before = text[max(0, match.start() - NAME_LOOKED_AT) : match.start()]
+        before = text[max(0, match.start() - NAME_SUFFIX_LENGTH) : match.start()]
         names = [name for name in _BETWEEN_NAMES.split(before) if name.strip()]
         if names and is_sensitive(unquote_plus(names[-1])):
             return text[: match.end()] + HIDDEN

@@ -19,7 +19,7 @@ PER_MINUTE_MAX: Final = 60_000
 NOTE_BYTES_MAX: Final = 500
 
 
-class Chosen(NamedTuple):
+class DeadLetterSelection(NamedTuple):
     """A selection of dead letters, either by run ID or by filters."""
 
     since_us: Instant | None = None
@@ -34,7 +34,7 @@ class Chosen(NamedTuple):
 class RedriveRequest(NamedTuple):
     """A request to send dead letters again: which ones, and at what rate."""
 
-    chosen: Chosen
+    chosen: DeadLetterSelection
     per_minute: int
     note: str
 
@@ -47,7 +47,7 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
     """
     problems: list[Problem] = []
     reader = Reader(document, "", problems)
-    chosen = Chosen(
+    chosen = DeadLetterSelection(
         since_us=reader.moment("since"),
         until_us=reader.moment("until"),
         target=reader.text("target"),
@@ -56,11 +56,11 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
         recovered=None if reader.take("recovered") is None else reader.flag("recovered", False),
         executions=_executions(reader),
     )
-    if chosen.executions is not None and chosen._replace(executions=None) != Chosen():
+    if chosen.executions is not None and chosen._replace(executions=None) != DeadLetterSelection():
         reader.fault(
             "executions", "cannot be combined with filters", "use either executions or filters"
         )
-    if not problems and chosen == Chosen():
+    if not problems and chosen == DeadLetterSelection():
         hint = 'such as {"target": "api.example.com:443"}, or {"since": "2027-01-01T00:00:00Z"}'
         reader.fault("executions", "are not listed, and no filter is given", hint)
     request = RedriveRequest(

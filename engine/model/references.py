@@ -9,7 +9,7 @@ its literal meaning.
 
 `${!` escapes what would otherwise start a reference or an expression: `${!secret:NAME}` is sent as
 `${secret:NAME}`, and `${!{` as `${{`. Run-time values enter a request only in this escaped form
-(`join_values`), and `with_values` resolves references and escapes together in a single pass.
+(`join_values`), and `resolve_references` resolves references and escapes together in a single pass.
 """
 
 from __future__ import annotations
@@ -24,7 +24,12 @@ from msgspec import structs
 
 from engine.model.execution import Change
 from engine.model.job import JobSpec, Webhook
-from engine.model.redaction import changed_body, changed_url, is_sensitive, refers
+from engine.model.redaction import (
+    is_secret_reference,
+    is_sensitive,
+    map_body_secrets,
+    map_url_secrets,
+)
 from engine.model.texts import texts_in, webhook_texts
 
 NAME: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}"
@@ -47,35 +52,35 @@ _PERCENT_ESCAPE: Final = re.compile("%[0-9A-Fa-f]{2}")
 _EXCERPT_MAX: Final = 80
 SECRETS: Final = ("password", "token", "api_key")
 """The fields of a webhook's credentials that are secret."""
-_OF_AUTH: Final = ("username", *SECRETS)
+_AUTH_FIELDS: Final = ("username", *SECRETS)
 
 
-def named_in(webhook: Webhook, namespace: str) -> frozenset[str]:
+def secrets_in_webhook(webhook: Webhook, namespace: str) -> frozenset[str]:
     """Return the secrets that a webhook refers to.
 
     Each is named as `namespace/name`, `env:NAME`, `file:/path` or, in a vault, `vault/path#field`.
 
-    >>> sorted(named_in(Webhook(url="http://h/${secret:a}", body="${secret:ops/b}${env:X}"), "etl"))
+    >>> sorted(secrets_in_webhook(Webhook(url="http://h/${secret:a}", body="${secret:ops/b}${env:X}"), "etl"))
     ['env:X', 'etl/a', 'ops/b']
     >>> text = "${secret:v/db#}, ${secret:v/kv/db}, ${secret:v/db}"
-    >>> sorted(named_in(Webhook(url="http://h", body=text), "x"))
+    >>> sorted(secrets_in_webhook(Webhook(url="http://h", body=text), "x"))
     ['v/db', 'v/db#', 'v/kv/db#']
     """
-    return _named(webhook_texts(webhook), namespace)
+    return _referenced_secrets(webhook_texts(webhook), namespace)
 
 
-def named_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[str]:
-    """Return the secrets that a protocol's options refer to, named as by `named_in`.
+def secrets_in_options(options: Mapping[str, Any], namespace: str) -> frozenset[str]:
+    """Return the secrets that a protocol's options refer to, named as by `secrets_in_webhook`.
 
-    >>> sorted(named_in_options({"body": "${secret:a}", "headers": {"b": "${env:B}"}}, "x"))
+    >>> sorted(secrets_in_options({"body": "${secret:a}", "headers": {"b": "${env:B}"}}, "x"))
     ['env:B', 'x/a']
     """
-    return _named(texts_in(options), namespace)
+    return _referenced_secrets(texts_in(options), namespace)
 
 
-def _named(texts: Iterable[tuple[str, str]], namespace: str) -> frozenset[str]:
+def _referenced_secrets(texts: Iterable[tuple[str, str]], namespace: str) -> frozenset[str]:
     matches = (match for _, text in texts for match in REFERENCE.finditer(text))
-    return frozenset(_full(match, namespace) for match in matches)
+    return frozenset(_full_secret_name(match, namespace) for match in matches)
 
 
 def looks_like_reference(text: str) -> bool:
@@ -159,38 +164,38 @@ def join_values(pieces: Sequence[str]) -> str:
     return "".join([*parts, _escape_references(literal)])
 
 
-def with_values(
+def resolve_references(
     text: str, namespace: str, values: Mapping[str, str], written: Callable[[str], str] = str
 ) -> str:
     """Replace the secret references in a text with their values, escaped by `written`.
 
     Escapes are removed, so the result must never be passed to this function again.
 
-    >>> with_values("${secret:a}, ${secret:b}, ${!secret:a}", "etl", {"etl/a": "x"})
+    >>> resolve_references("${secret:a}, ${secret:b}, ${!secret:a}", "etl", {"etl/a": "x"})
     'x, ${secret:b}, ${secret:a}'
     """
 
     def value(match: re.Match[str]) -> str:
         if match[0] == "${!":
             return "${"
-        secret = values.get(_full(match, namespace))
+        secret = values.get(_full_secret_name(match, namespace))
         return match[0] if secret is None else written(secret)
 
     return _REFERENCE_OR_ESCAPE.sub(value, text)
 
 
-def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webhook:
+def resolve_webhook_secrets(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webhook:
     """Return a webhook with its secret references replaced by suitably encoded values.
 
     Values are JSON-escaped in a JSON body, percent-encoded in a form body and after a `=` in the
     URL's query, and unchanged everywhere else.
 
-    >>> filled(Webhook(url="http://h/?k=${secret:a}"), "etl", {"etl/a": "x+y"}).url
+    >>> resolve_webhook_secrets(Webhook(url="http://h/?k=${secret:a}"), "etl", {"etl/a": "x+y"}).url
     'http://h/?k=x%2By'
     """
 
     def fill(text: str, written: Callable[[str], str] = str) -> str:
-        return with_values(text, namespace, values, written)
+        return resolve_references(text, namespace, values, written)
 
     auth = webhook.auth
     start, mark, query = webhook.url.partition("?")
@@ -202,13 +207,14 @@ def filled(webhook: Webhook, namespace: str, values: Mapping[str, str]) -> Webho
         webhook,
         url=f"{fill(start)}{mark}{resolved_query}",
         headers={name: fill(value) for name, value in webhook.headers.items()},
-        body=fill(webhook.body, writer_of(webhook.body, webhook.headers)),
-        auth=auth and structs.replace(auth, **{key: fill(getattr(auth, key)) for key in _OF_AUTH}),
+        body=fill(webhook.body, body_escaper(webhook.body, webhook.headers)),
+        auth=auth
+        and structs.replace(auth, **{key: fill(getattr(auth, key)) for key in _AUTH_FIELDS}),
         signing_keys=tuple(map(fill, webhook.signing_keys)),
     )
 
 
-def _full(match: re.Match[str], namespace: str) -> str:
+def _full_secret_name(match: re.Match[str], namespace: str) -> str:
     name, vaulted, local = match[2], match[3], match[4]
     if vaulted:
         return vaulted if "#" in vaulted else f"{vaulted}#"
@@ -220,7 +226,7 @@ def is_local(name: str) -> bool:
     return name.startswith(("env:", "file:"))
 
 
-class Vaulted(NamedTuple):
+class VaultReference(NamedTuple):
     """The location of a secret in a vault. An empty `field` means the whole secret."""
 
     vault: str
@@ -228,17 +234,17 @@ class Vaulted(NamedTuple):
     field: str
 
 
-def in_vault(name: str) -> Vaulted | None:
+def parse_vault_reference(name: str) -> VaultReference | None:
     """Split a vault secret's name into vault, path and field; None for other secrets.
 
-    >>> in_vault("vault/kv/db#password"), in_vault("ops/db")
+    >>> parse_vault_reference("vault/kv/db#password"), parse_vault_reference("ops/db")
     (Vaulted(vault='vault', path='kv/db', field='password'), None)
     """
     if "#" not in name or is_local(name):
         return None
     location, _, field = name.partition("#")
     vault, _, path = location.partition("/")
-    return Vaulted(vault, path, field)
+    return VaultReference(vault, path, field)
 
 
 def _encoded(value: str) -> str:
@@ -246,7 +252,7 @@ def _encoded(value: str) -> str:
     return value if _PERCENT_ESCAPE.search(value) else quote(value, safe="")
 
 
-def writer_of(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:
+def body_escaper(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:
     """Return the function that escapes a value for insertion into a request body."""
     kinds = [value for name, value in headers.items() if name.lower() == "content-type"]
     if any("form-urlencoded" in kind for kind in kinds):
@@ -256,7 +262,7 @@ def writer_of(body: str, headers: Mapping[str, str]) -> Callable[[str], str]:
     return str
 
 
-def with_names(webhook: Webhook, name_of: Callable[[str, str], str]) -> Webhook:
+def replace_webhook_secrets(webhook: Webhook, name_of: Callable[[str, str], str]) -> Webhook:
     """Return a webhook with its inline secret values replaced by references.
 
     Args:
@@ -265,36 +271,36 @@ def with_names(webhook: Webhook, name_of: Callable[[str, str], str]) -> Webhook:
     """
 
     def change(name: str, value: str) -> str:
-        return value if not value or refers(value) else name_of(name, value)
+        return value if not value or is_secret_reference(value) else name_of(name, value)
 
     auth = webhook.auth
     if auth:
         auth = structs.replace(auth, **{key: change(key, getattr(auth, key)) for key in SECRETS})
     return structs.replace(
         webhook,
-        url=changed_url(webhook.url, lambda name, value: change(name, unquote(value))),
+        url=map_url_secrets(webhook.url, lambda name, value: change(name, unquote(value))),
         headers={
             name: change(name, value) if is_sensitive(name) else value
             for name, value in webhook.headers.items()
         },
-        body=changed_body(webhook.body, change),
+        body=map_body_secrets(webhook.body, change),
         auth=auth,
     )
 
 
-def with_names_in(spec: JobSpec, name_of: Callable[[str, str], str]) -> JobSpec:
+def replace_spec_secrets(spec: JobSpec, name_of: Callable[[str, str], str]) -> JobSpec:
     """Replace a spec's inline secrets with references; return the same spec if it has none."""
     if spec.target is None:
-        webhook = with_names(spec.webhook, name_of)
+        webhook = replace_webhook_secrets(spec.webhook, name_of)
         return spec if webhook == spec.webhook else structs.replace(spec, webhook=webhook)
     body = spec.target.options.get("body")
     if not isinstance(body, str):
         return spec
 
     def change(name: str, value: str) -> str:
-        return value if not value or refers(value) else name_of(name, value)
+        return value if not value or is_secret_reference(value) else name_of(name, value)
 
-    named = changed_body(body, change)
+    named = map_body_secrets(body, change)
     if named == body:
         return spec
     target = structs.replace(spec.target, options=spec.target.options | {"body": named})

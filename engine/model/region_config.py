@@ -12,7 +12,7 @@ from engine.model.countries import country_code
 from engine.model.reader import Reader, shown
 
 FIELD: Final = "region_config"
-MOST: Final = 100
+LIST_ITEMS_MAX: Final = 100
 _REGION: Final = re.compile(r"[\w.*?-]{1,128}", re.ASCII)
 
 
@@ -46,13 +46,15 @@ def read_region_config(job: Reader) -> RegionConfig | None:
         return None
     reader = Reader(value, FIELD, job.problems)
     config = RegionConfig(
-        data_residency=_each(
+        data_residency=_read_list(
             reader, "data_residency", country_code, "use country codes such as [DE, FR]"
         ),
         routing=reader.choice("routing", Routing, Routing.PRIORITY)
         if reader.take("routing")
         else None,
-        regions=_each(reader, "regions", _region, "use region names such as [frankfurt, us-*]"),
+        regions=_read_list(
+            reader, "regions", _region, "use region names such as [frankfurt, us-*]"
+        ),
         latitude=_degrees(reader, "latitude", 90),
         longitude=_degrees(reader, "longitude", 180),
     )
@@ -78,15 +80,15 @@ def region_config_document(config: RegionConfig | None) -> dict[str, Any] | None
     }
 
 
-def _each(reader: Reader, key: str, read: Callable[[str], str], hint: str) -> tuple[str, ...]:
+def _read_list(reader: Reader, key: str, read: Callable[[str], str], hint: str) -> tuple[str, ...]:
     """Read the distinct strings of a list or a comma-separated string."""
     entries = reader.take(key)
     if isinstance(entries, str):
         entries = [entry for entry in entries.split(",") if entry.strip()]
     if entries is None:
         return ()
-    if not isinstance(entries, list) or len(entries) > MOST:
-        reader.fault(key, f"{shown(entries)} is not a list of at most {MOST} items", hint)
+    if not isinstance(entries, list) or len(entries) > LIST_ITEMS_MAX:
+        reader.fault(key, f"{shown(entries)} is not a list of at most {LIST_ITEMS_MAX} items", hint)
         return ()
     values = []
     for index, entry in enumerate(entries):

@@ -19,11 +19,11 @@ from engine.core.ids import JobId
 from engine.core.value import Value
 from engine.model.job import Job, JobSpec, Webhook
 
-KEPT_MAX: Final = 65_536
+INTERNED_VALUES_MAX: Final = 65_536
 """The most values interned per field. At this limit, the field's cache is cleared."""
 
 
-class _Sharing:
+class _FieldInterner:
     """Interns the fields of one struct type, except for those that are unique to each instance.
 
     Enum fields are skipped, because their members are already singletons.
@@ -31,10 +31,10 @@ class _Sharing:
 
     def __init__(self, kind: type[Value], unlike: set[str]):
         shared = [
-            field for field in fields(kind) if field.name not in unlike and not _is_choice(field)
+            field for field in fields(kind) if field.name not in unlike and not _is_enum(field)
         ]
         self._values: Callable[[Value], tuple[Any, ...]] = attrgetter(*(f.name for f in shared))
-        self._fields = [(field.name, _first(field), _default(field)) for field in shared]
+        self._fields = [(field.name, _initial_cache(field), _default(field)) for field in shared]
 
     def share(self, value: Value) -> None:
         """Replace, in place, each field value that equals one seen before."""
@@ -44,14 +44,14 @@ class _Sharing:
             key = tuple(current.items()) if type(current) is dict else current
             interned = cache.get(key)
             if interned is None:
-                if len(cache) >= KEPT_MAX:
+                if len(cache) >= INTERNED_VALUES_MAX:
                     cache.clear()
                 cache[key] = current
             elif interned is not current:
                 force_setattr(value, name, interned)
 
 
-def _is_choice(field: FieldInfo) -> bool:
+def _is_enum(field: FieldInfo) -> bool:
     return isinstance(field.type, type) and issubclass(field.type, Enum)
 
 
@@ -59,7 +59,7 @@ def _default(field: FieldInfo) -> Any:
     return field.default if field.default is not NODEFAULT else NotImplemented
 
 
-def _first(field: FieldInfo) -> dict[Any, Any]:
+def _initial_cache(field: FieldInfo) -> dict[Any, Any]:
     """Return a field's initial intern cache, which holds only its default."""
     if field.default_factory is not NODEFAULT:
         empty = field.default_factory()
@@ -67,15 +67,15 @@ def _first(field: FieldInfo) -> dict[Any, Any]:
     return {} if field.default is NODEFAULT else {field.default: field.default}
 
 
-_JOB: Final = _Sharing(
+_JOB: Final = _FieldInterner(
     Job, {"id", "spec", "enabled", "version", "generation", "updated_at", "ping_key"}
 )
-_SPEC: Final = _Sharing(JobSpec, {"name", "webhook", "report", "target", "steps"})
-_WEBHOOK: Final = _Sharing(Webhook, {"url"})
+_SPEC: Final = _FieldInterner(JobSpec, {"name", "webhook", "report", "target", "steps"})
+_WEBHOOK: Final = _FieldInterner(Webhook, {"url"})
 _NONE: Final[Mapping[JobId, JobId]] = {}
 
 
-def share(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
+def intern_job(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
     """Intern the values that a job has in common with other jobs, and return the job.
 
     >>> first, second = (
@@ -91,7 +91,7 @@ def share(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
     ...     )
     ...     for name in "ab"
     ... )
-    >>> share(first).spec.schedule is share(second).spec.schedule
+    >>> intern_job(first).spec.schedule is intern_job(second).spec.schedule
     True
 
     Args:

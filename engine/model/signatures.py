@@ -27,7 +27,7 @@ class Hook(NamedTuple):
         return self.headers.get(name, "")
 
 
-class Said(NamedTuple):
+class SignatureParts(NamedTuple):
     """The timestamp, request ID and digests that a request's signature headers contain."""
 
     at: str = ""
@@ -61,20 +61,20 @@ class Scheme(NamedTuple):
     is_base64: bool = False
     is_packed: bool = False
 
-    def said(self, hook: Hook) -> Said:
+    def said(self, hook: Hook) -> SignatureParts:
         """Extract the timestamp, request ID and digests from a request's headers."""
         text = hook.said(self.header.lower())
         parts = text.split(self.separator) if self.separator else [text]
         begin = f"{self.at}="
         inner = next((part[len(begin) :] for part in parts if part.startswith(begin)), "")
         digests = (part.removeprefix(self.prefix) for part in parts if part.startswith(self.prefix))
-        return Said(
+        return SignatureParts(
             at=hook.said(self.at.lower()) or inner if self.at else "",
             identity=hook.said(self.identity.lower()),
             digests=tuple(filter(None, digests)),
         )
 
-    def message(self, said: Said, body: bytes) -> bytes:
+    def message(self, said: SignatureParts, body: bytes) -> bytes:
         """Return the bytes that a request's signature covers."""
         return self.before.format(at=said.at, identity=said.identity).encode() + body
 
@@ -106,7 +106,7 @@ class Scheme(NamedTuple):
             expected = self.digest(self.key(secret), self.message(signature, hook.body))
         except ValueError:
             return False
-        return any(equal(digest, expected) for digest in signature.digests)
+        return any(constant_time_equal(digest, expected) for digest in signature.digests)
 
     def sign(self, secret: str, body: bytes, now: Instant, identity: str) -> dict[str, str]:
         """Return the headers that sign a request body.
@@ -114,7 +114,7 @@ class Scheme(NamedTuple):
         Raises:
             ValueError: the secret is not a valid key for this scheme.
         """
-        signature = Said(str(now // SECOND_US) if self.at else "", identity)
+        signature = SignatureParts(str(now // SECOND_US) if self.at else "", identity)
         written = self.prefix + self.digest(self.key(secret), self.message(signature, body))
         headers = {self.identity: identity} if self.identity else {}
         if self.at == "t":
@@ -124,7 +124,7 @@ class Scheme(NamedTuple):
         return headers | {self.header: written}
 
 
-def equal(left: str, right: str) -> bool:
+def constant_time_equal(left: str, right: str) -> bool:
     """Compare two strings in constant time, to prevent timing attacks."""
     return hmac.compare_digest(left.encode(), right.encode())
 

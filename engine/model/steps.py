@@ -14,8 +14,8 @@ from engine.model.execution import Execution
 Step: TypeAlias = tuple[str, int, dict[str, Any]]
 """A step in an attempt's trace: its kind, offset from the start in microseconds, and details."""
 
-_FIRST: Final = ("schedule", "prepare", "auth")
-_LAST: Final = ("complete", "error")
+_OPENING_KINDS: Final = ("schedule", "prepare", "auth")
+_CLOSING_KINDS: Final = ("complete", "error")
 _encode = msgspec.json.Encoder().encode
 _steps = msgspec.json.Decoder(list[Step])
 
@@ -36,30 +36,32 @@ def opening_steps(execution: Execution) -> str:
     )
 
 
-def steps_of(execution: Execution, steps: Sequence[Step], took_us: int, error: str) -> str:
+def attempt_trace_json(
+    execution: Execution, steps: Sequence[Step], took_us: int, error: str
+) -> str:
     """Return an attempt's full trace as JSON: opening steps, `steps` and a closing step.
 
     An empty `error` means that the attempt succeeded.
     """
-    return f"[{opening_steps(execution)},{_encode([*steps, _end(took_us, error)]).decode()[1:]}"
+    return f"[{opening_steps(execution)},{_encode([*steps, _closing_step(took_us, error)]).decode()[1:]}"
 
 
-def steps_until(execution: Execution, end: Instant, error: str = "") -> str:
+def interrupted_trace_json(execution: Execution, end: Instant, error: str = "") -> str:
     """Return the JSON trace of an attempt that was not ended by its dispatcher.
 
     Only the dispatcher knew what had been sent and received, so those steps are missing unless the
     attempt continued under a lease.
     """
-    return _behind(execution, [_end(end - execution.attempt_started_us, error)])
+    return _append_to_trace(execution, [_closing_step(end - execution.attempt_started_us, error)])
 
 
-def steps_so_far(trace: str) -> str:
+def unfinished_trace_json(trace: str) -> str:
     """Remove the closing step from the trace of an attempt that continues after dispatch."""
-    steps = [step for step in _read(trace) if step[0] not in _LAST]
+    steps = [step for step in _decode_trace(trace) if step[0] not in _CLOSING_KINDS]
     return _encode(steps).decode() if steps else ""
 
 
-def steps_together(execution: Execution, trace: str, started_us: Instant) -> str:
+def merged_lease_trace(execution: Execution, trace: str, started_us: Instant) -> str:
     """Combine a leased attempt's trace with that of the exchange that ended it.
 
     Args:
@@ -70,24 +72,24 @@ def steps_together(execution: Execution, trace: str, started_us: Instant) -> str
     since_us = max(0, started_us - execution.attempt_started_us)
     steps: list[Step] = [
         (kind, offset + since_us, detail)
-        for kind, offset, detail in _read(trace)
-        if kind not in _FIRST
+        for kind, offset, detail in _decode_trace(trace)
+        if kind not in _OPENING_KINDS
     ]
-    return _behind(execution, steps) if steps else trace
+    return _append_to_trace(execution, steps) if steps else trace
 
 
-def _end(took_us: int, error: str) -> Step:
+def _closing_step(took_us: int, error: str) -> Step:
     return ("error", took_us, {"error": error}) if error else ("complete", took_us, {})
 
 
-def _behind(execution: Execution, steps: Sequence[Step]) -> str:
+def _append_to_trace(execution: Execution, steps: Sequence[Step]) -> str:
     """Return an attempt's known trace with more steps appended, as JSON."""
     lease = execution.lease
     earlier_steps = lease.steps[1:-1] if lease and lease.steps else opening_steps(execution)
     return f"[{earlier_steps},{_encode(steps).decode()[1:]}"
 
 
-def _read(trace: str) -> list[Step]:
+def _decode_trace(trace: str) -> list[Step]:
     try:
         return _steps.decode(trace)
     except msgspec.DecodeError:

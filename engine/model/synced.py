@@ -10,14 +10,14 @@ from engine.core.ids import Instant
 from engine.core.value import Record
 
 
-class Held(NamedTuple):
+class SyncedResource(NamedTuple):
     """A job or resource synced from Git: its version in the cluster and its document's hash."""
 
     version: int
     digest: str
 
 
-class Synced(Record, frozen=True, kw_only=True):
+class RepositorySyncState(Record, frozen=True, kw_only=True):
     """The progress of the cluster's sync with a Git repository.
 
     `things` holds the jobs and resources that came from the repository, by `kind/namespace/name`.
@@ -29,7 +29,7 @@ class Synced(Record, frozen=True, kw_only=True):
 
     commit: str = ""
     synced_us: Instant = 0
-    things: dict[str, Held] = field(default_factory=dict)
+    things: dict[str, SyncedResource] = field(default_factory=dict)
     tried: str = ""
     fault: str = ""
     removing: tuple[str, ...] = ()

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.asked import APART, PLACE
+from engine.model.asked import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 from engine.model.document import job_document, parse_job
 from engine.model.execution import Change
 from engine.model.job import Job
@@ -22,7 +22,7 @@ TIMEOUT: Final = "timeout"
 OPTIONS: Final = "options"
 
 
-def change_of_target(document: Mapping[str, Any], job: Job) -> Change:
+def parse_target_change(document: Mapping[str, Any], job: Job) -> Change:
     """Validate a user's overrides for one run; `***` keeps the job's stored secret.
 
     Args:
@@ -39,10 +39,10 @@ def change_of_target(document: Mapping[str, Any], job: Job) -> Change:
         raise InvalidDocument(
             [Problem("change", reason, "send the request to a node that supports it")]
         )
-    fields = [name for name in PROTOCOLS[kind].model_fields if name not in PLACE]
-    if problems := [*_faults(document, fields)]:
+    fields = [name for name in PROTOCOLS[kind].model_fields if name not in SERVER_OPTIONS]
+    if problems := [*_field_problems(document, fields)]:
         raise InvalidDocument(problems)
-    top_level = {name: document[name] for name in APART if name in document}
+    top_level = {name: document[name] for name in HTTP_LIKE_OPTIONS if name in document}
     overrides = top_level | document.get(OPTIONS, {})
     edited_job = job_document(job)
     edited_job["dispatch"][kind] |= overrides
@@ -52,7 +52,7 @@ def change_of_target(document: Mapping[str, Any], job: Job) -> Change:
     except InvalidDocument as error:
         prefix = f"dispatch.{kind}."
         raise InvalidDocument(
-            replace(problem, field=_place(problem.field.removeprefix(prefix)))
+            replace(problem, field=_change_field_path(problem.field.removeprefix(prefix)))
             for problem in error.problems
         ) from None
     assert job.spec.target is not None
@@ -65,16 +65,16 @@ def change_of_target(document: Mapping[str, Any], job: Job) -> Change:
     )
 
 
-def _place(name: str) -> str:
+def _change_field_path(name: str) -> str:
     """Return the field path of a protocol option in an override document."""
-    is_own = name.partition(".")[0] in (*APART, TIMEOUT)
+    is_own = name.partition(".")[0] in (*HTTP_LIKE_OPTIONS, TIMEOUT)
     return f"change.{name}" if is_own else f"change.{OPTIONS}.{name}"
 
 
-def _faults(document: Mapping[str, Any], fields: list[str]) -> Iterator[Problem]:
+def _field_problems(document: Mapping[str, Any], fields: list[str]) -> Iterator[Problem]:
     """Yield a problem for each override that is unknown, not allowed or null."""
-    top_level_fields = [*(name for name in APART if name in fields), OPTIONS, TIMEOUT]
-    option_fields = [name for name in fields if name not in APART]
+    top_level_fields = [*(name for name in HTTP_LIKE_OPTIONS if name in fields), OPTIONS, TIMEOUT]
+    option_fields = [name for name in fields if name not in HTTP_LIKE_OPTIONS]
     options = document.get(OPTIONS, {})
     if not document:
         yield Problem("change", "changes nothing", one_of("", top_level_fields))
@@ -85,7 +85,7 @@ def _faults(document: Mapping[str, Any], fields: list[str]) -> Iterator[Problem]
     for prefix, values, names in parts:
         for name, value in values.items():
             field = f"{prefix}.{str(name)[:60]}"
-            if name in PLACE:
+            if name in SERVER_OPTIONS:
                 yield Problem(field, "cannot be changed for one run", "edit the job")
             elif name not in names:
                 yield Problem(field, "is not a known field", one_of(str(name), names))
@@ -102,5 +102,5 @@ def _revealed(name: str, value: Any, stored: Any) -> Any:
         value, missing = revealed_headers(value, stored)
     if missing:
         reason = f"has a redacted {missing[0]}, and nothing is stored for it"
-        raise InvalidDocument([Problem(_place(name), reason, "write the actual value")])
+        raise InvalidDocument([Problem(_change_field_path(name), reason, "write the actual value")])
     return value

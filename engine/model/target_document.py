@@ -8,7 +8,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from engine.core.durations import format_duration
-from engine.model.cloudevent import checked_event
+from engine.model.cloudevent import validate_event_attributes
 from engine.model.job import (
     HEARTBEAT,
     SECOND_US,
@@ -21,13 +21,13 @@ from engine.model.job import (
     Webhook,
     WebhookAuth,
 )
-from engine.model.reader import Reader, meant, one_of, shown
+from engine.model.reader import Reader, match_spelling, one_of, shown
 from engine.model.redaction import (
     HIDDEN,
+    is_secret_reference,
     redacted_body,
     redacted_headers,
     redacted_url,
-    refers,
     revealed_headers,
     revealed_url,
 )
@@ -36,11 +36,11 @@ from engine.model.targets import PROTOCOLS, options_document, read_options
 from engine.model.urls import sendable_url
 from engine.model.webhook_options import (
     SUCCESS_CODES,
-    path_fault,
+    connection_path_problem,
     read_codes,
     read_connection,
     read_signing_keys,
-    shown_codes,
+    status_codes_document,
 )
 
 TYPES: Final = ("http", "report", *PROTOCOLS)
@@ -51,18 +51,18 @@ TAGS_BYTES_MAX: Final = 1000
 SLO_MIN, SLO_MAX = 0.5, 0.99999
 METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")
 AUTH_TYPES = ("basic", "bearer", "api_key")
-PLACE = "{execution_id}"
+EXECUTION_ID_PLACEHOLDER = "{execution_id}"
 BODY_BYTES_MAX = 64 * 1024
 SECRET_BYTES_MAX: Final = 16 * 1024
 """The size limit of a credential. Tokens that list an account's groups take several kilobytes."""
 ACCEPTED_US_MAX: Final = 366 * 86_400 * SECOND_US
 _TOKEN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+\Z")
-_UNPRINTED = re.compile(r"[\x00-\x20\x7f]")
+_SPACE_OR_CONTROL = re.compile(r"[\x00-\x20\x7f]")
 _EXPRESSION = re.compile(r"\$\{\{.*?\}\}")
-_WRITE_IT: Final = "write the secret itself"
+_WRITE_SECRET_HINT: Final = "write the secret itself"
 
 
-Acts = tuple[Webhook, ReportOrder | None, Target | None]
+JobAction = tuple[Webhook, ReportOrder | None, Target | None]
 """What a job's runs do: a webhook, a report or another target. Only one of them is set."""
 
 
@@ -71,7 +71,7 @@ def read_target(
     stored: Job | None,
     report_kinds: Sequence[str] = (),
     namespace: str = "default",
-) -> Acts:
+) -> JobAction:
     """Read a job's target from `webhook` or `dispatch: {type: NAME, NAME: {...}}`.
 
     Problems are added to the reader. If there are any, the result is meaningless.
@@ -93,7 +93,7 @@ def read_target(
         reader.fault("webhook", "is missing", 'e.g. {"url": "https://example.org/run"}')
         return empty
     inner = Reader(dispatch, "dispatch", reader.problems)
-    kind = meant(inner.text("type"), TYPES)
+    kind = match_spelling(inner.text("type"), TYPES)
     if kind not in TYPES:
         inner.fault(
             "type",
@@ -163,10 +163,10 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
     if connection:
         # Accept the form in which runs display the URL, since users may copy it back.
         url, hint = url.removeprefix(f"http:{connection}"), "a path there, e.g. /run"
-    reason = _url_fault(url, connection)
+    reason = _url_problem(url, connection)
     if reason and not any(p.field == reader.at("url") for p in reader.problems):
         reader.fault("url", reason, hint)
-    method = meant(reader.text("method") or "GET", METHODS)
+    method = match_spelling(reader.text("method") or "GET", METHODS)
     if method not in METHODS:
         reader.fault("method", f"{shown(method)} is not a method", one_of(method, [*METHODS]))
 
@@ -178,7 +178,9 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
 
     status_url = _status_url(reader, connection)
     stored_webhook = stored.spec.webhook if stored else Webhook(url="")
-    retained = _Kept(stored_webhook, connection, stored_webhook.url if reason else url, status_url)
+    retained = _RetainedSecrets(
+        stored_webhook, connection, stored_webhook.url if reason else url, status_url
+    )
     url, missing = revealed_url(url, retained.webhook.url)
     for part in missing:
         reader.fault(
@@ -187,7 +189,7 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
     written = reader.strings("headers", header, stored=stored_webhook.headers)
     headers, missing = revealed_headers(written, retained.webhook.headers)
     for name in missing:
-        reader.fault(f"headers.{name}", f"is hidden, and {retained.why_not}", _WRITE_IT)
+        reader.fault(f"headers.{name}", f"is hidden, and {retained.why_not}", _WRITE_SECRET_HINT)
     webhook = Webhook(
         url=url,
         method=method,
@@ -198,8 +200,8 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
         status_url=status_url,
         cloudevent=_cloudevent(reader),
         connection=connection,
-        retry_codes=tuple(shown_codes(read_codes(reader, "retry_codes", ()), ())),
-        follow_redirects=_choice(reader, "follow_redirects"),
+        retry_codes=tuple(status_codes_document(read_codes(reader, "retry_codes", ()), ())),
+        follow_redirects=_optional_flag(reader, "follow_redirects"),
         signing_keys=read_signing_keys(reader, headers),
         accepted=_accepted(reader),
     )
@@ -210,13 +212,13 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
 def _cloudevent(reader: Reader) -> dict[str, str] | None:
     written = reader.strings("cloudevent")
     try:
-        return checked_event(written) or None
+        return validate_event_attributes(written) or None
     except ValueError as error:
         reader.fault("cloudevent", str(error), "e.g. {type: com.example.backup}")
         return None
 
 
-def _choice(reader: Reader, key: str) -> bool | None:
+def _optional_flag(reader: Reader, key: str) -> bool | None:
     """Read an optional boolean field; return None if it is absent."""
     return None if reader.take(key) is None else reader.flag(key, False)
 
@@ -237,7 +239,7 @@ def _accepted(parent: Reader) -> Acceptance | None:
     return acceptance
 
 
-class _Kept:
+class _RetainedSecrets:
     """The stored webhook from which `***` values are restored, unless the endpoint changed.
 
     This stops a user who may edit a job, but not see its secrets, from redirecting them to their
@@ -276,14 +278,14 @@ def _status_url(reader: Reader, connection: str) -> str:
     if not url:
         return ""
     hint = "a path such as /runs/{execution_id}, or an absolute URL"
-    reason = _url_fault(f"http://host{url}" if url.startswith("/") else url)
+    reason = _url_problem(f"http://host{url}" if url.startswith("/") else url)
     if connection:
         reason, hint = (
-            _url_fault(url, connection),
+            _url_problem(url, connection),
             "a path under the connection, such as /runs/{execution_id}",
         )
-    if PLACE not in url:
-        reason = reason or f"does not contain the placeholder {PLACE}"
+    if EXECUTION_ID_PLACEHOLDER not in url:
+        reason = reason or f"does not contain the placeholder {EXECUTION_ID_PLACEHOLDER}"
     if not reason and redacted_url(url) != url:
         reason, hint = (
             "holds a secret",
@@ -294,13 +296,13 @@ def _status_url(reader: Reader, connection: str) -> str:
     return url
 
 
-def _url_fault(url: str, connection: str = "") -> str:
+def _url_problem(url: str, connection: str = "") -> str:
     if connection:
-        return path_fault(url) or _url_fault(f"http://host{url}")
+        return connection_path_problem(url) or _url_problem(f"http://host{url}")
     if not url:
         return "is missing"
     url = _EXPRESSION.sub("0", url)
-    if _UNPRINTED.search(url):
+    if _SPACE_OR_CONTROL.search(url):
         return "holds a space or a control character"
     try:
         parts = urlsplit(url)
@@ -322,15 +324,19 @@ def _success_codes(reader: Reader, stored: Job | None) -> tuple[int | str, ...]:
     """Read `success_codes`, keeping the stored form if equivalent so that it is no edit."""
     codes = read_codes(reader, "success_codes", SUCCESS_CODES)
     stored_codes = stored.spec.webhook.success_codes if stored else codes
-    return stored_codes if shown_codes(stored_codes) == shown_codes(codes) else codes
+    return (
+        stored_codes
+        if status_codes_document(stored_codes) == status_codes_document(codes)
+        else codes
+    )
 
 
-def _auth(parent: Reader, retained: _Kept) -> WebhookAuth | None:
+def _auth(parent: Reader, retained: _RetainedSecrets) -> WebhookAuth | None:
     value, stored = parent.take("auth"), retained.webhook.auth
     if value is None:
         return None
     reader = Reader(value, parent.at("auth"), parent.problems)
-    kind = meant(reader.text("type"), AUTH_TYPES)
+    kind = match_spelling(reader.text("type"), AUTH_TYPES)
     if kind not in AUTH_TYPES:
         reader.fault("type", f"{shown(kind)} is unknown", one_of(kind, [*AUTH_TYPES]))
     secrets = {}
@@ -339,7 +345,7 @@ def _auth(parent: Reader, retained: _Kept) -> WebhookAuth | None:
         if secret == HIDDEN:
             secret = (getattr(stored, key) if stored else "") or HIDDEN
             if secret == HIDDEN:
-                reader.fault(key, f"is hidden, and {retained.why_not}", _WRITE_IT)
+                reader.fault(key, f"is hidden, and {retained.why_not}", _WRITE_SECRET_HINT)
         if "\r" in secret or "\n" in secret:
             reader.fault(key, "holds a line break", "a secret must be a single line")
         secrets[key] = secret
@@ -392,7 +398,7 @@ def webhook_document(webhook: Webhook, namespace: str = "") -> Document:
         "headers": redacted_headers(webhook.headers),
         "body": webhook.body,
         "auth": auth_document(auth) if auth else None,
-        "success_codes": shown_codes(webhook.success_codes),
+        "success_codes": status_codes_document(webhook.success_codes),
         "status_url": webhook.status_url,
         "cloudevent": webhook.cloudevent,
         "connection": webhook.connection.removeprefix(f"{namespace}/"),
@@ -412,15 +418,15 @@ def _accepted_document(accepted: Acceptance | None) -> Document | None:
     }
 
 
-_LATER: Final = webhook_document(Webhook(url=""))
+_WEBHOOK_DEFAULTS: Final = webhook_document(Webhook(url=""))
 """Default values for the fields missing from webhooks recorded by earlier releases."""
 
 
 def recorded_document(job: Document) -> Document:
     """Return a recorded job document with its webhook converted to the current format."""
     if webhook := job.get("webhook"):
-        codes = shown_codes(webhook.get("success_codes", ()))
-        return job | {"webhook": _LATER | webhook | {"success_codes": codes}}
+        codes = status_codes_document(webhook.get("success_codes", ()))
+        return job | {"webhook": _WEBHOOK_DEFAULTS | webhook | {"success_codes": codes}}
     return _with_redacted_key(job)
 
 
@@ -441,7 +447,7 @@ def auth_document(auth: WebhookAuth) -> Document:
         document["username"] = auth.username
     for key in SECRETS:
         if value := getattr(auth, key):
-            document[key] = value if refers(value) else HIDDEN
+            document[key] = value if is_secret_reference(value) else HIDDEN
     if auth.type == "api_key":
         document["header"] = auth.header
     return document

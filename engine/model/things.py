@@ -13,10 +13,10 @@ from engine.model.reader import one_of, shown
 JOB: Final = "job"
 
 
-def key_in(document: Mapping[str, Any]) -> str:
+def document_key(document: Mapping[str, Any]) -> str:
     """Return a document's key as `kind/namespace/name`. Workflows count as jobs.
 
-    >>> key_in({"kind": "workflow", "name": "a"}), key_in({"kind": "policy", "name": "b"})
+    >>> document_key({"kind": "workflow", "name": "a"}), document_key({"kind": "policy", "name": "b"})
     ('job/default/a', 'policy//b')
 
     Raises:

@@ -10,9 +10,11 @@ import idna
 
 _PARTS: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*://)([^/?#\\]*)(.*)", re.DOTALL)
 _AUTHORITY: Final = re.compile(r"(.*@)?(.*?)(:[0-9]*)?", re.DOTALL)
-_ODD: Final = re.compile(r'["<>^`{|}]|%(?![0-9A-Fa-f]{2})')
+_ILLEGAL_ASCII: Final = re.compile(r'["<>^`{|}]|%(?![0-9A-Fa-f]{2})')
 """ASCII characters that are illegal in URLs, and that strict servers reject with 400."""
-_ASCII: Final = "".join(mark for mark in map(chr, range(33, 127)) if not _ODD.fullmatch(mark)) + "%"
+_SAFE_ASCII: Final = (
+    "".join(mark for mark in map(chr, range(33, 127)) if not _ILLEGAL_ASCII.fullmatch(mark)) + "%"
+)
 """The ASCII characters that are sent unchanged, because they may already be encoded."""
 
 
@@ -27,7 +29,7 @@ def sendable_url(url: str) -> str:
     Raises:
         ValueError: the text is not a URL, or its host name is invalid.
     """
-    if url.isascii() and not _ODD.search(url):
+    if url.isascii() and not _ILLEGAL_ASCII.search(url):
         return url
     parts = _PARTS.fullmatch(url)
     if parts is None:
@@ -40,7 +42,7 @@ def sendable_url(url: str) -> str:
 
 
 def _quoted(text: str) -> str:
-    return quote(_ODD.sub(lambda odd: quote(odd[0]), text), safe=_ASCII)
+    return quote(_ILLEGAL_ASCII.sub(lambda odd: quote(odd[0]), text), safe=_SAFE_ASCII)
 
 
 def _host(name: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
-class Access(NamedTuple):
+class VaultAccess(NamedTuple):
     """A vault's address and credentials, with the same fields as the `vault` resource.
 
     `password` may still be a `${file:/path}` or `${env:NAME}` reference, which the fetching node
@@ -33,7 +33,7 @@ class Vault(NamedTuple):
     """
 
     name: str
-    access: Access
+    access: VaultAccess
     namespaces: tuple[str, ...] = ()
     hosts: tuple[str, ...] = ()
     refresh_us: int = 300_000_000

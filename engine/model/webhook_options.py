@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from engine.model.reader import Reader, shown
-from engine.model.redaction import refers
+from engine.model.redaction import is_secret_reference
 from engine.model.references import NAME
 
 CODES_MAX: Final = 100
@@ -17,8 +17,8 @@ SUCCESS_CODES: Final[tuple[int | str, ...]] = ("200-299",)
 """The HTTP status codes that count as success if a job specifies none."""
 _CODES: Final = re.compile(r"([1-5]\d\d)-([1-5]\d\d)\Z")
 _CONNECTION: Final = re.compile(rf"(?:{NAME}/)?{NAME}")
-_UPWARDS: Final = re.compile(r"/(?:\.|%2e){1,2}(?:/|$)", re.IGNORECASE)
-SIGNED: Final = ("webhook-id", "webhook-timestamp", "webhook-signature")
+_DOT_SEGMENT: Final = re.compile(r"/(?:\.|%2e){1,2}(?:/|$)", re.IGNORECASE)
+SIGNATURE_HEADERS: Final = ("webhook-id", "webhook-timestamp", "webhook-signature")
 """The headers that signing adds to a request."""
 
 
@@ -52,12 +52,12 @@ def _is_code(code: object) -> bool:
     return isinstance(code, int) and not isinstance(code, bool) and 100 <= code <= 599
 
 
-def shown_codes(
+def status_codes_document(
     codes: Sequence[int | str], usual: tuple[int | str, ...] = SUCCESS_CODES
 ) -> list[int | str]:
     """Format status codes for the API: empty for the default, and "204-204" as 204.
 
-    >>> shown_codes(("200-299",)), shown_codes((200, "204-204", "301-302"))
+    >>> status_codes_document(("200-299",)), status_codes_document((200, "204-204", "301-302"))
     ([], [200, 204, '301-302'])
     """
     if tuple(codes) == usual:
@@ -77,11 +77,11 @@ def read_connection(reader: Reader, namespace: str) -> str:
     return name if "/" in name else f"{namespace}/{name}"
 
 
-def path_fault(url: str) -> str:
+def connection_path_problem(url: str) -> str:
     """Return why a text is not a valid path under a connection's URL, or "" if it is."""
     if url and not url.startswith(("/", "?")):
         return f"{shown(url)} is not a path; the connection already provides the host"
-    if _UPWARDS.search(url.partition("?")[0]):
+    if _DOT_SEGMENT.search(url.partition("?")[0]):
         return f"{shown(url)} leads out of the connection's URL"
     return ""
 
@@ -91,14 +91,14 @@ def read_signing_keys(reader: Reader, headers: Mapping[str, str]) -> tuple[str, 
     value = reader.take("signing_keys")
     keys = [value] if isinstance(value, str) else value or []
     hint = "use secret references, such as [${secret:orders-hook}]"
-    if not isinstance(keys, list) or not all(map(refers, keys)):
+    if not isinstance(keys, list) or not all(map(is_secret_reference, keys)):
         reader.fault("signing_keys", "is not a list of secret references", hint)
         return ()
     if len(keys) > SIGNING_KEYS_MAX:
         reader.fault("signing_keys", f"has {len(keys)} entries", f"at most {SIGNING_KEYS_MAX}")
         return ()
     for name in headers:
-        if keys and name.lower() in SIGNED:
+        if keys and name.lower() in SIGNATURE_HEADERS:
             reader.fault(
                 f"headers.{name}", "is set automatically when the request is signed", "leave it out"
             )

@@ -20,9 +20,15 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.model.job import NO_RETRY_POLICY, Job, JobSpec, Target
 from engine.model.targets import options_of
-from engine.model.targets.workflow import CONFIGS, PASSED, Node, WorkflowSteps, expressions_of
+from engine.model.targets.workflow import (
+    CONFIGS,
+    INSTANT_STEP_TYPES,
+    Node,
+    WorkflowSteps,
+    expressions_of,
+)
 
-GRAPHS_KEPT: Final = 1_000
+GRAPH_CACHE_SIZE: Final = 1_000
 _STRING: Final = re.compile(r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""")
 _DYNAMIC_REFERENCE: Final = re.compile(
     r"(?<![\w.])steps\b(?!\s*(?:\.\s*\w+\b(?!\s*\()|\[\s*''\s*\]"
@@ -60,7 +66,7 @@ class Step(Record, frozen=True, kw_only=True):
     error: str = ""
 
 
-class Beside(NamedTuple):
+class AdjacentStep(NamedTuple):
     """A neighboring step in a workflow, and the outcome that the edge between them requires."""
 
     node: str
@@ -94,13 +100,13 @@ class Graph:
     def __init__(self, workflow: WorkflowSteps):
         self.workflow = workflow
         self.nodes: Mapping[str, Node] = workflow.nodes
-        before: defaultdict[str, list[Beside]] = defaultdict(list)
-        after: defaultdict[str, list[Beside]] = defaultdict(list)
+        before: defaultdict[str, list[AdjacentStep]] = defaultdict(list)
+        after: defaultdict[str, list[AdjacentStep]] = defaultdict(list)
         for edge in workflow.edges:
-            before[edge.target_node].append(Beside(edge.source_node, edge.condition))
-            after[edge.source_node].append(Beside(edge.target_node, edge.condition))
+            before[edge.target_node].append(AdjacentStep(edge.source_node, edge.condition))
+            after[edge.source_node].append(AdjacentStep(edge.target_node, edge.condition))
         self.before, self.after = dict(before), dict(after)
-        self.read = _read(workflow.nodes)
+        self.read = _referenced_steps(workflow.nodes)
         self.dynamic_readers = {name for name, node in self.nodes.items() if _is_dynamic(node)}
         self.undoing = {
             node.compensates: name for name, node in workflow.nodes.items() if node.compensates
@@ -135,7 +141,7 @@ class Graph:
         return reached
 
 
-def _read(nodes: Mapping[str, Node]) -> frozenset[str]:
+def _referenced_steps(nodes: Mapping[str, Node]) -> frozenset[str]:
     """Return the steps whose ID appears anywhere in an expression of the workflow."""
     expressions = "\n".join(
         expression for node in nodes.values() for expression in expressions_of(node)
@@ -164,7 +170,7 @@ def graph_of(job: Job) -> Graph:
         return cached[1]
     options = options_of(target)
     assert isinstance(options, WorkflowSteps)
-    if len(_graphs) >= GRAPHS_KEPT:
+    if len(_graphs) >= GRAPH_CACHE_SIZE:
         _graphs.clear()
     _graphs[key] = target, Graph(options)
     return _graphs[key][1]
@@ -192,14 +198,14 @@ def semaphores_of(spec: JobSpec) -> list[str]:
     return [name for request in (spec, *spec.steps.values()) for name in request.semaphores]
 
 
-def is_own(node: Node) -> bool:
+def is_inline_step(node: Node) -> bool:
     """Return whether a step defines its own request, rather than having a built-in type."""
     return node.type not in CONFIGS
 
 
-def passes(node: Node) -> bool:
+def is_instant_step(node: Node) -> bool:
     """Return whether a workflow step finishes as soon as it starts."""
-    return node.type in PASSED and not node.each
+    return node.type in INSTANT_STEP_TYPES and not node.each
 
 
 # Jobs of inline steps

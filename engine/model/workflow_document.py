@@ -14,9 +14,9 @@ from msgspec import structs
 from pydantic import ValidationError
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.asked import shown_options
+from engine.model.asked import redacted_options
 from engine.model.checked import problem_of
-from engine.model.inputs import misplaced
+from engine.model.inputs import expression_problems
 from engine.model.job import (
     COMMAND,
     HEARTBEAT,
@@ -37,10 +37,14 @@ KIND: Final = "workflow"
 FIELDS: Final = tuple(WorkflowSteps.model_fields)
 """The fields that a workflow document has at the top level, and a job has in its options."""
 SCRIPT: Final = "script"
-OF_JOBS: Final = ("timeout", "retry_policy", "guarantee", "semaphores", "on_full")
-_NO_STEPS: Final = ("report", HEARTBEAT, WORKFLOW)
+STEP_JOB_FIELDS: Final = ("timeout", "retry_policy", "guarantee", "semaphores", "on_full")
+_NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
 """Protocols that a step cannot use directly. It can run a job that uses them."""
-STEPS: Final = (*CONFIGS, SCRIPT, *(protocol for protocol in TYPES if protocol not in _NO_STEPS))
+STEPS: Final = (
+    *CONFIGS,
+    SCRIPT,
+    *(protocol for protocol in TYPES if protocol not in _NON_STEP_PROTOCOLS),
+)
 ReadJob: TypeAlias = Callable[[Document], JobSpec]
 
 
@@ -68,7 +72,7 @@ def as_workflow(document: Mapping[str, Any]) -> Document:
 
 
 @contextmanager
-def own_fields() -> Iterator[None]:
+def workflow_field_paths() -> Iterator[None]:
     """Rewrite the field paths of validation errors from job to workflow document form."""
     try:
         yield
@@ -98,9 +102,9 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
             if node.every_worker:
                 _check_broadcast(node)
             if node.type in CONFIGS:
-                _check_own(node)
+                _check_built_in_step(node)
             else:
-                request = _request(name, node, workflow, read)
+                request = _read_inline_step(name, node, workflow, read)
                 steps[name] = structs.replace(request, name=f"{workflow.name}.{name}")
         except InvalidDocument as error:
             prefix = f"nodes.{name}"
@@ -125,12 +129,12 @@ def _check_broadcast(node: Node) -> None:
     raise InvalidDocument([problem])
 
 
-def _check_own(node: Node) -> None:
+def _check_built_in_step(node: Node) -> None:
     """Validate a step of a built-in type, which the cluster handles itself."""
     kind = CONFIGS[node.type]
     problems = [
         Problem(field, "applies only to steps that send a request", "leave it out")
-        for field in OF_JOBS
+        for field in STEP_JOB_FIELDS
         if getattr(node, field)
     ]
     try:
@@ -141,13 +145,13 @@ def _check_own(node: Node) -> None:
         raise InvalidDocument(problems)
 
 
-def _request(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
+def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
     """Parse an inline step as a job. It inherits `at_most_once` unless it sets a guarantee."""
     protocol = "command" if node.type == SCRIPT else node.type
-    if protocol not in TYPES or protocol in _NO_STEPS:
+    if protocol not in TYPES or protocol in _NON_STEP_PROTOCOLS:
         hint = one_of(node.type, STEPS)
         raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
-    settings = {field: getattr(node, field) for field in OF_JOBS if getattr(node, field)}
+    settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
     if node.semaphores:
         settings["semaphores"] = [*node.semaphores]
     if workflow.guarantee is Guarantee.AT_MOST_ONCE:
@@ -163,7 +167,9 @@ def _request(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec
             replace(problem, field=problem.field.replace(prefix, "config", 1))
             for problem in error.problems
         ) from None
-    problems = [replace(problem, field=f"config.{problem.field}") for problem in misplaced(spec)]
+    problems = [
+        replace(problem, field=f"config.{problem.field}") for problem in expression_problems(spec)
+    ]
     problems += [
         Problem(
             f"config.{field}", "holds a secret", "store it separately, and write ${secret:NAME}"
@@ -186,7 +192,7 @@ def secret_fields(spec: JobSpec) -> Iterator[str]:
         options = _without_key(spec.target.options)
         if spec.protocol == "sql":
             options["parameters"] = _without_key(options.get("parameters", {}))
-        redacted = shown_options(options)
+        redacted = redacted_options(options)
         yield from (name for name, value in options.items() if redacted[name] != value)
         return
     for name, value in webhook_document(spec.webhook).items():

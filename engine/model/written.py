@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
-from engine.model.dependencies import ALSO, FIELD
+from engine.model.dependencies import DEPENDENCY_ALIASES, FIELD
 from engine.model.document import job_document
 from engine.model.job import (
     NO_RETRY_POLICY,
@@ -25,7 +25,7 @@ from engine.model.job import (
     ReportOrder,
     Webhook,
     WindowStart,
-    unsaved,
+    unsaved_job,
 )
 from engine.model.target_document import report_document
 
@@ -90,7 +90,7 @@ FIELDS: Final = (
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)
 )
-ALWAYS: Final = ("name", "namespace", "schedule", "enabled")
+ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
 """The fields that every job document shows, whether or not the user set them."""
 _POLICY: Final = "retry_policy"
 _READ_BACK: Final = "updated_at"
@@ -98,7 +98,7 @@ _READ_BACK: Final = "updated_at"
 _ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
 
 
-def noted(
+def explicit_field_markers(
     document: Mapping[str, Any],
     spec: JobSpec,
     stored: JobSpec | None = None,
@@ -112,17 +112,19 @@ def noted(
         stored: the spec of the job being replaced.
         said: the part of the document that the user wrote, if the rest came from the stored job.
     """
-    document = _in_our_words(document)
+    document = _normalize_aliases(document)
     is_read_back = stored is not None and (said is not None or _READ_BACK in document)
-    user_document = _in_our_words(said) if said is not None else document
+    user_document = _normalize_aliases(said) if said is not None else document
     reads_text = not is_read_back or said is not None
     markers = []
     lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
     for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
         differs = value is not field.default and value != field.default
-        wrote = reads_text and _says(user_document, field.parts)
+        wrote = reads_text and _has_path(user_document, field.parts)
         if not wrote and is_read_back and stored is not None:
-            wrote = _wrote(stored, field, value) if value == before else differs or said is None
+            wrote = (
+                _was_explicit(stored, field, value) if value == before else differs or said is None
+            )
         if wrote is not differs:
             markers.append(field.path if wrote else f"-{field.path}")
         if wrote and field.parts[0] == _POLICY:
@@ -144,9 +146,9 @@ def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> boo
     return is_about_policy and _POLICY in changes and len(changes) > 1
 
 
-def _in_our_words(document: Mapping[str, Any]) -> Mapping[str, Any]:
+def _normalize_aliases(document: Mapping[str, Any]) -> Mapping[str, Any]:
     """Normalize a job document's field aliases, treating `dispatch.http` as `webhook`."""
-    for name in ALSO:
+    for name in DEPENDENCY_ALIASES:
         if name in document:
             document = {**document, FIELD: document.get(FIELD) or document[name]}
     dispatch = document.get("dispatch")
@@ -155,7 +157,7 @@ def _in_our_words(document: Mapping[str, Any]) -> Mapping[str, Any]:
     return document
 
 
-def _says(document: Any, parts: tuple[str, ...]) -> bool:
+def _has_path(document: Any, parts: tuple[str, ...]) -> bool:
     for part in parts:
         if document is None:
             return False
@@ -163,7 +165,7 @@ def _says(document: Any, parts: tuple[str, ...]) -> bool:
     return document is not None
 
 
-def _wrote(spec: JobSpec, field: _Field, value: Any) -> bool:
+def _was_explicit(spec: JobSpec, field: _Field, value: Any) -> bool:
     """Return whether the user explicitly set a stored job's field, given its value."""
     if value is field.default or value == field.default:
         return field.path in spec.written
@@ -175,10 +177,10 @@ def as_written(spec: JobSpec, enabled: bool) -> Document:
 
     The URL's scheme and host are lower-cased, since they are case-insensitive.
     """
-    full_document = job_document(unsaved(spec, enabled=enabled))
-    document = {name: full_document[name] for name in ALWAYS}
+    full_document = job_document(unsaved_job(spec, enabled=enabled))
+    document = {name: full_document[name] for name in ALWAYS_SHOWN_FIELDS}
     for field, value in zip(FIELDS, _values(spec), strict=True):
-        if not _wrote(spec, field, value):
+        if not _was_explicit(spec, field, value):
             continue
         first, *rest = field.parts
         if first not in full_document:

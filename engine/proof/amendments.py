@@ -14,7 +14,9 @@ import msgspec
 from engine.core.value import Value
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, RESTARTED, TIME_SET, AuditRecord
 
-HOW_TO_ACCEPT: Final = "review them, and then run chronosctl audit resolve --accept-old-erasures"
+ACCEPT_ERASURES_HINT: Final = (
+    "review them, and then run chronosctl audit resolve --accept-old-erasures"
+)
 
 
 class Erasure(Value, frozen=True, kw_only=True):
@@ -57,7 +59,7 @@ class _Blank(NamedTuple):
     is_actor: bool
 
 
-class _Shift(NamedTuple):
+class _TimeCorrection(NamedTuple):
     logged_us: int
     recorded_us: int
 
@@ -83,7 +85,7 @@ class Amendments:
         self.restarts: list[str] = []
         self._faults: dict[str, None] = {}
         self._blanks: defaultdict[str, list[_Blank]] = defaultdict(list)
-        self._shifts: dict[str, _Shift] = {}
+        self._shifts: dict[str, _TimeCorrection] = {}
 
     def take(self, record: AuditRecord) -> None:
         """Process the next audit record in log order."""
@@ -100,7 +102,7 @@ class Amendments:
         ):
             self._faults[f"record {record.id} is marked as erased, but has new contents"] = None
         if record.recorded_us != record.logged_us:
-            self._shifts[record.id] = _Shift(record.logged_us, record.recorded_us)
+            self._shifts[record.id] = _TimeCorrection(record.logged_us, record.recorded_us)
         if record.outcome == "accepted" and not has_no_contents:
             try:
                 self._apply(record)
@@ -167,7 +169,7 @@ class Amendments:
             if logged_us > now_us and logged_us - ahead_us == recorded_us:
                 del self._shifts[record]
             elif logged_us > now_us and logged_us - ahead_us > recorded_us:
-                self._shifts[record] = _Shift(logged_us - ahead_us, recorded_us)
+                self._shifts[record] = _TimeCorrection(logged_us - ahead_us, recorded_us)
 
 
 def _result(record: AuditRecord) -> int | str:

@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from engine.core.value import Value
-from engine.proof.amendments import HOW_TO_ACCEPT, Amendments, restart_faults
+from engine.proof.amendments import ACCEPT_ERASURES_HINT, Amendments, restart_faults
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import Frontier, root_of
 from engine.proof.record import (
@@ -55,7 +55,7 @@ class Block(Value, frozen=True, kw_only=True):
     records: tuple[AuditRecord | None, ...]
 
 
-class Remembered(Value, frozen=True, kw_only=True):
+class VerifiedPrefix(Value, frozen=True, kw_only=True):
     """The Merkle tree of the first `size` audit records, which were verified earlier.
 
     `size` is a whole number of blocks.
@@ -87,10 +87,10 @@ class Checker:
 
     def __init__(
         self,
-        known: Remembered | None = None,
+        known: VerifiedPrefix | None = None,
         keys: Collection[str] = (),
         *,
-        earlier: Remembered | None = None,
+        earlier: VerifiedPrefix | None = None,
     ):
         self.faults: list[str] = []
         self.unverified: list[str] = []
@@ -133,14 +133,14 @@ class Checker:
             raise ValueError("it is empty")
         if self._head is not None:
             size = max(head.size for head in (self._head, *self._heads))
-            self._fault(
+            self._add_error(
                 f"the log ends {count_records(size - self.frontier.size)} early, after "
                 f"{self._last}: the signature covers {size}"
             )
         if self._earlier is not None and self.frontier.size < self._earlier.size:
-            self._fault(f"{self._earlier.size} records were verified before: some are missing")
+            self._add_error(f"{self._earlier.size} records were verified before: some are missing")
         if self._trusted and not self.keys:
-            self._fault("nothing is signed by any of the given keys")
+            self._add_error("nothing is signed by any of the given keys")
         amendments = self._amendments
         self.erased = amendments.erased
         self.faults += [
@@ -173,7 +173,7 @@ class Checker:
         if records := dict.fromkeys(blank.record for blank in self._amendments.unproven):
             yield (
                 "an erasure by an earlier release did not list its records, so it cannot prove "
-                f"that it blanked these: {', '.join(records)}; {HOW_TO_ACCEPT}"
+                f"that it blanked these: {', '.join(records)}; {ACCEPT_ERASURES_HINT}"
             )
 
     # Tree heads
@@ -187,7 +187,7 @@ class Checker:
         self.faults += stray_faults(preface.strays)
         self._heads = iter(sorted(preface.heads, key=lambda head: head.size))
         self._next_head()
-        self._meet_heads()
+        self._verify_current_heads()
 
     def _next_head(self) -> None:
         """Advance to the next tree head that has a valid signature."""
@@ -196,21 +196,21 @@ class Checker:
             if head.size < self.frontier.size:
                 continue
             if not head.is_good:
-                self._fault(
+                self._add_error(
                     f"the signature of the tree head for {count_records(head.size)} is invalid"
                 )
                 continue
             if head.key not in self.keys:
                 self.keys[head.key] = key_fingerprint = fingerprint(head.key)
                 if self._trusted and key_fingerprint not in self._trusted:
-                    self._fault(
+                    self._add_error(
                         f"the log was signed by the key {key_fingerprint}, which is not one of the "
                         "given keys"
                     )
             self._head = head
             return
 
-    def _meet_heads(self) -> None:
+    def _verify_current_heads(self) -> None:
         """Compare the tree's root with every signed head of the current size."""
         while self._head is not None and self._head.size == self.frontier.size:
             head = self._head
@@ -221,7 +221,7 @@ class Checker:
                     self.remembered = self._boundary
             elif not self._is_broken:
                 self._is_broken = True  # no later head can match either
-                self._fault(
+                self._add_error(
                     f"the signature does not match {record_range(self.signed + 1, head.size)}: "
                     "the stored hashes were changed too"
                 )
@@ -231,7 +231,7 @@ class Checker:
 
     def _check(self, block: Block) -> None:
         if block.first != self.frontier.size:
-            self._fault(f"the export lacks {record_range(self.frontier.size + 1, block.first)}")
+            self._add_error(f"the export lacks {record_range(self.frontier.size + 1, block.first)}")
             self._is_broken = True
         written = split_hashes(b64decode(block.hashes))
         self.faults += differences(block.records, written, block.first)
@@ -247,9 +247,9 @@ class Checker:
             elif not record.who_salt.startswith(ERASED):
                 self._named_people.add(record.person)
             self._amendments.take(record)
-        self._grow(written)
+        self._add_leaves(written)
 
-    def _grow(self, leaves: Sequence[bytes]) -> None:
+    def _add_leaves(self, leaves: Sequence[bytes]) -> None:
         """Add leaf hashes to the tree, verifying each signed head as it is reached."""
         frontier, head = self.frontier, self._head
         is_whole = len(leaves) == BLOCK and frontier.size % BLOCK == 0
@@ -264,13 +264,13 @@ class Checker:
     def _pass_block(self) -> None:
         if self.frontier.size % BLOCK == 0:
             parts = tuple(part.hex() for part in self.frontier.parts)
-            self._boundary = Remembered(size=self.frontier.size, parts=parts)
+            self._boundary = VerifiedPrefix(size=self.frontier.size, parts=parts)
             earlier = self._earlier
             if earlier and earlier.size == self.frontier.size and earlier != self._boundary:
-                self._fault(f"the first {earlier.size} records are not those verified before")
-        self._meet_heads()
+                self._add_error(f"the first {earlier.size} records are not those verified before")
+        self._verify_current_heads()
 
-    def _fault(self, text: str) -> None:
+    def _add_error(self, text: str) -> None:
         self.faults.append(text)
 
 

@@ -21,7 +21,7 @@ _NEUTRAL: Final[Point] = (0, 1, 1, 0)
 
 def is_signed(public: bytes, message: bytes, signature: bytes) -> bool:
     """Return whether a message's Ed25519 signature is valid for the public key."""
-    key = _point(public)
+    key = _decode_point(public)
     if key is None or len(signature) != 64:
         return False
     commitment, factor = signature[:32], int.from_bytes(signature[32:], "little")
@@ -30,10 +30,12 @@ def is_signed(public: bytes, message: bytes, signature: bytes) -> bool:
     hashed = int.from_bytes(sha512(commitment + public + message).digest(), "little") % _ORDER
     # The signature is valid if its first half encodes the point computed from its second half.
     opposite = (-key[0] % _P, key[1], key[2], -key[3] % _P)
-    return _bytes(_sum_of(factor, _BASE, hashed, opposite)) == commitment
+    return _encode_point(_double_scalar_multiply(factor, _BASE, hashed, opposite)) == commitment
 
 
-def _sum_of(first: int, first_point: Point, second: int, second_point: Point) -> Point:
+def _double_scalar_multiply(
+    first: int, first_point: Point, second: int, second_point: Point
+) -> Point:
     """Return the sum of two curve points, each multiplied by its scalar."""
     both = _add(first_point, second_point)
     total = _NEUTRAL
@@ -58,7 +60,7 @@ def _add(left: Point, right: Point) -> Point:
     return e * f % _P, g * h % _P, f * g % _P, e * h % _P
 
 
-def _point(data: bytes) -> Point | None:
+def _decode_point(data: bytes) -> Point | None:
     """Decode 32 bytes as a curve point; return None if they do not encode one."""
     if len(data) != 32:
         return None
@@ -77,7 +79,7 @@ def _point(data: bytes) -> Point | None:
     return x, y, 1, x * y % _P
 
 
-def _bytes(point: Point) -> bytes:
+def _encode_point(point: Point) -> bytes:
     x, y, z, _ = point
     inverse = pow(z, -1, _P)
     x, y = x * inverse % _P, y * inverse % _P
@@ -85,7 +87,7 @@ def _bytes(point: Point) -> bytes:
 
 
 def _base() -> Point:
-    point = _point((4 * pow(5, -1, _P) % _P).to_bytes(32, "little"))
+    point = _decode_point((4 * pow(5, -1, _P) % _P).to_bytes(32, "little"))
     assert point is not None
     return point
 

@@ -74,7 +74,7 @@ def root_of(leaves: Iterable[bytes]) -> bytes:
     return level[0] if level else EMPTY
 
 
-def inclusion(number: int, size: int, subtree: Subtree) -> list[bytes]:
+def inclusion_proof(number: int, size: int, subtree: Subtree) -> list[bytes]:
     """Return the proof that leaf `number` (from 0) is in the tree of the first `size` leaves."""
     path, first, last = [], 0, size
     while last - first > 1:
@@ -88,7 +88,7 @@ def inclusion(number: int, size: int, subtree: Subtree) -> list[bytes]:
     return path[::-1]
 
 
-def consistency(before: int, size: int, subtree: Subtree) -> list[bytes]:
+def consistency_proof(before: int, size: int, subtree: Subtree) -> list[bytes]:
     """Return the proof that the tree of `size` leaves extends that of the first `before`."""
     if before in (0, size):
         return []

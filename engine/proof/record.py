@@ -63,14 +63,16 @@ class AuditRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 def leaf_of(record: AuditRecord) -> bytes:
     """Return an audit record's leaf hash in the Merkle tree."""
-    actor_hash = _bound(record.who_salt, record.actor, record.address) if record.who_salt else ""
-    contents_hash = _bound(record.what_salt, record.target, record.detail, record.changes)
+    actor_hash = (
+        _salted_hash(record.who_salt, record.actor, record.address) if record.who_salt else ""
+    )
+    contents_hash = _salted_hash(record.what_salt, record.target, record.detail, record.changes)
     parts = (
         *(VERSION, str(record.index), str(record.position), str(record.logged_us)),
         *(record.action, record.outcome, record.namespace, str(record.times)),
         *(record.person, actor_hash, contents_hash),
     )
-    return leaf_hash(framed(*parts))
+    return leaf_hash(length_prefixed(*parts))
 
 
 def count_records(count: int) -> str:
@@ -96,17 +98,17 @@ def split_hashes(data: bytes) -> list[bytes]:
     return [data[offset : offset + HASH_BYTES] for offset in range(0, len(data), HASH_BYTES)]
 
 
-def _bound(salt: str, *parts: str) -> str:
+def _salted_hash(salt: str, *parts: str) -> str:
     """Return the salted hash of erasable fields, or the stored hash if they were erased."""
     if salt.startswith(ERASED):
         return salt[1:]
-    return sha256(framed(salt, *parts)).hexdigest()
+    return sha256(length_prefixed(salt, *parts)).hexdigest()
 
 
-def framed(*parts: str) -> bytes:
+def length_prefixed(*parts: str) -> bytes:
     r"""Encode strings with length prefixes, so that different lists never encode the same.
 
-    >>> framed("ann", "ü")
+    >>> length_prefixed("ann", "ü")
     b'3:ann2:\xc3\xbc'
     """
     text = "".join([f"{len(x) if x.isascii() else len(x.encode())}:{x}" for x in parts])

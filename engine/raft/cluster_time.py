@@ -22,13 +22,13 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.raft.other_clock import OtherClock
+from engine.raft.other_clock import PeerClock
 
 log = logging.getLogger(__name__)
 
 OFFSET_US_MAX: Final = 500_000
 """The largest difference at which two clocks still agree."""
-BACK_US_MAX: Final = 400_000
+RECOVERY_OFFSET_US_MAX: Final = 400_000
 """The offset below which a wrong clock agrees again; the lower limit prevents flapping."""
 ERROR_US_MAX: Final = 250_000
 """The largest uncertainty at which a clock estimate is still used."""
@@ -60,8 +60,8 @@ class Stamp(NamedTuple):
 class _Peer:
     """Estimates of a peer's wall clock and cluster time, and the timestamp to echo to it."""
 
-    wall: OtherClock = field(default_factory=OtherClock)
-    time: OtherClock = field(default_factory=OtherClock)
+    wall: PeerClock = field(default_factory=PeerClock)
+    time: PeerClock = field(default_factory=PeerClock)
     is_confirmed: bool = False
     sent_us: int = 0
     heard_us: int = 0
@@ -166,25 +166,25 @@ class ClusterTime:
                 reference.lead_us - reference.error_us,
                 reference.lead_us + reference.error_us,
             )
-            self._follow(min(max(self._lead_us, low), high))
+            self._set_lead(min(max(self._lead_us, low), high))
         else:
-            self._follow(own_lead)
+            self._set_lead(own_lead)
         self._offset_us = own_lead - self._lead_us
         self._is_disputed = not self.is_confirmed and any(
-            not agree(lead - own_lead) for lead, _ in self._walls(now)
+            not agree(lead - own_lead) for lead, _ in self._peer_clock_leads(now)
         )
 
     def _reference(self, own_lead: int, now: int, leader: str | None) -> _Reference | None:
-        agreed = self._agreed(sorted([(own_lead, 0), *self._walls(now)]))
+        agreed = self._majority_lead(sorted([(own_lead, 0), *self._peer_clock_leads(now)]))
         if agreed is not None:
             return _Reference(*agreed, is_confirmed=True)
-        for peer in self._teachers(leader):
+        for peer in self._time_sources(leader):
             lead = peer.time.lead(now)
             if lead is not None and lead[1] <= ERROR_US_MAX:
                 return _Reference(*lead, is_confirmed=peer.is_confirmed)
         return None
 
-    def _teachers(self, leader: str | None) -> list[_Peer]:
+    def _time_sources(self, leader: str | None) -> list[_Peer]:
         """Return the peers whose time to follow if no majority agrees, best first."""
         head = self._peers.get(leader) if leader else None
         if self.is_confirmed:
@@ -192,12 +192,12 @@ class ClusterTime:
         confirmed = [peer for peer in self._peers.values() if peer.is_confirmed]
         return confirmed if head is None else [*confirmed, head]
 
-    def _walls(self, now: int) -> list[tuple[int, int]]:
+    def _peer_clock_leads(self, now: int) -> list[tuple[int, int]]:
         """Return the lead and error of each peer's clock that is known precisely enough."""
         leads = (peer.wall.lead(now, self._set_us) for peer in self._peers.values())
         return [lead for lead in leads if lead is not None and lead[1] <= ERROR_US_MAX]
 
-    def _agreed(self, leads: list[tuple[int, int]]) -> tuple[int, int] | None:
+    def _majority_lead(self, leads: list[tuple[int, int]]) -> tuple[int, int] | None:
         """Return the median clock if a majority agrees; it is then part of that majority."""
         last = self._majority - 1
         if any(
@@ -210,7 +210,7 @@ class ClusterTime:
     @property
     def _bound_us(self) -> int:
         """The current limit on the difference between clocks that agree."""
-        return BACK_US_MAX if self.is_off else OFFSET_US_MAX
+        return RECOVERY_OFFSET_US_MAX if self.is_off else OFFSET_US_MAX
 
     def _turn(self, is_off: bool, offset_us: int) -> None:
         if is_off and not self.is_off:
@@ -219,7 +219,7 @@ class ClusterTime:
             log.warning("this node's clock agrees with the cluster's time again")
         self.is_off = is_off
 
-    def _follow(self, lead_us: int) -> None:
+    def _set_lead(self, lead_us: int) -> None:
         leap_us = lead_us - self._lead_us
         if not agree(leap_us):
             log.error("this node's cluster time jumped by %+.3f s", leap_us / 1e6)

@@ -68,7 +68,7 @@ class Leadership:
             await self._wanted.wait()
             epoch = await self._claim()
             if epoch:
-                await self._hold(epoch)
+                await self._lead(epoch)
             else:
                 await asyncio.sleep(RETRY_S)
 
@@ -83,7 +83,7 @@ class Leadership:
             return 0
         return int(result.value)
 
-    async def _hold(self, epoch: int) -> None:
+    async def _lead(self, epoch: int) -> None:
         """Run the leader's work until leadership is lost, propagating its exceptions."""
         if not self._wanted.is_set() or self._store.view.epoch != epoch:
             return

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from engine.core.clock import Clock
 from engine.core.ids import Instant
 
-SLOWER = 2
+SLOWDOWN_FACTOR = 2
 """Log time runs this many times slower while it is ahead, so that the clock can catch up."""
 
 
@@ -39,7 +39,7 @@ class LogTime:
         if last_reached != reached:
             since = monotonic
             self._ahead = (reached, since)
-        return reached + (monotonic - since) // SLOWER
+        return reached + (monotonic - since) // SLOWDOWN_FACTOR
 
     def monotonic_us(self) -> int:
         """Return the machine's monotonic clock, in microseconds."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from engine.core.ids import Instant
 
-DRIFT = 1_000
+DRIFT_DIVISOR = 1_000
 """Two clocks are assumed to drift apart by at most one part in this many."""
 FRESH_US = 5_000_000
 """How long an estimate of a peer's clock stays valid without a new sample."""
 
 
-class OtherClock:
+class PeerClock:
     """An estimate, from round trips, of a peer clock's lead over our monotonic clock.
 
     The peer read its clock between our request and the arrival of its response, so a shorter round
@@ -35,7 +35,7 @@ class OtherClock:
         """
         error = round_us // 2
         lead = shown_us - (now_us - error)
-        aged = self._aged(now_us)
+        aged = self._current_error(now_us)
         if not self._is_known or error <= aged or abs(lead - self._lead_us) > error + aged:
             self._lead_us, self._error_us, self._measured_us = lead, error, now_us
             self._is_known = True
@@ -48,7 +48,7 @@ class OtherClock:
         """
         if not self._is_known or self._heard_us < max(since_us, now_us - FRESH_US):
             return None
-        return self._lead_us, self._aged(now_us)
+        return self._lead_us, self._current_error(now_us)
 
-    def _aged(self, now_us: int) -> int:
-        return self._error_us + (now_us - self._measured_us) // DRIFT
+    def _current_error(self, now_us: int) -> int:
+        return self._error_us + (now_us - self._measured_us) // DRIFT_DIVISOR

@@ -133,7 +133,7 @@ class RaftStore:
                 raise NotReady(
                     f"this node cannot accept writes: {self._node.fault}; use another node"
                 )
-            result, failure = await self._once(raw)
+            result, failure = await self._propose_once(raw)
             if failure is None:
                 if isinstance(result, BaseException) or result is None:
                     raise OutcomeUnknown(f"the node failed while applying the command: {result}")
@@ -147,7 +147,7 @@ class RaftStore:
                 raise NotReady("no leader responded; retry after a moment")
             await asyncio.sleep(RETRY_S)
 
-    async def _once(self, raw: bytes) -> tuple[Result | None, Failure | None]:
+    async def _propose_once(self, raw: bytes) -> tuple[Result | None, Failure | None]:
         outcome: Future[tuple[Result | None, Failure | None]] = Future()
 
         def done(result: object, failure: Failure | None) -> None:

@@ -13,18 +13,18 @@ import structlog
 from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.policy.book import Book
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.runs import RunPolicies
 from engine.model.execution import Trigger
-from engine.scheduler.ahead import AHEAD_US, Ahead, Planned
+from engine.scheduler.ahead import AHEAD_US, AdvancePlans, Planned
 from engine.scheduler.backfills import plan_backfills
-from engine.scheduler.clock_watch import ClockWatch
-from engine.scheduler.lines import Line, line_after
+from engine.scheduler.clock_watch import ClockJumpDetector
+from engine.scheduler.lines import Backlog, backlog_after_run
 from engine.scheduler.planner import FAULT_PAUSE_US, GRACE_US, Plan, plan
 from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives
-from engine.scheduler.regions import RegionTurns
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.regions import RegionRouter
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.scheduler.workflows import plan_workflows
 from engine.state.messages import Committed, Event
 from engine.state.messages.backfills import BeginBackfill
@@ -40,18 +40,18 @@ log = structlog.get_logger(__name__)
 BATCH_MAX = 1000
 """The most jobs in one log entry, which is then about 60 KB."""
 
-FIRST_MAX = 200
+FIRST_BATCH_MAX = 200
 """The most jobs in the first entry for a fire time; a small entry lets its runs start sooner."""
 
-JUDGE_US = 5_000
+POLICY_CHECK_INTERVAL_US = 5_000
 """How often a batch of jobs is checked against changed policies."""
-JUDGING_US = 1_000
+POLICY_CHECK_BUDGET_US = 1_000
 """The time limit for one batch of policy checks, which caps them at a fifth of a CPU."""
-STEPS_KEPT = 20
+CLOCK_JUMPS_RETAINED = 20
 STEP_US_MAX = GRACE_US
 """The largest forward clock jump after which skipped fire times count as late, not missed."""
 
-WRONG_LATE_US = 60_000_000
+CORRECTION_LATE_WINDOW_US = 60_000_000
 """Fire times within this period before a time correction are late; earlier ones are missed."""
 
 
@@ -71,7 +71,7 @@ class Agenda:
         *,
         level: Callable[[], int],
         on_planned: Callable[[Sequence[JobId]], None],
-        regions: RegionTurns,
+        regions: RegionRouter,
     ):
         self._view = view
         self._clock = clock
@@ -79,19 +79,19 @@ class Agenda:
         self._on_planned = on_planned
         self._regions = regions
         self._queue = DueQueue(view)
-        book = Book(view.resources, lambda: view.resource_changes)
+        book = PolicyCache(view.resources, lambda: view.resource_changes)
         self._policies = RunPolicies(book, self._queue.soonest_first, view.suspensions)
-        self.workflows = StepsDue(view)
-        self._lines: dict[JobId, Line] = {}
-        self._watch = ClockWatch(clock)
+        self.workflows = DueWorkflowRuns(view)
+        self._lines: dict[JobId, Backlog] = {}
+        self._watch = ClockJumpDetector(clock)
         self._epoch = 0
         self._since: Instant = 0
         self._suspended: dict[str, Instant] = {}
         """The backfills and redrives that the log rejected, each with its retry time."""
-        self.ahead = Ahead()
+        self.ahead = AdvancePlans()
         self.faults: dict[JobId, str] = {}
         """The jobs that could not be planned because of an internal error, with that error."""
-        self.steps: deque[tuple[Instant, int]] = deque(maxlen=STEPS_KEPT)
+        self.steps: deque[tuple[Instant, int]] = deque(maxlen=CLOCK_JUMPS_RETAINED)
         """The clock jumps while this node led: the time and size of each, in microseconds."""
 
     def begin(self, epoch: int) -> None:
@@ -119,9 +119,9 @@ class Agenda:
         self._queue.take(committed)
         self.workflows.take(committed)
         self._note_jobs(committed)
-        self._set_right(committed.events[0])
+        self._handle_time_correction(committed.events[0])
         if self.ahead.is_changed_by(committed):
-            self._plan_again()
+            self._discard_advance_plans()
 
     def _note_ends(self, committed: Committed) -> None:
         """Record ended runs, whose durations show which queued fire times would have overlapped."""
@@ -129,7 +129,9 @@ class Agenda:
             if isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.SCHEDULE:
                 job = event.execution.job_id
                 if (line := self._lines.get(job)) is not None:
-                    self._lines[job] = line_after(line, event.execution, self._clock.now_us())
+                    self._lines[job] = backlog_after_run(
+                        line, event.execution, self._clock.now_us()
+                    )
 
     def _note_jobs(self, committed: Committed) -> None:
         """Queue new and edited jobs for policy checks before they are due, if policies exist."""
@@ -138,39 +140,39 @@ class Agenda:
                 if type(event) is JobCreated or type(event) is JobUpdated:  # most are about runs
                     self._policies.note(event.job.id)
 
-    def _set_right(self, event: Event) -> None:
+    def _handle_time_correction(self, event: Event) -> None:
         """Adopt a time that was set back, once all jobs have been rescheduled for it."""
         if isinstance(event, TimeSetBack):
             # Fire times that passed while the time was wrong are late rather than missed, up to a
             # limit.
-            self._since = min(self._since, event.to_us - WRONG_LATE_US)
+            self._since = min(self._since, event.to_us - CORRECTION_LATE_WINDOW_US)
         if isinstance(event, TimeSetBack | JobsAimed) and not self._view.unaimed(0)[0]:
             self.rebuild()
 
-    def look_at_clock(self) -> Instant:
+    def check_clock(self) -> Instant:
         """Return the current time, and handle any clock jump since the last call.
 
         Fire times that a forward jump skipped count as missed, not late.
         """
         now, step_us = self._watch.look()
         if self._regions.is_changed():
-            self._plan_again()
+            self._discard_advance_plans()
             self._queue.wake_up()
         if abs(step_us) > STEP_US_MAX:
-            self._plan_again()
+            self._discard_advance_plans()
             self.steps.append((now, step_us))
             log.error("clock jumped while this node was leader", seconds=step_us / 1e6)
         if step_us > STEP_US_MAX:
             self._since = now
         return now
 
-    def _plan_again(self) -> None:
+    def _discard_advance_plans(self) -> None:
         """Discard the plans made in advance; their jobs are planned again when they are due."""
         view = self._view
         for jobs, _ in self.ahead.drop():
             # A paused job's fire time is earlier than the time at which it is checked again.
             fires = ((view.next_us(job), job) for job in jobs)
-            self._queue.put_off(
+            self._queue.postpone(
                 (fire_us, job, fire_us) for fire_us, job in fires if fire_us is not None
             )
 
@@ -183,16 +185,20 @@ class Agenda:
             waits.append(self.ahead.at - now)
         return min((wait for wait in waits if wait is not None), default=None)
 
-    def rest_us(self, now: Instant, most_us: int) -> int:
+    def idle_time_us(self, now: Instant, most_us: int) -> int:
         """Return how long there is nothing to plan, after doing some pending policy checks."""
         if (soon := self._queue.next_fire(now)) is not None and soon - AHEAD_US > now:
             most_us = min(most_us, soon - AHEAD_US - now)
-        return min(most_us, JUDGE_US) if self._policies and self._judge_some() else most_us
+        return (
+            min(most_us, POLICY_CHECK_INTERVAL_US)
+            if self._policies and self._check_policies()
+            else most_us
+        )
 
-    def _judge_some(self) -> bool:
+    def _check_policies(self) -> bool:
         """Check some jobs against policies in advance, and return whether more are waiting."""
-        end_us = self._clock.monotonic_us() + JUDGING_US
-        return self._policies.judge_some(
+        end_us = self._clock.monotonic_us() + POLICY_CHECK_BUDGET_US
+        return self._policies.evaluate_ahead(
             self._view.job, lambda: self._clock.monotonic_us() < end_us
         )
 
@@ -203,7 +209,7 @@ class Agenda:
         fire_us = self._queue.next_fire(now)
         if fire_us is None or not self.ahead.takes(fire_us, now):
             return False
-        limit = FIRST_MAX if self.ahead.is_empty else BATCH_MAX
+        limit = FIRST_BATCH_MAX if self.ahead.is_empty else BATCH_MAX
         if jobs := self._queue.pop_fires(fire_us, limit):
             self.ahead.add(fire_us, jobs, self._plan(fire_us, jobs))
             self._on_planned(jobs)
@@ -242,16 +248,16 @@ class Agenda:
                 self._lines.pop(job, None)
             else:
                 self._lines[job] = line
-                self._queue.look_at_end(job)
+                self._queue.recheck_after_run(job)
         return planned
 
     def note(self, jobs: Iterable[JobId], planned: Plan) -> None:
         """Record a proposed plan, so that its postponed and failed jobs are checked again later."""
-        self._queue.put_off(planned.later)
+        self._queue.postpone(planned.later)
         for job in self.faults.keys() & jobs:
             del self.faults[job]
         for job, error in planned.faults:
-            self._fault(job, error)
+            self._record_job_error(job, error)
 
     async def plan_steps(self, log_now: Instant, executor: Executor) -> AdvanceWorkflows | None:
         """Plan the next steps of workflow runs in a thread, because expressions can be slow."""
@@ -272,12 +278,12 @@ class Agenda:
         loop = asyncio.get_running_loop()
         return self.workflows.note(await loop.run_in_executor(executor, plan_runs))
 
-    def plan_past(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
+    def plan_backfills_and_redrives(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
         """Plan as many backfill and redrive runs as there is capacity for."""
         view, epoch, policies = self._view, self._epoch, self._policies
         commands, errors = plan_backfills(view, epoch=epoch, now=now, policies=policies)
         for job, error in errors:
-            self._fault(job, error)
+            self._record_job_error(job, error)
         redrives = plan_redrives(view, epoch=epoch, now=now, policies=policies)
         planned: list[BeginBackfill | BeginRedrive] = [*commands, *redrives]
         if not self._suspended:
@@ -289,16 +295,18 @@ class Agenda:
 
     def suspend_job(self, job: JobId, error: Exception) -> None:
         """Postpone planning a job, because the log rejected its fire time."""
-        self._fault(job, error)
+        self._record_job_error(job, error)
         if (fire_us := self._view.next_us(job)) is not None:
-            self._queue.put_off([(self._clock.now_us() + FAULT_PAUSE_US, job, fire_us)])
+            self._queue.postpone([(self._clock.now_us() + FAULT_PAUSE_US, job, fire_us)])
 
-    def suspend_past(self, command: BeginBackfill | BeginRedrive, error: Exception) -> None:
+    def suspend_backfill_or_redrive(
+        self, command: BeginBackfill | BeginRedrive, error: Exception
+    ) -> None:
         """Postpone a backfill or redrive, because the log rejected its command."""
         kind = "backfill" if isinstance(command, BeginBackfill) else "redrive"
         report_item_failure(kind, command.id, error)
         self._suspended[command.id] = self._clock.now_us() + FAULT_PAUSE_US
 
-    def _fault(self, job: JobId, error: Exception) -> None:
+    def _record_job_error(self, job: JobId, error: Exception) -> None:
         self.faults[job] = describe_error(error)
         report_item_failure("job", job, error)

@@ -19,7 +19,7 @@ AHEAD_US: Final = 500_000
 Planned = tuple[list[JobId], Plan]
 
 
-class Ahead:
+class AdvancePlans:
     """The plans made in advance for one fire time, `at`, which is None if there are no plans."""
 
     def __init__(self) -> None:

@@ -11,12 +11,12 @@ from engine.model.job import Concurrency
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.view import View
 
-Faults = list[tuple[JobId, Exception]]
+PlanningErrors = list[tuple[JobId, Exception]]
 
 
 def plan_backfills(
     view: View, *, epoch: int, now: Instant, policies: RunPolicies | None = None
-) -> tuple[list[BeginBackfill], Faults]:
+) -> tuple[list[BeginBackfill], PlanningErrors]:
     """Plan as many runs of each active backfill as there is capacity for.
 
     Return the commands to propose, and the jobs that could not be planned with their errors.
@@ -28,12 +28,12 @@ def plan_backfills(
         policies: the run policies, whose denials hold back backfills as a pause does.
     """
     commands: list[BeginBackfill] = []
-    errors: Faults = []
+    errors: PlanningErrors = []
     for backfill in view.backfills():
         if backfill.state is not BackfillState.RUNNING or backfill.next_us is None:
             continue
         try:
-            fires = tuple(_fires(view, backfill, now, policies))
+            fires = tuple(_next_backfill_fires(view, backfill, now, policies))
         except Exception as error:  # an internal error in one job must not stop the others
             errors.append((backfill.job_id, error))
             continue
@@ -42,7 +42,7 @@ def plan_backfills(
     return commands, errors
 
 
-def _fires(
+def _next_backfill_fires(
     view: View, backfill: Backfill, now: Instant, policies: RunPolicies | None
 ) -> Iterator[tuple[Instant, Instant | None]]:
     job = view.job(backfill.job_id)

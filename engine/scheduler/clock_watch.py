@@ -6,7 +6,7 @@ from engine.core.clock import Clock
 from engine.core.ids import Instant
 
 
-class ClockWatch:
+class ClockJumpDetector:
     """Measures how far the wall clock has jumped relative to the monotonic clock."""
 
     def __init__(self, clock: Clock):

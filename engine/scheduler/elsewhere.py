@@ -14,11 +14,11 @@ from engine.state.messages.executions import Fire
 from engine.state.messages.pings import Ping
 from engine.state.view import View
 
-EARLY_US: Final = 60 * SECOND_US
+EARLY_PING_US_MAX: Final = 60 * SECOND_US
 """How early a ping may be, to allow for clock skew; at most a quarter of the job's period."""
 
 
-def answering(view: View, job: Job, ping: Ping) -> Ping:
+def assign_fire_time(view: View, job: Job, ping: Ping) -> Ping:
     """Attach to a ping the fire time of the run it starts, and skip any earlier due times.
 
     A job with an `@every` period is expected that long after its previous run, not at fixed times.
@@ -33,8 +33,8 @@ def answering(view: View, job: Job, ping: Ping) -> Ping:
         return structs.replace(ping, fire=fire, due_us=min(first, ping_us))
     if first > ping_us:
         before = schedule.last_before(first)
-        period_us = 4 * EARLY_US if before is None else first - before
-        if first - ping_us > min(EARLY_US, period_us // 4):
+        period_us = 4 * EARLY_PING_US_MAX if before is None else first - before
+        if first - ping_us > min(EARLY_PING_US_MAX, period_us // 4):
             return ping
         fire = Fire(job.id, job.generation, first, schedule.next_after(first))
         return structs.replace(ping, fire=fire)

@@ -20,7 +20,7 @@ from engine.core.containment import contained, describe_error, report_item_failu
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.event_batch import EventBatch
-from engine.model.expression import Faulty
+from engine.model.expression import ExpressionError
 from engine.model.inputs import takes_values
 from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job
 from engine.model.workflow import graph_of
@@ -34,10 +34,10 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-AT_ONCE_MAX: Final = 500
+BATCHES_PER_ENTRY_MAX: Final = 500
 """The most runs started in one entry, with jobs taking turns. `ENTRY_BYTES` also limits them."""
 ENTRY_BYTES: Final = 2 << 20
-LOOK_US: Final = SECOND_US
+RECHECK_INTERVAL_US: Final = SECOND_US
 """How often to check whether a paused or busy job can start another run."""
 
 
@@ -75,7 +75,10 @@ class DueBatches:
     def next_us(self, now: Instant) -> Instant | None:
         """Return when to check the event batches again; None if none is waiting."""
         heads = (line[0][0] for line in self._by_job.values())
-        return min((due_us if due_us > now else now + LOOK_US for due_us in heads), default=None)
+        return min(
+            (due_us if due_us > now else now + RECHECK_INTERVAL_US for due_us in heads),
+            default=None,
+        )
 
     def take(self, now: Instant) -> list[tuple[Job | None, EventBatch]]:
         """Remove and return the event batches that may start now, with jobs taking turns.
@@ -84,11 +87,11 @@ class DueBatches:
         """
         selected: list[tuple[Job | None, EventBatch]] = []
         rooms = {
-            key: self._room(key, now) for key, line in self._by_job.items() if line[0][0] <= now
+            key: self._capacity(key, now) for key, line in self._by_job.items() if line[0][0] <= now
         }
         size = 0
         counts: Counter[JobId] = Counter()
-        while rooms and len(selected) < AT_ONCE_MAX and size < ENTRY_BYTES:
+        while rooms and len(selected) < BATCHES_PER_ENTRY_MAX and size < ENTRY_BYTES:
             for key in tuple(rooms):
                 batch = self._pop(key, now) if rooms[key] else None
                 if batch is None:
@@ -97,22 +100,22 @@ class DueBatches:
                 rooms[key] -= 1
                 size += batch.size
                 job = self._view.job(key)
-                selected.append((job and self._view.shared_out(job, counts[key]), batch))
+                selected.append((job and self._view.version_for_next_run(job, counts[key]), batch))
                 counts[key] += 1
         return selected
 
-    def _room(self, job_id: JobId, now: Instant) -> int:
+    def _capacity(self, job_id: JobId, now: Instant) -> int:
         """Return how many runs of a job may start now."""
         job = self._view.job(job_id)
         if job is None:  # the batches of a deleted job are only removed
-            return AT_ONCE_MAX
+            return BATCHES_PER_ENTRY_MAX
         is_held = True
         with contained("job", job_id):
             is_held = self._view.held_at(job, now) is not None
         if is_held:
             return 0
         if job.spec.concurrency is Concurrency.ALLOW:
-            return AT_ONCE_MAX
+            return BATCHES_PER_ENTRY_MAX
         if job.spec.concurrency is Concurrency.QUEUE:
             return int(len(self._view.open_executions(job_id)) <= QUEUED_RUNS_MAX)
         is_full = job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job_id)
@@ -136,14 +139,14 @@ class DueBatches:
         return None
 
 
-def ready(
+def prepare_batches(
     view: View, selected: Iterable[tuple[Job | None, EventBatch]], now: Instant
 ) -> tuple[ReadyBatch, ...]:
     """Prepare event batches for starting, by computing the request or inputs of each run."""
     batches = []
     for job, batch in selected:
         try:
-            prepared = _ready(view, job, batch, now)
+            prepared = _prepare_batch(view, job, batch, now)
         except Exception as error:
             prepared = _failed(ReadyBatch(batch.id, len(batch.events)), error)
         batches.append(prepared._replace(version=job.version if job else 0))
@@ -157,7 +160,7 @@ def _failed(batch: ReadyBatch, error: Exception) -> ReadyBatch:
     return batch._replace(change=None, inputs=None, error=reason)
 
 
-def _ready(view: View, job: Job | None, batch: EventBatch, now: Instant) -> ReadyBatch:
+def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant) -> ReadyBatch:
     count = len(batch.events)
     if reason := view.suspension(batch.trigger):
         return ReadyBatch(batch.id, count, error=f"the trigger is {reason}")
@@ -173,7 +176,7 @@ def _ready(view: View, job: Job | None, batch: EventBatch, now: Instant) -> Read
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
         change = allowed_change(view, job, {"event": events[-1], "events": events}, now)
-    except Faulty as error:
+    except ExpressionError as error:
         return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")
     return ReadyBatch(batch.id, count, change)
 
@@ -217,12 +220,12 @@ class EventRuns:
                 self._wake.clear()
                 while self._arrived:
                     self._due.add(self._arrived.popleft())
-                if not await self._start_some():
-                    await self._rest()
+                if not await self._start_due_batches():
+                    await self._wait_until_due()
         finally:
             self._loop = None
 
-    async def _rest(self) -> None:
+    async def _wait_until_due(self) -> None:
         now = self._store.now_us()
         next_us = self._due.next_us(now)
         try:
@@ -231,14 +234,14 @@ class EventRuns:
         except TimeoutError:
             pass
 
-    async def _start_some(self) -> bool:
+    async def _start_due_batches(self) -> bool:
         """Start the event batches that are due now, and return whether any started."""
         now = self._store.now_us()
         selected = self._due.take(now)
         if not selected:
             return False
         try:
-            batches = await asyncio.to_thread(ready, self._store.view, selected, now)
+            batches = await asyncio.to_thread(prepare_batches, self._store.view, selected, now)
             if rejected := await self._propose(batches):
                 await self._propose(tuple(_failed(batch, cause) for batch, cause in rejected))
         except ChronosError as error:

@@ -32,7 +32,7 @@ from engine.federation.reports import (
     ReportPage,
     digest,
 )
-from engine.federation.turns import ASSIGNED_TO, Elsewhere
+from engine.federation.turns import ASSIGNED_TO, RunElsewhere
 from engine.model.job import Job
 from engine.raft.store import Store
 from engine.state.messages import Committed, Event
@@ -180,14 +180,14 @@ class HandoffService:
             self._unreviewed |= dict.fromkeys(reports.receive(page, self._clock.monotonic_us()))
             await asyncio.sleep(POLL_S if page.progress else 0)
 
-    def outcome(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> Elsewhere:
+    def outcome(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> RunElsewhere:
         """Return what the regions' reports say about scheduled times not handled by this region."""
         if self._federation is None:
-            return Elsewhere(0, is_own=True)
+            return RunElsewhere(0, is_own=True)
         if is_reboot(job.spec.schedule):  # each cluster starts at its own time
             regions = handoff.assignment.regions(self._federation.members)
             if regions and self._federation.region not in regions:
-                return Elsewhere(now, f"{ASSIGNED_TO} {' and '.join(regions)}")
+                return RunElsewhere(now, f"{ASSIGNED_TO} {' and '.join(regions)}")
         return self._federation.outcome(job.id, _schedule_of(job), handoff, first, now)
 
     # ---- this region's reports ----------------------------------------------------------------
@@ -267,7 +267,7 @@ class HandoffService:
                 region
                 for region, reports in self._others.items()
                 if reports.jobs
-                and any(_lacks(reports.jobs.get(linked_job.id)) for linked_job in linked)
+                and any(_cannot_run(reports.jobs.get(linked_job.id)) for linked_job in linked)
             ]
             if any(map(self._problem, linked)):
                 regions.append(self._view.whereabouts.region)
@@ -371,7 +371,7 @@ class HandoffService:
         )
 
 
-def _lacks(report: JobReport | None) -> bool:
+def _cannot_run(report: JobReport | None) -> bool:
     return report is None or bool(report.problem)
 
 

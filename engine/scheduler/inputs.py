@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from engine.core.ids import Instant
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.execution import Change
-from engine.model.expression import Faulty
-from engine.model.inputs import with_values
+from engine.model.expression import ExpressionError
+from engine.model.inputs import evaluate_request
 from engine.model.job import Job
 from engine.model.references import change_has_escapes
 from engine.state.view import View
@@ -19,14 +19,17 @@ def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant
     """Return a run's request overrides for these values; None if the job has no expressions.
 
     Raises:
-        Faulty: a value is not valid in its field, or a policy forbids the resulting request.
+        ExpressionError: a value is not valid in its field, or a policy forbids the resulting
+            request.
     """
-    change = with_values(job.spec, values)
+    change = evaluate_request(job.spec, values)
     if change is not None and change_has_escapes(change) and view.level() < 4:
-        raise Faulty(
+        raise ExpressionError(
             "a value looks like a secret reference, and older nodes cannot send it unchanged; "
             "upgrade all nodes"
         )
-    if change is not None and (reason := view.denial_of_change(job, changed(job, change), now)):
-        raise Faulty(reason)
+    if change is not None and (
+        reason := view.denial_of_change(job, job_with_change(job, change), now)
+    ):
+        raise ExpressionError(reason)
     return change

@@ -22,21 +22,21 @@ from engine.state.messages.executions import Lost
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.workers import EndLeases
 from engine.state.view import View
-from engine.state.workers import SILENCE_US, overdue
+from engine.state.workers import SILENCE_US, lease_expiry_reason
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 1.0
+LEASE_CHECK_INTERVAL_S: Final = 1.0
 BATCH_MAX: Final = 1_000
-AGAIN_US: Final = 120 * SECOND_US
+POLL_RETRY_US: Final = 120 * SECOND_US
 """How long to wait before repeating a status poll whose result never arrived."""
 GRACE_US: Final = SILENCE_US
 """How long a new leader waits before expiring leases, since none could renew without a leader."""
-AHEAD_US: Final = 5 * SECOND_US
+LOG_LEAD_US_MAX: Final = 5 * SECOND_US
 """The furthest that log time may lead cluster time before leases would look falsely overdue."""
 
 
-class Leases:
+class LeaseMonitor:
     """Leader task that polls leased attempts and ends those that are overdue.
 
     Args:
@@ -59,16 +59,16 @@ class Leases:
         self._clock = clock
         self._level = level
         self._ask = ask
-        self._asked: dict[ExecutionId, tuple[Instant, int]] = {}
+        self._last_polled: dict[ExecutionId, tuple[Instant, int]] = {}
         """For each run, the due time of its last status poll and the monotonic time it was sent."""
         self._since_us = -GRACE_US
 
     async def run(self) -> None:
         """Check the leases periodically, until cancelled."""
-        self._asked.clear()
+        self._last_polled.clear()
         self._since_us = self._clock.monotonic_us()
         while True:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(LEASE_CHECK_INTERVAL_S)
             if self._level() < EndLeases.LEVEL:
                 continue
             try:
@@ -86,15 +86,15 @@ class Leases:
         unheard = tuple(
             Ping(job_id=run.job_id, execution_id=run.id, signal=Signal.OVERDUE, at_us=cluster_now)
             for run in runs
-            if run.is_reported and _is_unheard(view, run, cluster_now)
+            if run.is_reported and _is_end_overdue(view, run, cluster_now)
         )
         if unheard and not is_new:
             await self._propose(RecordPings(pings=unheard[:BATCH_MAX]))
         leased = [run for run in runs if run.lease is not None]
-        self._ask_some(leased, now)
-        if now - cluster_now > AHEAD_US:
+        self._poll_due_targets(leased, now)
+        if now - cluster_now > LOG_LEAD_US_MAX:
             return
-        late = [run for run in leased if overdue(run, now)]
+        late = [run for run in leased if lease_expiry_reason(run, now)]
         if is_new:  # unlike workers and targets, a node that loses contact terminates its commands
             late = [run for run in late if (job := view.sent_by(run)) and is_node_command(run, job)]
         else:
@@ -113,10 +113,10 @@ class Leases:
             else:
                 report_item_failure("worker", str(item), error)
 
-    def _ask_some(self, leased: Sequence[Execution], now: Instant) -> None:
+    def _poll_due_targets(self, leased: Sequence[Execution], now: Instant) -> None:
         monotonic_us = self._clock.monotonic_us()
         due: list[Execution] = []
-        previous, self._asked = self._asked, {}
+        previous, self._last_polled = self._last_polled, {}
         for run in leased:
             lease = run.lease
             if lease is None or not lease.status_url or run.status is not Status.RUNNING:
@@ -125,13 +125,13 @@ class Leases:
             waits = (
                 last_poll
                 and last_poll[0] == lease.ask_us
-                and monotonic_us - last_poll[1] < AGAIN_US
+                and monotonic_us - last_poll[1] < POLL_RETRY_US
             )
             if last_poll and waits:
-                self._asked[run.id] = last_poll
+                self._last_polled[run.id] = last_poll
             elif lease.ask_us <= now:
                 due.append(run)
-                self._asked[run.id] = lease.ask_us, monotonic_us
+                self._last_polled[run.id] = lease.ask_us, monotonic_us
         if due:
             self._ask(due)
 
@@ -142,7 +142,7 @@ def _is_stranded(view: View, run: Execution, now: Instant) -> bool:
     return job is not None and bool(why_stranded(run, job, view.worker, now))
 
 
-def _is_unheard(view: View, run: Execution, now: Instant) -> bool:
+def _is_end_overdue(view: View, run: Execution, now: Instant) -> bool:
     """Return whether an external run has failed to report its end in time."""
     job = view.job(run.job_id)
     with contained("run", run.id):

@@ -22,13 +22,13 @@ from engine.timing.schedule import Schedule
 ON_TIME_US: Final = SECOND_US
 """A fire time counts as on time if it is planned within this delay and no other is due."""
 
-PATIENCE_US: Final = 60 * SECOND_US
+BACKLOG_GROWTH_US_MAX: Final = 60 * SECOND_US
 """How much further a job may fall behind before its backlog starts skipping fire times."""
 
 OVERLAP: Final = "concurrency: the run before takes longer than to this fire time"
 
 
-class Line(NamedTuple):
+class Backlog(NamedTuple):
     """A job's backlog, created at `since_us` when the job was `late_us` behind.
 
     Fire times up to `until_us`, the end of its last run, came due while the job was busy. `free_us`
@@ -40,16 +40,16 @@ class Line(NamedTuple):
     until_us: Instant
     free_us: Instant = 0
 
-    def leaves_out(self, fire_us: Instant, now: Instant) -> bool:
+    def should_skip(self, fire_us: Instant, now: Instant) -> bool:
         """Return whether to skip a fire time that overlaps, because the job is not catching up.
 
         A job counts as catching up if it gains one second in every two.
         """
-        hoped_us = self.late_us + PATIENCE_US - (now - self.since_us) // 2
+        hoped_us = self.late_us + BACKLOG_GROWTH_US_MAX - (now - self.since_us) // 2
         return fire_us < self.free_us and now - fire_us > hoped_us
 
 
-def lines_up(spec: JobSpec) -> bool:
+def runs_backlog_serially(spec: JobSpec) -> bool:
     """Return whether a job runs its missed fire times one after another."""
     return (
         spec.missed_run_policy is MissedRunPolicy.EXECUTE_ALL
@@ -58,9 +58,9 @@ def lines_up(spec: JobSpec) -> bool:
     )
 
 
-def line_of(
-    existing: Line | None, schedule: Schedule, first: Instant, now: Instant, *, is_busy: bool
-) -> Line | None:
+def backlog_of(
+    existing: Backlog | None, schedule: Schedule, first: Instant, now: Instant, *, is_busy: bool
+) -> Backlog | None:
     """Return the backlog that a fire time belongs to; None if it is planned normally.
 
     Args:
@@ -74,11 +74,11 @@ def line_of(
         return existing
     following = schedule.next_after(first)
     if now - first >= ON_TIME_US or (following is not None and following <= now):
-        return Line(now, now - first, now)
+        return Backlog(now, now - first, now)
     return None
 
 
-def line_after(line: Line, execution: Execution, now: Instant) -> Line:
+def backlog_after_run(line: Backlog, execution: Execution, now: Instant) -> Backlog:
     """Update a job's backlog for a run whose end the leader learns of at `now`.
 
     The run's duration is measured up to `now`, since that is how long the next one had to wait. For

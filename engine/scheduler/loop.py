@@ -21,9 +21,9 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.workflow import StepStatus
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
-from engine.scheduler.agenda import BATCH_MAX, FIRST_MAX, Agenda
+from engine.scheduler.agenda import BATCH_MAX, FIRST_BATCH_MAX, Agenda
 from engine.scheduler.planner import Plan
-from engine.scheduler.regions import RegionTurns
+from engine.scheduler.regions import RegionRouter
 from engine.state.messages import Command, Committed, Rejected
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import (
@@ -41,7 +41,7 @@ log = structlog.get_logger(__name__)
 
 HEAD_START_S = 0.2
 """The longest that other claims wait for the runs of a fire time's first entry to be sent."""
-LOOK_S = 0.001
+SEND_POLL_INTERVAL_S = 0.001
 
 RETRY_S = 0.05
 
@@ -72,7 +72,7 @@ class Scheduler:
         self._store = store
         self._tick_us = tick_us
         self._is_sending = is_sending
-        self.regions = RegionTurns(store.view, clock, self._wake_up)
+        self.regions = RegionRouter(store.view, clock, self._wake_up)
         """Decides which fire times belong to other regions."""
         self._agenda = Agenda(
             store.view, clock, level=level, on_planned=on_planned, regions=self.regions
@@ -158,7 +158,7 @@ class Scheduler:
             self._wake_workflows.set()
         if self._store.view.epoch != epoch:  # otherwise noticed only when something is due
             return False
-        now = agenda.look_at_clock()
+        now = agenda.check_clock()
         wait_us = agenda.wait_us(now, self._store.now_us())
         was_due = wait_us is not None and wait_us <= 0
         if was_due and not await self._propose_due(now):
@@ -166,7 +166,7 @@ class Scheduler:
         if not await self._begin_waiting(epoch):  # after due work, to keep that on time
             return False
         # The end of a run wakes the loop, and frees capacity for backfills and redrives.
-        past = [self._propose(command) for command in agenda.plan_past(now)]
+        past = [self._propose(command) for command in agenda.plan_backfills_and_redrives(now)]
         if not all(await asyncio.gather(*past)):
             return False
         if was_due:
@@ -176,7 +176,7 @@ class Scheduler:
             return True
         most_us = self._tick_us if wait_us is None else min(self._tick_us, wait_us)
         try:
-            async with asyncio.timeout(agenda.rest_us(now, most_us) / 1e6):
+            async with asyncio.timeout(agenda.idle_time_us(now, most_us) / 1e6):
                 await self._wake.wait()
         except TimeoutError:
             pass
@@ -204,33 +204,33 @@ class Scheduler:
         while plans := agenda.ahead.pop(now):
             for jobs, planned in plans:
                 await begin(jobs, planned)
-            if agenda.ahead.is_due(now) and self._are_mixed(plans[0][0]):
+            if agenda.ahead.is_due(now) and self._span_namespaces(plans[0][0]):
                 # An edit may invalidate the remaining plans meanwhile, so return to the main loop.
-                return await self._are_sent(proposals)
-        while due := agenda.plan_due(now, log_now, BATCH_MAX if proposals else FIRST_MAX):
+                return await self._wait_until_sent(proposals)
+        while due := agenda.plan_due(now, log_now, BATCH_MAX if proposals else FIRST_BATCH_MAX):
             is_first, jobs = not proposals, due[0]
             await begin(*due)
-            is_burst = is_first and len(jobs) == FIRST_MAX and self._are_mixed(jobs)
-            if is_burst and not await self._are_sent(proposals):
+            is_burst = is_first and len(jobs) == FIRST_BATCH_MAX and self._span_namespaces(jobs)
+            if is_burst and not await self._wait_until_sent(proposals):
                 return False
         return all(await asyncio.gather(*proposals))
 
-    def _are_mixed(self, jobs: Iterable[JobId]) -> bool:
+    def _span_namespaces(self, jobs: Iterable[JobId]) -> bool:
         """Return whether jobs span several namespaces, so one's burst could delay the others."""
         existing = map(self._store.view.job, jobs)
         return len({job.namespace for job in existing if job is not None}) > 1
 
-    async def _are_sent(self, claims: Iterable[asyncio.Future[bool]]) -> bool:
+    async def _wait_until_sent(self, claims: Iterable[asyncio.Future[bool]]) -> bool:
         """Wait until the runs of a fire time's first entry are sent; return False if fenced.
 
         Claiming thousands of other runs takes longer, and would compete with them for the CPU.
         """
         if not all(await asyncio.gather(*claims)):
             return False
-        for _ in range(round(HEAD_START_S / LOOK_S)):
+        for _ in range(round(HEAD_START_S / SEND_POLL_INTERVAL_S)):
             if not self._is_sending():
                 break
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(SEND_POLL_INTERVAL_S)
         return True
 
     async def _begin_waiting(self, epoch: int) -> bool:
@@ -265,7 +265,7 @@ class Scheduler:
         """Keep an item that the log rejected from being proposed again and again."""
         reason = f"the scheduler could not record it: {describe_error(error)}"
         if isinstance(command, BeginBackfill | BeginRedrive):
-            self._agenda.suspend_past(command, error)
+            self._agenda.suspend_backfill_or_redrive(command, error)
         elif isinstance(item, Fire | Skip):
             self._agenda.suspend_job(item.job_id, error)
         elif isinstance(command, AdvanceWorkflows) and isinstance(item, Going | Settled | Spread):

@@ -13,15 +13,15 @@ from types import MappingProxyType
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
-from engine.federation.turns import Elsewhere
+from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.execution import Status
 from engine.model.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
-from engine.model.pause_document import pause_words
+from engine.model.pause_document import describe_pause
 from engine.model.targets.heartbeat import heartbeat_of, period_of
-from engine.scheduler.lines import OVERLAP, Line, line_of, lines_up
-from engine.scheduler.regions import RegionTurns
+from engine.scheduler.lines import OVERLAP, Backlog, backlog_of, runs_backlog_serially
+from engine.scheduler.regions import RegionRouter
 from engine.state.messages.executions import Begin, Fire, Skip, StartExecutions
 from engine.state.view import View
 from engine.timing.interval import shortest_interval
@@ -41,7 +41,7 @@ LONG_PING_GRACE_US = 60_000_000
 PAUSED_STRETCH_US = 60_000_000
 """The period over which a paused job's fire times are combined into one skip."""
 
-ELSEWHERE_US = 1_000_000
+OTHER_REGION_RECHECK_US = 1_000_000
 """How long to wait before rechecking a fire time that another region has not decided yet."""
 
 CATCH_UP_MAX = 1000
@@ -66,7 +66,7 @@ class Plan:
     command: StartExecutions
     later: tuple[tuple[Instant, JobId, Instant], ...] = ()
     faults: tuple[tuple[JobId, Exception], ...] = ()
-    lines: dict[JobId, Line | None] = field(default_factory=dict)
+    lines: dict[JobId, Backlog | None] = field(default_factory=dict)
 
 
 def plan(
@@ -79,9 +79,9 @@ def plan(
     jobs: Iterable[JobId],
     executions: Iterable[ExecutionId],
     level: int = LEVEL,
-    lines: Mapping[JobId, Line] = MappingProxyType({}),
+    lines: Mapping[JobId, Backlog] = MappingProxyType({}),
     policies: RunPolicies | None = None,
-    regions: RegionTurns | None = None,
+    regions: RegionRouter | None = None,
 ) -> Plan:
     """Decide what the leader proposes for the due `jobs` and waiting `executions`.
 
@@ -102,7 +102,7 @@ def plan(
     skips: list[Skip] = []
     fires: list[Fire] = []
     in_line: list[Fire] = []
-    new_backlogs: dict[JobId, Line | None] = {}
+    new_backlogs: dict[JobId, Backlog | None] = {}
     later: list[tuple[Instant, JobId, Instant]] = []
     errors: list[tuple[JobId, Exception]] = []
     pauses = view.pauses()
@@ -112,15 +112,15 @@ def plan(
             continue
         try:
             if regions is not None and (remote := regions.elsewhere(job, first, now)):
-                skip = _left(view, job, first, now, remote)
+                skip = _skip_for_other_region(view, job, first, now, remote)
                 if isinstance(skip, int):
                     later.append((skip, job_id, first))
                 else:
                     skips.append(skip)
                 continue
             backlog, line, is_busy = lines.get(job_id), None, view.is_busy(job_id)
-            if lines_up(job.spec):
-                line = line_of(backlog, view.fires(job), first, now, is_busy=is_busy)
+            if runs_backlog_serially(job.spec):
+                line = backlog_of(backlog, view.fires(job), first, now, is_busy=is_busy)
             is_next = line is not None and line is backlog
             blockers: Sequence[Pause] = pauses
             if policies is not None and (denials := policies.denials(job, first, now)):
@@ -152,7 +152,9 @@ def plan(
     return Plan(command, tuple(later), tuple(errors), new_backlogs)
 
 
-def _left(view: View, job: Job, first: Instant, now: Instant, remote: Elsewhere) -> Skip | Instant:
+def _skip_for_other_region(
+    view: View, job: Job, first: Instant, now: Instant, remote: RunElsewhere
+) -> Skip | Instant:
     """Skip the fire times that another region decided, or return when to check again.
 
     As with a pause, they are batched once an earlier skip shows users the reason.
@@ -163,11 +165,11 @@ def _left(view: View, job: Job, first: Instant, now: Instant, remote: Elsewhere)
     if is_seen and now < gathered and not remote.is_own and not view.waited_for_by(job.id):
         return gathered
     if first > remote.through_us:
-        return now + ELSEWHERE_US
+        return now + OTHER_REGION_RECHECK_US
     return skip_through(job, view.fires(job), first, min(now, remote.through_us), remote.reason)
 
 
-_Decided = tuple[list[Skip], list[Fire]]
+_Decision = tuple[list[Skip], list[Fire]]
 
 
 def _decide(
@@ -177,8 +179,8 @@ def _decide(
     now: Instant,
     since: Instant,
     pauses: Sequence[Pause],
-    line: Line | None,
-) -> _Decided | int:
+    line: Backlog | None,
+) -> _Decision | int:
     """Decide which of a job's due fire times run or are skipped, or return when to check again.
 
     With a backlog (`line`), only its first fire time is decided.
@@ -188,7 +190,7 @@ def _decide(
         deadline = first + heartbeat.grace_us
         pause = pause_of(pauses, job, deadline) if now >= deadline else None
         if pause is None:
-            return _unreported(job, view.fires(job), first, now, since, heartbeat.grace_us)
+            return _plan_missing_pings(job, view.fires(job), first, now, since, heartbeat.grace_us)
     if pause is None:
         is_made_up = line is not None or first < since - GRACE_US
         if pauses and is_made_up and (current_pause := pause_of(pauses, job, now)):
@@ -199,18 +201,20 @@ def _decide(
             return _next_in_line(job, schedule, first, until, now, line)
         policy = job.spec.missed_run_policy
         # Of several periods between pauses, `execute_one` catches up only on the latest.
-        if policy is MissedRunPolicy.EXECUTE_ONE and _runs_later(pauses, job, schedule, until, now):
+        if policy is MissedRunPolicy.EXECUTE_ONE and _has_unpaused_fire_later(
+            pauses, job, schedule, until, now
+        ):
             policy = MissedRunPolicy.IGNORE
         return _plan_job(job, schedule, first, until, now, since, policy)
-    wake = _look_again(view, pause, job, first)
+    wake = _pause_decision_time(view, pause, job, first)
     if now < wake:
         return wake
-    return [_paused(job, view.fires(job), pause, first, now)], []
+    return [_skip_paused(job, view.fires(job), pause, first, now)], []
 
 
-def _unreported(
+def _plan_missing_pings(
     job: Job, schedule: Schedule, first: Instant, now: Instant, since: Instant, grace_us: int
-) -> _Decided | int:
+) -> _Decision | int:
     """Skip the fire times of a heartbeat job that got no ping, or return when to check again.
 
     Pings cannot arrive without a leader. So a new leader first gives clients time to ping again,
@@ -241,11 +245,11 @@ def _unreported(
 
 
 def _next_in_line(
-    job: Job, schedule: Schedule, first: Instant, until: Instant, now: Instant, line: Line
-) -> _Decided:
+    job: Job, schedule: Schedule, first: Instant, until: Instant, now: Instant, line: Backlog
+) -> _Decision:
     """Plan the next fire time in a job's backlog, skipping earlier ones that would overlap."""
     skips, fire = [], first
-    if line.leaves_out(first, now):
+    if line.should_skip(first, now):
         skip = skip_through(job, schedule, first, min(line.free_us - 1, until), OVERLAP)
         if skip.next_us is None or skip.next_us > until:
             return [skip], []
@@ -259,7 +263,7 @@ def _running_until(job: Job, first: Instant, now: Instant, pauses: Sequence[Paus
     return min((start - 1 for start in starts if first < start <= now), default=now)
 
 
-def _runs_later(
+def _has_unpaused_fire_later(
     pauses: Sequence[Pause], job: Job, schedule: Schedule, until: Instant, now: Instant
 ) -> bool:
     """Return whether a job has an unpaused fire time after `until` and up to now."""
@@ -272,7 +276,7 @@ def _runs_later(
     return False
 
 
-def _look_again(view: View, pause: Pause, job: Job, first: Instant) -> Instant:
+def _pause_decision_time(view: View, pause: Pause, job: Job, first: Instant) -> Instant:
     """Return when to record the skip of a fire time that falls within a pause."""
     last = view.last_run(job.id)
     if last is None or last.status != Status.SKIPPED or last.scheduled_us < pause.from_us:
@@ -284,9 +288,9 @@ def _look_again(view: View, pause: Pause, job: Job, first: Instant) -> Instant:
     return gathered if pause.until_us is None else min(gathered, pause.until_us)
 
 
-def _paused(job: Job, schedule: Schedule, pause: Pause, first: Instant, now: Instant) -> Skip:
+def _skip_paused(job: Job, schedule: Schedule, pause: Pause, first: Instant, now: Instant) -> Skip:
     end = now if pause.until_us is None else min(now, pause.until_us - 1)
-    reason = pause.reason if isinstance(pause, Denial) else pause_words(pause)
+    reason = pause.reason if isinstance(pause, Denial) else describe_pause(pause)
     return skip_through(job, schedule, first, end, reason)
 
 
@@ -316,7 +320,7 @@ def _plan_job(
     now: Instant,
     since: Instant,
     policy: MissedRunPolicy,
-) -> _Decided:
+) -> _Decision:
     """Decide which of a job's fire times from `first` to `until` run and which are skipped."""
     following = schedule.next_after(first)
     # A run at cluster startup is never missed, however long the leader election takes.
@@ -330,7 +334,9 @@ def _plan_job(
             return [], [Fire(job.id, job.generation, first, following)]
         reason = "missed: 1 fire time while no leader could decide, of the schedule as it was read"
         return [Skip(job.id, job.generation, first, first, 1, following, reason)], []
-    stale = _stale(job, schedule, first, min(until, now - (job.spec.catch_up_us or 0)), since)
+    stale = _skip_beyond_catch_up(
+        job, schedule, first, min(until, now - (job.spec.catch_up_us or 0)), since
+    )
     if stale is not None:
         return [stale], []  # newer fire times are planned after this skip
     missed = split_missed(
@@ -360,7 +366,7 @@ def _plan_job(
     return skips, fires
 
 
-def _stale(
+def _skip_beyond_catch_up(
     job: Job, schedule: Schedule, first: Instant, bound: Instant, since: Instant
 ) -> Skip | None:
     """Skip the missed fire times before `bound`, where the job's catch-up window begins."""

@@ -36,7 +36,7 @@ from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.view import View
 
 _COMMON = frozenset({AttemptEnded, ExecutionEnded})
-FAIR_FROM = 200
+FAIR_ORDER_JOBS_MIN = 200
 """The number of jobs in one second from which they are ordered fairly across namespaces."""
 
 
@@ -70,7 +70,7 @@ class DueQueue:
             self._push(fire_us, job)
         self._starts = []
         self._with_queue.clear()
-        self._ask_again(self._view.open_executions())
+        self._schedule_starts(self._view.open_executions())
         self._at_end.clear()
 
     def take(self, committed: Committed) -> None:
@@ -89,10 +89,10 @@ class DueQueue:
                 if event.next_us is not None:
                     self._push(event.next_us, event.job.id)
                 if isinstance(event, JobUpdated):  # its runs may now wait for another slot
-                    self._ask_again(self._view.open_executions(event.job.id))
+                    self._schedule_starts(self._view.open_executions(event.job.id))
             elif isinstance(event, ResourceSaved | ResourceDeleted):
                 if event.resource.kind == NAMESPACE:
-                    self._ask_again(self._view.open_executions())
+                    self._schedule_starts(self._view.open_executions())
             elif isinstance(event, CalendarSaved):
                 for job, next_us in event.moved:
                     if next_us is not None and job.enabled:
@@ -102,7 +102,7 @@ class DueQueue:
             elif isinstance(event, RetryScheduled | ExecutionAdded | ExecutionQueued):
                 if isinstance(event, ExecutionAdded) and event.next_us is not None:
                     self._push(event.next_us, event.execution.job_id)
-                self._ask_again([event.execution])
+                self._schedule_starts([event.execution])
             elif isinstance(event, ClusterStarted):
                 for job_id in event.jobs:
                     self._push(event.at, job_id)
@@ -111,13 +111,13 @@ class DueQueue:
                     if (next_us := self._view.next_us(job_id)) is not None:
                         self._push(next_us, job_id)
 
-    def _ask_again(self, executions: Iterable[Execution]) -> None:
+    def _schedule_starts(self, executions: Iterable[Execution]) -> None:
         """Queue the runs that wait only for their due time, not for slots, workers or a target.
 
         Runs that wait for other jobs are queued too, because their due time ends that wait.
         """
         for run in executions:
-            if run.is_timed or run.after:
+            if run.starts_at_due_time or run.after:
                 heapq.heappush(self._starts, (run.due_us, run.id))
             if run.waited == EARLIER_RUN:
                 self._with_queue.add(run.job_id)
@@ -128,9 +128,9 @@ class DueQueue:
             runs = self._view.open_executions(job)
             if not runs:
                 self._with_queue.remove(job)
-            self._ask_again([*runs[:1], *(run for run in runs[1:] if run.part)])
+            self._schedule_starts([*runs[:1], *(run for run in runs[1:] if run.part)])
 
-    def look_at_end(self, job: JobId) -> None:
+    def recheck_after_run(self, job: JobId) -> None:
         """Check a job's next fire time again when one of its runs ends."""
         self._at_end.add(job)
 
@@ -145,7 +145,7 @@ class DueQueue:
         for second in sorted(self._later):
             yield from self._later.get(second, ())
 
-    def put_off(self, later: Iterable[tuple[Instant, JobId, Instant]]) -> None:
+    def postpone(self, later: Iterable[tuple[Instant, JobId, Instant]]) -> None:
         """Postpone checking some fire times, given as (wake-up time, job, fire time)."""
         for wake, job, fire_us in later:
             heapq.heappush(self._fires, (wake, 0, job, fire_us))
@@ -162,14 +162,16 @@ class DueQueue:
         else:
             jobs.append(job)
 
-    def _come_near(self, now: Instant) -> None:
+    def _promote_near_seconds(self, now: Instant) -> None:
         """Move the jobs that are due in the next moments from their buckets into the heap."""
         next_us = self._view.next_us
         while self._seconds and self._seconds[0] <= now + AHEAD_US:
             second = heapq.heappop(self._seconds)
             self._near_until = second + SECOND_US
             jobs = dict.fromkeys(self._later.pop(second))
-            turn_of = self._turns() if len(jobs) >= FAIR_FROM else lambda _job, _fire_us: 0
+            turn_of = (
+                self._turns() if len(jobs) >= FAIR_ORDER_JOBS_MIN else lambda _job, _fire_us: 0
+            )
             for job in jobs:
                 fire_us = next_us(job)
                 if fire_us is not None and second <= fire_us < self._near_until:
@@ -200,7 +202,7 @@ class DueQueue:
 
         If it is not near `now`, return the start of its second.
         """
-        self._come_near(now)
+        self._promote_near_seconds(now)
         soonest = [self._fires[0][0]] if self._fires else []
         return min(soonest + self._seconds[:1], default=None)
 
@@ -218,7 +220,7 @@ class DueQueue:
 
     def pop_fires(self, now: Instant, limit: int) -> list[JobId]:
         """Remove and return up to `limit` distinct jobs whose next fire time is due at `now`."""
-        self._come_near(now)
+        self._promote_near_seconds(now)
         next_us = self._view.next_us
         jobs: dict[JobId, None] = {}
         while self._fires and self._fires[0][0] <= now and len(jobs) < limit:

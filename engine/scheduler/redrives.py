@@ -11,10 +11,10 @@ from engine.guard.policy.runs import RunPolicies
 from engine.model.job import Concurrency
 from engine.model.redrive import Redrive, RedriveState
 from engine.state.messages.redrives import BeginRedrive
-from engine.state.rules.redrives import BEHIND_US
+from engine.state.rules.redrives import CATCH_UP_US
 from engine.state.view import View
 
-AT_ONCE_MAX: Final = 200
+REDRIVE_BATCH_MAX: Final = 200
 
 
 def plan_redrives(
@@ -25,15 +25,15 @@ def plan_redrives(
     for redrive in view.redrives():
         if redrive.state is not RedriveState.RUNNING or redrive.next_us > now:
             continue
-        behind_us = min(now - redrive.next_us, BEHIND_US)
-        capacity = min(AT_ONCE_MAX, 1 + behind_us // max(1, redrive.every_us))
+        behind_us = min(now - redrive.next_us, CATCH_UP_US)
+        capacity = min(REDRIVE_BATCH_MAX, 1 + behind_us // max(1, redrive.every_us))
         with contained("redrive", redrive.id):
-            if runs := tuple(_runs(view, redrive, capacity, now, policies)):
+            if runs := tuple(_startable_runs(view, redrive, capacity, now, policies)):
                 commands.append(BeginRedrive(epoch=epoch, id=redrive.id, runs=runs))
     return commands
 
 
-def _runs(
+def _startable_runs(
     view: View, redrive: Redrive, capacity: int, now: Instant, policies: RunPolicies | None
 ) -> Iterator[ExecutionId]:
     """Yield a redrive's first runs that can start; one per job if the job forbids overlap."""

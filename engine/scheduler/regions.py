@@ -12,7 +12,7 @@ from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
 from engine.federation.peer import Peer
 from engine.federation.turns import (
-    Elsewhere,
+    RunElsewhere,
     unconfirmed_before,
     unconfirmed_turn,
     was_interrupted,
@@ -24,13 +24,13 @@ from engine.state.view import View
 if TYPE_CHECKING:
     from engine.scheduler.handoffs import HandoffService
 
-WAIT: Final = Elsewhere(0, is_own=True)
+WAIT: Final = RunElsewhere(0, is_own=True)
 """The decision that leaves a scheduled time due, because it may still be this region's."""
 BEHIND_MAX: Final = 200
 """The most lagging jobs that one region heartbeat lists."""
 
 
-class RegionTurns:
+class RegionRouter:
     """Decides for each due job whether it runs in this region.
 
     Args:
@@ -58,14 +58,14 @@ class RegionTurns:
         self._known = view.resource_changes, view.register.value, holds
         return before != self._known
 
-    def elsewhere(self, job: Job, first: Instant, now: Instant) -> Elsewhere | None:
+    def elsewhere(self, job: Job, first: Instant, now: Instant) -> RunElsewhere | None:
         """Return the scheduled times of a job from `first` onward that do not run here, if any."""
         whereabouts, peer = self._view.whereabouts, self.peer
         if whereabouts.is_open(job.spec):
             return None
         placing, handoff = whereabouts.placing(job.spec), self._view.replicated.handoff(job.id)
         if placing is None and (reason := whereabouts.barred(job.spec)):
-            return Elsewhere(now, f"missed: {reason}")
+            return RunElsewhere(now, f"missed: {reason}")
         if peer is None or peer.looks:
             return WAIT if placing or handoff or whereabouts.is_shared(job.spec) else None
         if placing is None:
@@ -76,7 +76,7 @@ class RegionTurns:
         if not membership.hands_off:
             if whereabouts.is_withheld(job):
                 reason = whereabouts.barred(job.spec)
-                return Elsewhere(now, f"missed: {reason}") if reason else None
+                return RunElsewhere(now, f"missed: {reason}") if reason else None
             return unconfirmed_turn(
                 job.id,
                 first,
@@ -107,7 +107,7 @@ class RegionTurns:
             return False
         return peer.holds or not view.replicated.is_copied(job)
 
-    def _reported(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> Elsewhere:
+    def _reported(self, job: Job, handoff: Handoff, first: Instant, now: Instant) -> RunElsewhere:
         return self.handoffs.outcome(job, handoff, first, now) if self.handoffs else WAIT
 
     def decided(self) -> tuple[Instant, tuple[tuple[JobId, Instant], ...]]:

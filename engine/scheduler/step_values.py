@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property, lru_cache
 from typing import Any, Final
 
-from engine.model.expression import Faulty
+from engine.model.expression import ExpressionError
 from engine.model.step_output import DEPTH_MAX, NestedTooDeeply, parse_output, unavailable_reason
 from engine.model.workflow import Step
 from engine.state.flows import Items
@@ -59,7 +59,7 @@ class _StepValue(Mapping[str, Any]):
         """The step's parsed output; for a fan-out, the list of its entries' outputs.
 
         Raises:
-            Faulty: the complete output is not available.
+            ExpressionError: the complete output is not available.
         """
         try:
             if self._items is None:
@@ -71,5 +71,5 @@ class _StepValue(Mapping[str, Any]):
         except NestedTooDeeply:
             reason = f"is nested more than {DEPTH_MAX} levels deep"
         if reason:
-            raise Faulty(f"the output of step {self._name} {reason}")
+            raise ExpressionError(f"the output of step {self._name} {reason}")
         return output

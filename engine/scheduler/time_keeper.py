@@ -23,37 +23,39 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId, execution_id
 from engine.core.version import BUILT_US
 from engine.history.amend import LEAP_US
-from engine.history.ran_ahead import Ahead
-from engine.model.backfill import merged
+from engine.history.ran_ahead import FutureFireTimes
+from engine.model.backfill import merge_spans
 from engine.model.execution import Trigger
 from engine.model.job import Job
 from engine.raft.store import Store, accepted
 from engine.state.messages.time import Aim, AimJobs, SetTimeBack, TimeSetBack
 from engine.state.view import View
-from engine.timing.schedule import Span, without
+from engine.timing.schedule import Span, excluding_spans
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 0.5
+TIME_CHECK_INTERVAL_S: Final = 0.5
 BEHIND_US: Final = 2 * SECOND_US
 """The lead of log time that is tolerated; normal clock differences and pacing cause less."""
 WRONG_US_MAX: Final = 3600 * SECOND_US
 """The longest that log time may have been wrong and still be set back immediately."""
-HELD_US: Final = 60 * SECOND_US
+CONFIRMATION_US: Final = 60 * SECOND_US
 """How long the cluster time must stay behind before it is trusted in any case."""
 BATCH_MAX: Final = 1000
-UNANSWERED_US_MAX: Final = 60 * SECOND_US
+HISTORY_WAIT_US_MAX: Final = 60 * SECOND_US
 """How long to wait for the history before rescheduling jobs without its data."""
 
 
-class Past(Protocol):
+class TimeHistory(Protocol):
     """The queries on this node's history that correcting the log time needs."""
 
     def stamps_around(self, at: Instant) -> tuple[Instant | None, Instant | None]:
         """Return the timestamps of the log entries just before and just after `at`."""
         ...
 
-    def ran_ahead(self, index: int, at: Instant, through: int) -> Mapping[JobId, Ahead] | None:
+    def ran_ahead(
+        self, index: int, at: Instant, through: int
+    ) -> Mapping[JobId, FutureFireTimes] | None:
         """Return, by job, what ran beyond `at` and what was undone when the time was set back.
 
         `index` is the entry that set the time back to `at`. Return None until the history has
@@ -62,7 +64,7 @@ class Past(Protocol):
         ...
 
 
-class TimeKeeper:
+class LogTimeCorrector:
     """Leader task that detects a wrong log time, sets it back and reschedules the jobs.
 
     Args:
@@ -71,7 +73,9 @@ class TimeKeeper:
         level: returns the log format level that all nodes understand.
     """
 
-    def __init__(self, node: str, store: Store, clock: Clock, past: Past, level: Callable[[], int]):
+    def __init__(
+        self, node: str, store: Store, clock: Clock, past: TimeHistory, level: Callable[[], int]
+    ):
         self._node = node
         self._store = store
         self._clock = clock
@@ -89,13 +93,13 @@ class TimeKeeper:
                 await self.look(epoch)
             except ChronosError as error:
                 log.warning("log time could not be corrected; retrying", error=str(error))
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(TIME_CHECK_INTERVAL_S)
 
     async def look(self, epoch: int) -> None:
         """Reschedule any jobs still waiting for it, or else correct a wrong log time."""
         view = self._store.view
         if view.unaimed(0)[0]:
-            await self._aim(epoch)
+            await self._reschedule_jobs(epoch)
         elif await self._is_wrong() and self._level() >= SetTimeBack.LEVEL:
             now = self._clock.now_us()
             ahead_s = (view.now_us - now) / 1e6
@@ -103,7 +107,7 @@ class TimeKeeper:
             await self._store.propose(SetTimeBack(epoch=epoch, to_us=now), actor=self._node)
             self._behind_since = None
             if view.unaimed(0)[0]:
-                await self._aim(epoch)
+                await self._reschedule_jobs(epoch)
 
     async def _is_wrong(self) -> bool:
         now, monotonic_us = self._clock.now_us(), self._clock.monotonic_us()
@@ -114,7 +118,7 @@ class TimeKeeper:
         if self._behind_since is None:
             self._is_gap = await asyncio.to_thread(self._in_a_gap, now, reached)
             self._behind_since = monotonic_us
-        return self._is_gap or monotonic_us - self._behind_since >= HELD_US
+        return self._is_gap or monotonic_us - self._behind_since >= CONFIRMATION_US
 
     def _in_a_gap(self, now: Instant, reached: Instant) -> bool:
         """Return whether the log jumped over this moment, and recently by its own time."""
@@ -124,31 +128,35 @@ class TimeKeeper:
         after = after or reached
         return after - before > LEAP_US and reached - after <= WRONG_US_MAX
 
-    async def _aim(self, epoch: int) -> None:
+    async def _reschedule_jobs(self, epoch: int) -> None:
         """Reschedule, in batches, the jobs that are waiting after a time correction."""
         view = self._store.view
         set_back = view.set_back
         assert set_back is not None, "jobs need rescheduling only after the time was set back"
-        under_way = _under_way(view, set_back.to_us)  # first, so runs ending now are in the history
+        under_way = _open_fire_times(
+            view, set_back.to_us
+        )  # first, so runs ending now are in the history
         past = await asyncio.to_thread(self._ask, set_back, view.applied_index)
         if past is None:
             now_us = self._clock.monotonic_us()
             self._unanswered_since = self._unanswered_since or now_us
-            if now_us - self._unanswered_since < UNANSWERED_US_MAX:
+            if now_us - self._unanswered_since < HISTORY_WAIT_US_MAX:
                 return
             log.error("the history did not report what ran at the wrong time; some runs may repeat")
             past = {}
         self._unanswered_since = 0
         while (waiting := view.unaimed(BATCH_MAX))[0]:
             remaining, jobs = waiting
-            aims = await asyncio.to_thread(_aims, view, jobs, set_back.to_us, past, under_way)
+            aims = await asyncio.to_thread(
+                _new_fire_times, view, jobs, set_back.to_us, past, under_way
+            )
             command = AimJobs(
                 epoch=epoch, left=remaining, done=min(remaining, BATCH_MAX), aims=aims
             )
             if not accepted(await self._store.propose(command, actor=self._node)):
                 return
 
-    def _ask(self, set_back: TimeSetBack, through: int) -> Mapping[JobId, Ahead] | None:
+    def _ask(self, set_back: TimeSetBack, through: int) -> Mapping[JobId, FutureFireTimes] | None:
         """Ask the history what ran ahead; return None if it does not know yet, or fails."""
         try:
             return self._past.ran_ahead(set_back.index, set_back.to_us, through)
@@ -157,23 +165,23 @@ class TimeKeeper:
             return None
 
 
-def _aims(
+def _new_fire_times(
     view: View,
     jobs: Iterable[Job],
     at: Instant,
-    past: Mapping[JobId, Ahead],
+    past: Mapping[JobId, FutureFireTimes],
     under_way: Mapping[JobId, Sequence[Span]],
 ) -> tuple[Aim, ...]:
     """Compute next fire times for the jobs affected by setting the time back to `at`."""
     aims = []
     for job in jobs:
-        ahead = past.get(job.id, Ahead((), ()))
-        ran = merged([*ahead.ran, *under_way.get(job.id, ())])
+        ahead = past.get(job.id, FutureFireTimes((), ()))
+        ran = merge_spans([*ahead.ran, *under_way.get(job.id, ())])
         next_us = None
         try:
             if job.enabled:
-                following = without(view.fires(job), ran).next_after(at)
-                next_us = min([*_reopened(job, ahead), *_known(following)], default=None)
+                following = excluding_spans(view.fires(job), ran).next_after(at)
+                next_us = min([*_reopened(job, ahead), *_as_list(following)], default=None)
         except Exception as error:
             report_item_failure("job", job.id, error)
             continue
@@ -182,18 +190,18 @@ def _aims(
     return tuple(aims)
 
 
-def _known(instant: Instant | None) -> list[Instant]:
+def _as_list(instant: Instant | None) -> list[Instant]:
     return [] if instant is None else [instant]
 
 
-def _reopened(job: Job, ahead: Ahead) -> Iterator[Instant]:
+def _reopened(job: Job, ahead: FutureFireTimes) -> Iterator[Instant]:
     """Yield the first fire time of each undone skip that belongs to the job's current schedule."""
     for fire_us, identity in ahead.open:
         if identity == execution_id(job.id, job.generation, fire_us):
             yield fire_us
 
 
-def _under_way(view: View, at: Instant) -> dict[JobId, list[Span]]:
+def _open_fire_times(view: View, at: Instant) -> dict[JobId, list[Span]]:
     """Return, by job, the fire times after `at` whose runs are unfinished."""
     spans: dict[JobId, list[Span]] = {}
     for run in view.open_executions():

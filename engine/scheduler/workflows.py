@@ -20,8 +20,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.execution import Change
-from engine.model.expression import Faulty, as_text, evaluate
-from engine.model.inputs import resolved
+from engine.model.expression import ExpressionError, as_text, evaluate
+from engine.model.inputs import resolve_expressions
 from engine.model.job import Concurrency, Job
 from engine.model.selecting import governing_workflows
 from engine.model.targets.workflow import (
@@ -36,7 +36,7 @@ from engine.model.workflow import (
     Graph,
     StepStatus,
     graph_of,
-    is_own,
+    is_inline_step,
     step_job,
     step_job_id,
 )
@@ -54,7 +54,7 @@ SLICE_US: Final = 50_000
 """How long one workflow run may be planned before the other runs get their turn."""
 
 
-class Next(NamedTuple):
+class WorkflowPlan(NamedTuple):
     """The result of planning workflow runs: the command to propose, and what the runs wait for.
 
     `later` says when to check a run again, and `behind` lists the runs that wait for a job's run to
@@ -84,7 +84,7 @@ def plan_workflows(
     now: Instant,
     policies: RunPolicies | None = None,
     monotonic_us: Callable[[], int] = lambda: 0,
-) -> Next:
+) -> WorkflowPlan:
     """Plan the next steps of some workflow runs.
 
     Args:
@@ -96,7 +96,7 @@ def plan_workflows(
         monotonic_us: the clock that limits each run to `SLICE_US`.
     """
     plans = [
-        _Plan(view, progress, now, policies, monotonic_us)
+        _RunPlan(view, progress, now, policies, monotonic_us)
         for run in runs
         if (progress := view.flow(run)) is not None
     ]
@@ -110,7 +110,7 @@ def plan_workflows(
         going=tuple(step for plan in plans for step in plan.going),
         over=tuple(plan.run for plan in plans if plan.is_over),
     )
-    return Next(
+    return WorkflowPlan(
         command,
         tuple((due_us, plan.run) for plan in plans for due_us in plan.later),
         tuple((job, plan.run) for plan in plans for job in plan.behind),
@@ -119,7 +119,7 @@ def plan_workflows(
     )
 
 
-class _Plan:
+class _RunPlan:
     """Builds the plan for the next steps of one workflow run."""
 
     def __init__(
@@ -164,8 +164,8 @@ class _Plan:
                 if len(self.going) >= room or self._is_slice_over():
                     self.is_cut = True
                     break
-                self._go_on(name, self._graph.nodes[name], room - len(self.going))
-            except Faulty as error:
+                self._plan_step(name, self._graph.nodes[name], room - len(self.going))
+            except ExpressionError as error:
                 self._settle(name, StepStatus.FAILED, error=str(error))
             except Exception as error:
                 self._fail_step(name, error)
@@ -184,22 +184,24 @@ class _Plan:
 
     # Step types
 
-    def _go_on(self, name: str, node: Node, capacity: int) -> None:
+    def _plan_step(self, name: str, node: Node, capacity: int) -> None:
         items = self._progress.items.get(name)
         if node.each and items is None:
-            self._spread(name, evaluate(node.each, self._known))
+            self._fan_out(name, evaluate(node.each, self._known))
         elif node.every_worker and items is None:
-            self._spread(name, self._workers_for(self._job_of(name, node)))
+            self._fan_out(name, self._workers_for(self._job_of(name, node)))
         elif node.type == "condition":
             result = evaluate(Condition.model_validate(node.config).expression, self._known)
             if not isinstance(result, bool):
-                raise Faulty(f"the condition is {as_text(result)[:60]!r}, neither true nor false")
+                raise ExpressionError(
+                    f"the condition is {as_text(result)[:60]!r}, neither true nor false"
+                )
             self._settle(name, StepStatus.SUCCESS, output="true" if result else "false")
         elif node.type == "transform":
-            value = resolved(Transform.model_validate(node.config).output, self._known)
-            self._settle(name, StepStatus.SUCCESS, output=_text(value))
+            value = resolve_expressions(Transform.model_validate(node.config).output, self._known)
+            self._settle(name, StepStatus.SUCCESS, output=_json_text(value))
         elif node.type == "delay":
-            due_us = self._until(Delay.model_validate(node.config))
+            due_us = self._delay_end(Delay.model_validate(node.config))
             self._settle(name, StepStatus.WAITING, due_us=due_us)
         elif node.type == "approval":
             timeout = Approval.model_validate(node.config).timeout
@@ -216,21 +218,23 @@ class _Plan:
             waited = Approval.model_validate(node.config).timeout
             self._settle(name, StepStatus.FAILED, error=f"nobody approved it within {waited}")
 
-    def _until(self, delay: Delay) -> Instant:
+    def _delay_end(self, delay: Delay) -> Instant:
         if delay.duration:
             return self._now + parse_duration(delay.duration)
-        text = as_text(resolved(delay.until, self._known))
+        text = as_text(resolve_expressions(delay.until, self._known))
         zone = self._progress.workflow.spec.timezone
         try:
             return max(self._now, parse_moment(text, zone, self._now, "until"))
         except InvalidDocument as error:
-            raise Faulty(str(error.problems[0])) from None
+            raise ExpressionError(str(error.problems[0])) from None
 
-    def _spread(self, name: str, values: Any) -> None:
+    def _fan_out(self, name: str, values: Any) -> None:
         if not isinstance(values, list):
-            raise Faulty(f"each is {as_text(values)[:60]!r}, which is not a list")
+            raise ExpressionError(f"each is {as_text(values)[:60]!r}, which is not a list")
         if len(values) > ITEMS_MAX:
-            raise Faulty(f"each has {len(values):,} entries, but the limit is {ITEMS_MAX:,}")
+            raise ExpressionError(
+                f"each has {len(values):,} entries, but the limit is {ITEMS_MAX:,}"
+            )
         if values:
             self.spreads.append(Spread(self.run, name, values))
         else:
@@ -240,11 +244,13 @@ class _Plan:
         if names := matching_workers(self._view.workers(), job):
             return names
         labels = ", ".join(job.spec.labels)
-        raise Faulty(f"no worker has {labels} and may run jobs of the namespace {job.namespace}")
+        raise ExpressionError(
+            f"no worker has {labels} and may run jobs of the namespace {job.namespace}"
+        )
 
     def _begin(self, name: str, node: Node, items: Items | None, capacity: int) -> None:
         job = self._job_of(name, node)
-        if self._holds(job) or self._is_denied_as_step(job):
+        if self._is_blocked(job) or self._is_denied_as_step(job):
             return
         if job.spec.concurrency is not Concurrency.ALLOW:
             # Also if the job is idle: a step of another run in the same entry may start it first.
@@ -261,7 +267,7 @@ class _Plan:
             variables = self._known
             if items is not None:
                 variables = {**variables, "item": items.values[index], "index": index}
-            change, inputs = self._given(node, job, variables)
+            change, inputs = self._step_arguments(node, job, variables)
             self.going.append(Going(self.run, name, index, job.id, change, inputs))
             if self._is_slice_over():
                 self.is_cut = True
@@ -269,7 +275,7 @@ class _Plan:
 
     def _job_of(self, name: str, node: Node) -> Job:
         workflow = self._progress.workflow
-        if is_own(node):
+        if is_inline_step(node):
             job = step_job(workflow, name)
             assert job is not None
             assert job.id == step_job_id(workflow.id, name)
@@ -278,18 +284,18 @@ class _Plan:
         full = ref if "/" in ref else f"{workflow.namespace}/{ref}"
         other_job = self._view.job(full)
         if other_job is None:
-            raise Faulty(f"there is no job {full}")
+            raise ExpressionError(f"there is no job {full}")
         if other_job.spec.runs_elsewhere:
-            raise Faulty(f"{full} runs elsewhere, so a workflow cannot start it")
+            raise ExpressionError(f"{full} runs elsewhere, so a workflow cannot start it")
         return other_job
 
-    def _given(
+    def _step_arguments(
         self, node: Node, job: Job, variables: Mapping[str, Any]
     ) -> tuple[Change | None, dict[str, Any]]:
         """Return the request overrides and the workflow inputs for a step's run."""
-        if is_own(node):
+        if is_inline_step(node):
             return allowed_change(self._view, job, variables, self._now), {}
-        inputs = resolved(OtherJob.model_validate(node.config).inputs, variables)
+        inputs = resolve_expressions(OtherJob.model_validate(node.config).inputs, variables)
         if job.spec.is_workflow:
             return None, inputs
         values = {**variables, "inputs": inputs}
@@ -303,7 +309,7 @@ class _Plan:
 
     @cached_property
     def _is_workflow_held(self) -> bool:
-        return self._holds(self._progress.workflow)
+        return self._is_blocked(self._progress.workflow)
 
     @cached_property
     def _known(self) -> dict[str, Any]:
@@ -318,12 +324,12 @@ class _Plan:
                 "attempt": run.attempt,
             }
         }
-        variables["inputs"] = resolved(options.inputs, variables) | self._progress.inputs
-        variables["variables"] = resolved(options.variables, variables)
+        variables["inputs"] = resolve_expressions(options.inputs, variables) | self._progress.inputs
+        variables["variables"] = resolve_expressions(options.variables, variables)
         variables["steps"] = StepValues(self._progress.steps, self._progress.items)
         return variables
 
-    def _holds(self, job: Job) -> bool:
+    def _is_blocked(self, job: Job) -> bool:
         """Return whether a pause or a policy prevents a job's runs from starting now."""
         now, policies = self._now, self._policies
         is_held = self._view.pause_at(job, now) is not None or bool(
@@ -336,7 +342,7 @@ class _Plan:
         """Return whether a policy that selects an enclosing workflow delays a step.
 
         Raises:
-            Faulty: the denial has no end, so waiting would not help.
+            ExpressionError: the denial has no end, so waiting would not help.
         """
         if not self._policies:
             return False
@@ -345,7 +351,7 @@ class _Plan:
         denials = self._policies.inherited_denials(job, workflows, self._now)
         for denial in denials:
             if denial.until_us is None:
-                raise Faulty(f"{job.name} is denied by {denial.reason}")
+                raise ExpressionError(f"{job.name} is denied by {denial.reason}")
         self.is_held |= bool(denials)
         return bool(denials)
 
@@ -355,5 +361,5 @@ class _Plan:
         self.settled.append(Settled(self.run, name, status, output, error, due_us))
 
 
-def _text(value: Any) -> str:
+def _json_text(value: Any) -> str:
     return msgspec.json.encode(value).decode()

@@ -27,18 +27,18 @@ from engine.model.job import JobSpec
 if TYPE_CHECKING:
     from engine.state.state import State
 
-NAMED_MAX: Final = 3
+LISTED_DEPENDENCIES_MAX: Final = 3
 """Maximum number of dependencies that a waiting run's description lists by name."""
-_BECAME: Final = {
+_STATUS_PHRASES: Final = {
     Status.FAILED: "failed",
     Status.CANCELLED: "was cancelled",
     Status.UNKNOWN: "is unknown",
     Status.SKIPPED: "was not run",
 }
-_FIRE: Final = attrgetter("fire_us")
+_FIRE_TIME_KEY: Final = attrgetter("fire_us")
 
 
-class Fate(Record, frozen=True):
+class FireOutcome(Record, frozen=True):
     """The outcome of a job's fire times from `fire_us` to `last_us` (usually just one).
 
     The status is `pending` until the run ends. `runs` holds the original run and its latest rerun.
@@ -54,7 +54,7 @@ class Fate(Record, frozen=True):
 
 
 @dataclass(slots=True)
-class Awaited:
+class DependencyState:
     """Dependency tracking state, keyed by the id of each job that other jobs depend on.
 
     Attributes:
@@ -65,12 +65,12 @@ class Awaited:
     """
 
     users: dict[JobId, dict[JobId, None]] = field(default_factory=dict)
-    fates: dict[JobId, list[Fate]] = field(default_factory=dict)
+    fates: dict[JobId, list[FireOutcome]] = field(default_factory=dict)
     waiting: dict[JobId, dict[ExecutionId, None]] = field(default_factory=dict)
     ready: dict[ExecutionId, None] = field(default_factory=dict)
 
 
-class Answer(NamedTuple):
+class DependencyCheck(NamedTuple):
     """The result of checking whether a run's dependencies are met.
 
     A run that must wait has the jobs it depends on in `after`, and a description of what is
@@ -84,21 +84,21 @@ class Answer(NamedTuple):
     experiment: str = ""
 
 
-BEGINS: Final = Answer()
+DEPENDENCIES_MET: Final = DependencyCheck()
 
 
-def job_named(state: State, name: str) -> JobId:
+def job_id_by_name(state: State, name: str) -> JobId:
     """Return the id of the job called `namespace/name`, or "" if there is no such job."""
     namespace, _, job_name = name.partition("/")
     return state.by_name.get(namespace, {}).get(job_name, "")
 
 
-def place_of(fates: list[Fate], at: Instant) -> int:
+def outcome_index(fates: list[FireOutcome], at: Instant) -> int:
     """Return the index of the outcome that covers an instant, or -1 if all are later."""
-    return bisect_right(fates, at, key=_FIRE) - 1
+    return bisect_right(fates, at, key=_FIRE_TIME_KEY) - 1
 
 
-def fate_at(state: State, job_id: JobId, at: Instant) -> Fate | None:
+def fire_outcome_at(state: State, job_id: JobId, at: Instant) -> FireOutcome | None:
     """Return the outcome of a job's latest fire time at or before an instant.
 
     Return None if that fire time has not been decided yet.
@@ -107,32 +107,34 @@ def fate_at(state: State, job_id: JobId, at: Instant) -> Fate | None:
     if job_id in state.unaimed or (next_us is not None and next_us <= at):
         return None
     fates = state.awaited.fates.get(job_id, [])
-    index = place_of(fates, at)
+    index = outcome_index(fates, at)
     if index < 0:
-        return Fate(fire_us=0, last_us=at + 1, status=Status.SKIPPED, reason="it had no fire time")
+        return FireOutcome(
+            fire_us=0, last_us=at + 1, status=Status.SKIPPED, reason="it had no fire time"
+        )
     return fates[index]
 
 
-def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
+def check_dependencies(state: State, spec: JobSpec, at: Instant) -> DependencyCheck:
     """Check whether a job's dependencies allow the run for fire time `at` to start."""
     dependencies = spec.dependencies
     if dependencies is None:
-        return BEGINS
+        return DEPENDENCIES_MET
     jobs, open_ = [], []
     met_count, unmet, experiments = 0, [], []
     for name in dependencies.depends_on:
-        job_id = job_named(state, name)
+        job_id = job_id_by_name(state, name)
         jobs.append(job_id)
-        fate = fate_at(state, job_id, at)
+        fate = fire_outcome_at(state, job_id, at)
         if fate is None:
             is_next = state.next_us.get(job_id) == at
             open_.append(f"{name} of {rfc3339(at)}" if is_next else name)
         elif fate.status is Status.PENDING:
             open_.append(f"{name} of {rfc3339(fate.fire_us)}")
-        elif _suits(fate.status, dependencies.condition):
+        elif _meets_condition(fate.status, dependencies.condition):
             met_count += 1
         else:
-            unmet.append(_became(name, fate, at))
+            unmet.append(_describe_outcome(name, fate, at))
             experiments.append(fate.experiment or "")
     if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         is_settled = bool(unmet) or not open_
@@ -140,11 +142,11 @@ def asked(state: State, spec: JobSpec, at: Instant) -> Answer:
         is_settled = bool(met_count) or not open_
         unmet = [] if met_count else unmet
     if not is_settled:
-        return Answer(after=tuple(jobs), words=_listed(open_))
+        return DependencyCheck(after=tuple(jobs), words=_join_names(open_))
     if not unmet:
-        return BEGINS
+        return DEPENDENCIES_MET
     experiment = experiments[0] if all(experiments) else ""
-    return Answer(reason=f"dependencies: {_listed(unmet)}", experiment=experiment)
+    return DependencyCheck(reason=f"dependencies: {_join_names(unmet)}", experiment=experiment)
 
 
 def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
@@ -155,14 +157,14 @@ def awaited_runs(state: State, execution: Execution) -> list[list[ExecutionId]]:
     dependencies = state.jobs[execution.job_id].spec.dependencies
     if dependencies is None or execution.id in state.awaited.ready:
         return []
-    fates = [fate_at(state, job_id, execution.scheduled_us) for job_id in execution.after]
+    fates = [fire_outcome_at(state, job_id, execution.scheduled_us) for job_id in execution.after]
     runs = [fate.runs[-1] for fate in fates if fate and fate.status is Status.PENDING]
     if dependencies.condition in (Condition.ALL_SUCCESS, Condition.ALL_COMPLETE):
         return [[run] for run in runs]
     return [runs] if runs and None not in fates else []
 
 
-def _suits(status: Status, condition: Condition) -> bool:
+def _meets_condition(status: Status, condition: Condition) -> bool:
     if condition is Condition.ALL_COMPLETE:
         return True
     if condition is Condition.ANY_COMPLETE:
@@ -170,19 +172,19 @@ def _suits(status: Status, condition: Condition) -> bool:
     return status is Status.SUCCESS
 
 
-def _became(name: str, fate: Fate, at: Instant) -> str:
+def _describe_outcome(name: str, fate: FireOutcome, at: Instant) -> str:
     when = f" of {rfc3339(fate.last_us)}" if fate.last_us <= at else ""
     reason = f" ({fate.reason})" if fate.reason else ""
-    return f"{name}{when} {_BECAME[fate.status]}{reason}"
+    return f"{name}{when} {_STATUS_PHRASES[fate.status]}{reason}"
 
 
-def _listed(names: list[str]) -> str:
-    if len(names) > NAMED_MAX:
-        names = [*names[:NAMED_MAX], f"{len(names) - NAMED_MAX} more"]
+def _join_names(names: list[str]) -> str:
+    if len(names) > LISTED_DEPENDENCIES_MAX:
+        names = [*names[:LISTED_DEPENDENCIES_MAX], f"{len(names) - LISTED_DEPENDENCIES_MAX} more"]
     *first, last = names
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def next_asked(state: State, most: int) -> list[Execution]:
+def runs_to_recheck(state: State, most: int) -> list[Execution]:
     """Return up to `most` waiting runs whose dependencies changed since their last check."""
     return [state.executions[key] for key in islice(state.awaited.ready, most)]

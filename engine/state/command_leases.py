@@ -12,7 +12,7 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.execution import ELSEWHERE, Execution, Lease
+from engine.model.execution import EXTERNAL_EPOCH, Execution, Lease
 from engine.model.job import Job
 from engine.state.workers import SILENCE_US
 
@@ -32,15 +32,15 @@ def is_node_command(execution: Execution, job: Job) -> bool:
     return is_command(job) and not (execution.lease and execution.lease.worker)
 
 
-def left_with_node(execution: Execution, at: Instant) -> Execution:
+def lease_to_former_leader(execution: Execution, at: Instant) -> Execution:
     """Return the attempt with a lease that the former leader renews while its command runs."""
     lease = Lease(silence_us=TAKEOVER_US, heard_us=at)
-    return structs.replace(execution, epoch=ELSEWHERE, lease=lease)
+    return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease)
 
 
-def stopping(execution: Execution, reason: str, at: Instant) -> Execution:
+def mark_stopping(execution: Execution, reason: str, at: Instant) -> Execution:
     """Return the attempt marked as stopping while its node or worker ends the command."""
     lease = execution.lease or Lease(heard_us=at)
     wait_us = SILENCE_US if lease.worker else TAKEOVER_US  # until its own lease has expired
     lease = structs.replace(lease, until_us=at + wait_us, stop_reason=reason or "cancelled")
-    return structs.replace(execution, epoch=ELSEWHERE, lease=lease)
+    return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease)

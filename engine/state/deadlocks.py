@@ -15,7 +15,7 @@ from engine.core.ids import ExecutionId
 from engine.model.execution import Execution, Part, Status
 from engine.model.job import Job
 from engine.model.workflow import job_run_by
-from engine.state.awaited import awaited_runs, job_named
+from engine.state.awaited import awaited_runs, job_id_by_name
 from engine.state.run_queue import runs_ahead
 from engine.state.shares import exhausted
 from engine.state.step_overlap import blockers
@@ -49,7 +49,7 @@ def blocked_steps(state: State, run: Execution) -> Iterator[BlockedStep]:
     """Yield a workflow run's steps that wait because their job does not allow overlap."""
     workflow = state.sent_by(run)
     for node in state.flows[run.id].ready:
-        job = state.jobs.get(job_named(state, job_run_by(workflow.spec, node)))
+        job = state.jobs.get(job_id_by_name(state, job_run_by(workflow.spec, node)))
         if job is not None and (open_ids := blockers(state, job, run)):
             yield BlockedStep(node, job, open_ids)
 

@@ -19,7 +19,7 @@ from engine.core.ids import Instant, RequestId
 from engine.core.version import LEVEL
 from engine.state.messages import COMMANDS, NO_ORIGIN, Command, Origin
 
-FIRST = 1
+LEGACY_ENTRY_VERSION = 1
 """The version of every log entry that follows the rules from before `RULES_LEVEL`."""
 RULES_LEVEL = 3
 """The first log format level that entries record as their version."""
@@ -67,14 +67,14 @@ class _Envelope(msgspec.Struct, omit_defaults=True):
     origin: Origin = NO_ORIGIN
 
 
-def _plain(value: object) -> str:
+def _encode_caller(value: object) -> str:
     """Encode a caller as a plain name, because its permissions are not stored in the log."""
     if isinstance(value, str):
         return str(value)
     raise TypeError(f"{type(value).__name__} cannot be encoded in a log entry")
 
 
-_encoder = msgspec.json.Encoder(enc_hook=_plain)
+_encoder = msgspec.json.Encoder(enc_hook=_encode_caller)
 _envelopes = msgspec.json.Decoder(_Envelope)
 _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 
@@ -82,7 +82,7 @@ _bodies = {name: msgspec.json.Decoder(kind) for name, kind in COMMANDS.items()}
 def encode(entry: Entry) -> bytes:
     """Serialize an entry for the Raft log."""
     body = msgspec.Raw(_encoder.encode(entry.command))
-    version = entry.level if entry.level >= RULES_LEVEL else FIRST
+    version = entry.level if entry.level >= RULES_LEVEL else LEGACY_ENTRY_VERSION
     return _encoder.encode(
         _Envelope(
             kind=entry.kind,
@@ -106,7 +106,7 @@ def decode(raw: bytes) -> Entry:
         msgspec.DecodeError: the bytes are not a log entry.
     """
     envelope = _envelopes.decode(raw)
-    is_known = envelope.v == FIRST or RULES_LEVEL <= envelope.v <= LEVEL
+    is_known = envelope.v == LEGACY_ENTRY_VERSION or RULES_LEVEL <= envelope.v <= LEVEL
     if not is_known or envelope.kind not in _bodies:
         raise Incompatible(
             f"log entry {envelope.kind!r} version {envelope.v} is unknown to this node"

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import Begun, EventBatch
+from engine.model.event_batch import EventBatch, PartialSequence
 
 WAITING_MAX: Final = 20_000
 """Maximum number of event batches waiting for a run. The next limit is their total size."""
@@ -35,7 +35,9 @@ class EventBatches:
     waiting: dict[ExecutionId, EventBatch] = field(default_factory=dict)
     growing: dict[str, ExecutionId] = field(default_factory=dict)
     from_us: dict[str, Instant] = field(default_factory=dict)
-    begun: dict[str, tuple[Instant, tuple[Begun | None, ...]]] = field(default_factory=dict)
+    begun: dict[str, tuple[Instant, tuple[PartialSequence | None, ...]]] = field(
+        default_factory=dict
+    )
     taken: dict[int, int] = field(default_factory=dict)
     forgotten: int = 0
     heard: int = 0

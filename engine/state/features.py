@@ -13,11 +13,11 @@ from typing import Final
 
 from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
 from engine.model.references import uses_level_4_syntax
-from engine.timing.dialects import Dialect, goes_around
+from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, is_reboot
 from engine.timing.union import SEPARATOR
 
-_FIELDS: Final = {
+_FIELD_LEVELS: Final = {
     "dialect": 1,
     "dst": 1,
     "starts_us": 1,
@@ -36,37 +36,37 @@ _FIELDS: Final = {
     "steps": 3,
 }
 """The log format level that introduced each job field. Default values need no level."""
-_OF_WEBHOOK: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")
+_LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")
 """The webhook fields that were introduced in log format level 3."""
 
-_BLANK: Final = JobSpec(name="-", schedule="@daily")
-_values: Final = attrgetter(*_OF_WEBHOOK)
-_USUAL: Final = _values(_BLANK.webhook)
+_DEFAULT_SPEC: Final = JobSpec(name="-", schedule="@daily")
+_webhook_values: Final = attrgetter(*_LEVEL_3_WEBHOOK_FIELDS)
+_DEFAULT_WEBHOOK_VALUES: Final = _webhook_values(_DEFAULT_SPEC.webhook)
 BY_GENERATION: Final = (2, "a change planned for a specific schedule generation")
 
 
-def needed_by(spec: JobSpec) -> tuple[int, str]:
+def level_needed_by(spec: JobSpec) -> tuple[int, str]:
     """Return the log format level that a job needs and the feature that needs it.
 
     Return 0 and "" if the job uses no such feature.
     """
     requirements = [
         (level, f"the field {name.removesuffix('_us')} of a job")
-        for name, level in _FIELDS.items()
-        if getattr(spec, name) != getattr(_BLANK, name)
+        for name, level in _FIELD_LEVELS.items()
+        if getattr(spec, name) != getattr(_DEFAULT_SPEC, name)
     ]
-    if (values := _values(spec.webhook)) != _USUAL:
-        pairs = zip(_OF_WEBHOOK, values, _USUAL, strict=True)
+    if (values := _webhook_values(spec.webhook)) != _DEFAULT_WEBHOOK_VALUES:
+        pairs = zip(_LEVEL_3_WEBHOOK_FIELDS, values, _DEFAULT_WEBHOOK_VALUES, strict=True)
         requirements += [
             (3, f"webhook.{name} of a job") for name, value, usual in pairs if value != usual
         ]
-    if spec.window_us and spec.window_start != _BLANK.window_start:
+    if spec.window_us and spec.window_start != _DEFAULT_SPEC.window_start:
         requirements.append((1, "a random start time within a window"))
     if spec.webhook.cloudevent:
         requirements.append((3, "a webhook that sends CloudEvents"))
     if spec.schedule.strip().lower() == MANUALLY:
         requirements.append((3, f"the schedule {MANUALLY}"))
-    if spec.dialect is Dialect.AWS and goes_around(spec.schedule):
+    if spec.dialect is Dialect.AWS and has_wrapping_range(spec.schedule):
         requirements.append((3, "a range that wraps around, such as 20-2"))
     if spec.webhook.accepted is not None:
         requirements.append((3, "a target that continues working after a 202 response"))

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 ITEMS_MAX: Final = 50_000
 """Maximum number of entries in the list of a fan-out step."""
-KEPT_BYTES_MAX: Final = 16 << 20
+STEP_OUTPUT_BYTES_MAX: Final = 16 << 20
 """Maximum total size, in bytes, of the outputs that one run's steps pass to other steps."""
 
 

@@ -7,20 +7,20 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from engine.core.ids import Instant
-from engine.guard.places import EVERYWHERE, Places
+from engine.guard.places import EVERYWHERE, NamespaceSet
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.workflow import graph_of
-from engine.state.awaited import fate_at
+from engine.state.awaited import fire_outcome_at
 from engine.state.deadlocks import blocked_steps
-from engine.state.shares import lacking, place_words
+from engine.state.shares import describe_slot, first_unavailable_slot
 
 if TYPE_CHECKING:
     from engine.state.state import State
 
 
 def long_waits(
-    state: State, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+    state: State, now: Instant, limit_us: int, namespaces: NamespaceSet = EVERYWHERE
 ) -> Counter[str]:
     """Count the runs that have waited longer than `limit_us`, by what they wait for.
 
@@ -38,8 +38,8 @@ def long_waits(
         if execution.after:
             waits.update(_late_dependencies(state, execution, now, limit_us))
         elif execution.in_line and now - execution.due_us > limit_us:
-            key = lacking(state, execution.permits, in_line=True)
-            waits[place_words(state, key) + causes.get(key, "") if key else execution.waited] += 1
+            key = first_unavailable_slot(state, execution.permits, in_line=True)
+            waits[describe_slot(state, key) + causes.get(key, "") if key else execution.waited] += 1
         elif execution.is_queued and now - execution.due_us > limit_us:
             waits[_other_run(state.job_of(execution))] += 1
         elif execution.status is Status.RUNNING and execution.id in state.flows:
@@ -64,7 +64,7 @@ def _late_dependencies(state: State, run: Execution, now: Instant, limit_us: int
     if now - (run.due_us - timeout_us) <= max(limit_us, timeout_us // 2):
         return
     for job_id in run.after:
-        fate, job = fate_at(state, job_id, run.scheduled_us), state.jobs.get(job_id)
+        fate, job = fire_outcome_at(state, job_id, run.scheduled_us), state.jobs.get(job_id)
         if job is not None and (fate is None or fate.status is Status.PENDING):
             yield f"the dependency {job.namespace}/{job.name}"
 

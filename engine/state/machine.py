@@ -15,16 +15,16 @@ from msgspec import structs
 from engine.core.ids import Instant
 from engine.state.entry import Entry
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
-from engine.state.rules.audit import know
+from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
 from engine.state.rules.shares import release_workflow_slots
 from engine.state.rules.time import OUTDATED, is_outdated
-from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, Remembered, State
+from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, RememberedResult, State
 
 LEAP_US = 24 * 3600 * 1_000_000
 """A gap between log entries longer than this means an idle cluster or a wrong clock."""
-OTHER_REQUEST: Final = Rejected(
+IDEMPOTENCY_KEY_REUSED: Final = Rejected(
     code="IDEMPOTENCY_MISMATCH",
     message="the idempotency key was already used for a different request; nothing was done",
     field="Idempotency-Key",
@@ -54,11 +54,11 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     if level != state.level:
         state.level = level
         release_workflow_slots(state)
-    person = know(state, entry.actor, index) if entry.origin.salt else ""
+    person = ensure_pseudonym(state, entry.actor, index) if entry.origin.salt else ""
     remembered = state.requests.get(entry.request_id) if entry.request_id else None
     if remembered is not None:
         is_other = entry.sent and remembered.sent and entry.sent != remembered.sent
-        first_result = OTHER_REQUEST if is_other else remembered.result
+        first_result = IDEMPOTENCY_KEY_REUSED if is_other else remembered.result
         repeat = _committed(index, state.now, entry, (), first_result, person)
         return replace(repeat, repeated=True)
     is_replicated = entry.origin.notes is not None
@@ -94,13 +94,13 @@ def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -
 
 def _remember(state: State, entry: Entry, result: Result) -> None:
     requests = state.requests
-    requests[entry.request_id] = Remembered(
+    requests[entry.request_id] = RememberedResult(
         state.now,
         result if isinstance(result, Accepted) else None,
         result if isinstance(result, Rejected) else None,
         entry.sent,
     )
-    before = state.long_ago(REQUEST_AGE_US_MAX)
+    before = state.expiry_cutoff(REQUEST_AGE_US_MAX)
     oldest = next(iter(requests))
     while len(requests) > REQUESTS_MAX or requests[oldest].at < before:
         del requests[oldest]

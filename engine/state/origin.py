@@ -6,11 +6,11 @@ from typing import Final
 
 from engine.core.ids import new_salt
 from engine.guard.caller import Caller, address_of
-from engine.guard.need import Known
+from engine.guard.need import StateLookup
 from engine.state.messages import NO_ORIGIN, Command, Origin
-from engine.state.replicas import Notes
+from engine.state.replicas import ReplicationUpdate
 
-_ASIDE: Final = ("use", "read")
+_INCIDENTAL_VERBS: Final = ("use", "read")
 """Permission verbs for resources that a command only refers to, which are not its subject."""
 
 
@@ -21,17 +21,17 @@ class Region(Caller):
     """
 
     __slots__ = ("notes",)
-    notes: Notes
+    notes: ReplicationUpdate
 
     @classmethod
-    def of(cls, name: str, notes: Notes) -> Region:
+    def of(cls, name: str, notes: ReplicationUpdate) -> Region:
         """Return the caller for the region `name`. It may write everything that regions share."""
         region = cls(f"region:{name}")
         region.notes = notes
         return region
 
 
-def origin_of(actor: str, command: Command, known: Known) -> Origin:
+def origin_of(actor: str, command: Command, known: StateLookup) -> Origin:
     """Return a command's source address and namespace for the audit log.
 
     Commands that the cluster proposes itself have an empty origin.
@@ -41,7 +41,7 @@ def origin_of(actor: str, command: Command, known: Known) -> Origin:
     namespaces = {
         need.namespace
         for need in command.needs(known)
-        if need.permission.rpartition(":")[2] not in _ASIDE
+        if need.permission.rpartition(":")[2] not in _INCIDENTAL_VERBS
     }
     namespace = namespaces.pop() if len(namespaces) == 1 else ""
     notes = actor.notes if isinstance(actor, Region) else None

@@ -26,7 +26,7 @@ SHARED: Final = 1 << 32
 Each region adds its own multiple of this to the job's generation.
 """
 _PRIME: Final = (1 << 29) - 3
-_VERSION: Final = 32
+_VERSION_BITS: Final = 32
 """Number of low bits of an edit fingerprint that hold the version and the enabled flag."""
 
 SETTLED: Final = "settled"
@@ -36,7 +36,7 @@ OPEN: Final = "open"
 DECIDED: Final = "decided"
 STATES: Final = (SETTLED, OPEN, DECIDED)
 
-Thing: TypeAlias = Job | Resource | Calendar
+ReplicatedDocument: TypeAlias = Job | Resource | Calendar
 
 
 class Replica(Stamp, frozen=True, array_like=True):
@@ -68,7 +68,7 @@ class Conflict(Record, frozen=True, kw_only=True):
         """The id by which users refer to the conflict. It is the same in all regions."""
         return f"{self.thing}@{self.region}.{self.at}"
 
-    def is_news(self, stored: Conflict | None) -> bool:
+    def supersedes(self, stored: Conflict | None) -> bool:
         """Return whether this conflict's state is more advanced than that of the stored record.
 
         A conflict that was resolved in any region stays resolved.
@@ -76,7 +76,7 @@ class Conflict(Record, frozen=True, kw_only=True):
         return stored is None or STATES.index(self.state) > STATES.index(stored.state)
 
 
-class Notes(Record, frozen=True, kw_only=True):
+class ReplicationUpdate(Record, frozen=True, kw_only=True):
     """An update to the replication status of documents shared between regions.
 
     Attributes:
@@ -111,7 +111,7 @@ class Replicas:
     handoffs_entry: int = 0
 
 
-def mark_of(document: Thing | None) -> int:
+def edit_fingerprint(document: ReplicatedDocument | None) -> int:
     """Return a fingerprint that changes with each edit of a document, or 0 for None.
 
     For a job it includes the generation, which also changes with the job's calendar, and the
@@ -125,20 +125,20 @@ def mark_of(document: Thing | None) -> int:
     else:
         identity = document.created_us if isinstance(document, Resource) else document.updated_at
         version = document.version * 2
-    return identity % _PRIME << _VERSION | version
+    return identity % _PRIME << _VERSION_BITS | version
 
 
-def version_in(mark: int) -> int:
+def fingerprint_version(mark: int) -> int:
     """Return the document version that is encoded in an edit fingerprint."""
-    return mark % (1 << _VERSION) // 2
+    return mark % (1 << _VERSION_BITS) // 2
 
 
-def is_enabled_in(mark: int) -> bool:
+def fingerprint_is_enabled(mark: int) -> bool:
     """Return whether the job was enabled, as encoded in its edit fingerprint."""
     return bool(mark % 2)
 
 
-def thing_in(state: State, key: str) -> Thing | None:
+def document_by_key(state: State, key: str) -> ReplicatedDocument | None:
     """Return the job, calendar or resource with a key such as `job/default/backup`."""
     kind, namespace, name = key.split("/", 2)
     if kind == JOB:

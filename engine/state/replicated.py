@@ -8,12 +8,19 @@ from contextlib import AbstractContextManager
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
 from engine.model.job import Job
-from engine.state.awaited import job_named
-from engine.state.replicas import JOB, Conflict, Replica, Thing, mark_of, thing_in
+from engine.state.awaited import job_id_by_name
+from engine.state.replicas import (
+    JOB,
+    Conflict,
+    Replica,
+    ReplicatedDocument,
+    document_by_key,
+    edit_fingerprint,
+)
 from engine.state.state import State, full_name
 
 
-class Replicated:
+class ReplicationView:
     """A read-only view of the replication state, available through `View`.
 
     It applies no access control, so it is only for the node's own use.
@@ -27,10 +34,10 @@ class Replicated:
         self._state = state
         self._lock = lock
 
-    def thing(self, key: str) -> Thing | None:
+    def thing(self, key: str) -> ReplicatedDocument | None:
         """Return the job, calendar or resource with a key such as `job/default/backup`."""
         with self._lock:
-            return thing_in(self._state(), key)
+            return document_by_key(self._state(), key)
 
     def replica(self, key: str) -> Replica | None:
         """Return the replication record of the document with this key, if there is one."""
@@ -104,7 +111,7 @@ class Replicated:
         """
         replica = self.replica(_key(job))
         edits = dict(replica.known) if replica else {}
-        if replica is None or replica.mark != mark_of(job):
+        if replica is None or replica.mark != edit_fingerprint(job):
             edits[region] = max(job.updated_at, edits.get(region, 0) + 1)
         return edits
 
@@ -114,7 +121,7 @@ class Replicated:
         with self._lock:
             state = self._state()
             for current in linked:  # the list grows during the loop
-                upstream = [job_named(state, name) for name in current.spec.depends_on]
+                upstream = [job_id_by_name(state, name) for name in current.spec.depends_on]
                 for linked_id in (*upstream, *state.awaited.users.get(current.id, ())):
                     if linked_id not in seen and linked_id in state.jobs:
                         seen.add(linked_id)

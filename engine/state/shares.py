@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 MINUTE_US: Final = 60 * SECOND_US
 UNBOUNDED: Final = 1 << 60
-LOOK_MAX: Final = 1_000
+QUEUE_SCAN_MAX: Final = 1_000
 """Maximum number of queued runs that are examined to find one that can start."""
 _NAMESPACE: Final = key_of("namespace", "", "")
 _SEMAPHORE: Final = "semaphore/"
@@ -41,7 +41,7 @@ _LOAN: Final = "loan/"
 
 
 @dataclass(slots=True)
-class Shares:
+class SlotUsage:
     """The usage of concurrency slots and per-minute quotas.
 
     Slots are identified by the key of their resource, such as `semaphore/default/db-load`.
@@ -59,7 +59,7 @@ class Shares:
     minutes: dict[str, tuple[Instant, int]] = field(default_factory=dict)
 
 
-class Room(NamedTuple):
+class Capacity(NamedTuple):
     """The slots that a run needs, and what it has to wait for (empty if it can start now).
 
     `from_us` is set if the namespace's per-minute quota delays the run to a later minute.
@@ -75,7 +75,7 @@ def is_bounded(state: State, job: Job) -> bool:
     return bool(job.spec.semaphores or state.shares.quotas)
 
 
-def places_for(state: State, job: Job) -> tuple[str, ...]:
+def required_slots(state: State, job: Job) -> tuple[str, ...]:
     """Return the slots that a job's run needs: its semaphores, then any namespace slot."""
     slots = tuple(_SEMAPHORE + name for name in job.spec.semaphores)
     if RUNNING in state.shares.quotas.get(job.namespace, ()) and takes_slot(state, job):
@@ -98,7 +98,7 @@ def with_loans(state: State, execution: Execution, slots: tuple[str, ...]) -> tu
     if execution.part is None or state.level < 4:
         return slots
     loans = {
-        _lent(key): f"{_LOAN}{run.id}/{_lent(key)}"
+        _semaphore_key(key): f"{_LOAN}{run.id}/{_semaphore_key(key)}"
         for run in reversed(state.lineage(execution)[1:])  # the innermost holder lends
         for key in run.permits
         if not is_slot(key)
@@ -106,12 +106,12 @@ def with_loans(state: State, execution: Execution, slots: tuple[str, ...]) -> tu
     return tuple(loans.get(key, key) for key in slots)
 
 
-def _lent(key: str) -> str:
+def _semaphore_key(key: str) -> str:
     """Return the key of the semaphore behind a loan. Any other key is returned unchanged."""
     return key.split("/", 2)[2] if key.startswith(_LOAN) else key
 
 
-def lines_at(slots: tuple[str, ...]) -> tuple[str, ...]:
+def queue_keys(slots: tuple[str, ...]) -> tuple[str, ...]:
     """Return the queues that a run joins: its semaphores' or, without any, its namespace's.
 
     A run that waits for a semaphore therefore does not hold up the rest of its namespace.
@@ -119,7 +119,7 @@ def lines_at(slots: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(key for key in slots if not is_slot(key)) or slots
 
 
-def places_at(state: State, key: str) -> int:
+def slot_count(state: State, key: str) -> int:
     """Return the total number of slots of a semaphore, loan or namespace."""
     if key.startswith(_NAMESPACE):
         quotas = state.shares.quotas.get(key.removeprefix(_NAMESPACE), {})
@@ -130,17 +130,17 @@ def places_at(state: State, key: str) -> int:
     return semaphore.body.get("permits", 1) if semaphore else UNBOUNDED
 
 
-def _free(state: State, key: str) -> int:
-    return places_at(state, key) - len(state.shares.holders.get(key, ()))
+def _free_slots(state: State, key: str) -> int:
+    return slot_count(state, key) - len(state.shares.holders.get(key, ()))
 
 
 def exhausted(state: State, execution: Execution) -> list[str]:
     """Return the semaphores that a queued run needs and whose permits are all taken."""
     held = (key for key in execution.permits if key in state.shares.holders)
-    return [key for key in held if not is_slot(key) and _free(state, key) <= 0]
+    return [key for key in held if not is_slot(key) and _free_slots(state, key) <= 0]
 
 
-def lacking(
+def first_unavailable_slot(
     state: State,
     slots: tuple[str, ...],
     *,
@@ -157,7 +157,7 @@ def lacking(
     """
     shares = state.shares
     for key in slots:
-        free = _free(state, key)
+        free = _free_slots(state, key)
         if leaving:
             free += sum(run_id in shares.holders.get(key, ()) for run_id in leaving)
         line = shares.lines.get(key, ())
@@ -173,7 +173,7 @@ def weight_of(state: State, namespace: str) -> float:
     return described.body.get("weight", 1.0) if described else 1.0
 
 
-def minute_for(state: State, namespace: str, at: Instant) -> Instant:
+def earliest_quota_start(state: State, namespace: str, at: Instant) -> Instant:
     """Return when a namespace's quota allows one more run: now, or the first free minute."""
     most = state.shares.quotas.get(namespace, {}).get(PER_MINUTE)
     if most is None:
@@ -185,26 +185,28 @@ def minute_for(state: State, namespace: str, at: Instant) -> Instant:
     return max(at, minute) if count < most else minute + MINUTE_US
 
 
-def room_for(state: State, job: Job, at: Instant, leaving: Collection[ExecutionId] = ()) -> Room:
+def capacity_for(
+    state: State, job: Job, at: Instant, leaving: Collection[ExecutionId] = ()
+) -> Capacity:
     """Check whether a new run of a job can start, if the runs in `leaving` end for it."""
-    slots, from_us = places_for(state, job), minute_for(state, job.namespace, at)
+    slots, from_us = required_slots(state, job), earliest_quota_start(state, job.namespace, at)
     if from_us > at:
         most = state.shares.quotas[job.namespace][PER_MINUTE]
         lacks = f"a minute with room: namespace {job.namespace} begins {most:,} runs in each"
-        return Room(slots, lacks, from_us)
-    key = lacking(state, slots, leaving=leaving)
-    return Room(slots, place_words(state, key) if key else "")
+        return Capacity(slots, lacks, from_us)
+    key = first_unavailable_slot(state, slots, leaving=leaving)
+    return Capacity(slots, describe_slot(state, key) if key else "")
 
 
-def place_words(state: State, key: str) -> str:
+def describe_slot(state: State, key: str) -> str:
     """Return a description of the semaphore or namespace slot that a run waits for."""
     if not is_slot(key):
-        return f"the semaphore {_lent(key).removeprefix(_SEMAPHORE)}"
+        return f"the semaphore {_semaphore_key(key).removeprefix(_SEMAPHORE)}"
     namespace = key.removeprefix(_NAMESPACE)
-    return f"one of the {places_at(state, key):,} runs that namespace {namespace} may have at once"
+    return f"one of the {slot_count(state, key):,} runs that namespace {namespace} may have at once"
 
 
-def next_in_line(state: State, most: int) -> list[Execution]:
+def startable_queued_runs(state: State, most: int) -> list[Execution]:
     """Return the runs queued for slots that can start now, in the order they were queued.
 
     A semaphore's last free permit is reserved for the first run in its queue. Otherwise a run that
@@ -213,19 +215,19 @@ def next_in_line(state: State, most: int) -> list[Execution]:
     shares = state.shares
     candidates: dict[ExecutionId, int] = {}
     for key, line in shares.lines.items():
-        free = _free(state, key)
+        free = _free_slots(state, key)
         if free > 0:
             able = (
                 item
-                for item in islice(line.items(), LOOK_MAX)
-                if not lacking(state, _wanted(state, item[0]), in_line=True)
+                for item in islice(line.items(), QUEUE_SCAN_MAX)
+                if not first_unavailable_slot(state, _needed_slots(state, item[0]), in_line=True)
             )
             candidates.update(islice(able, min(free, most)))
     taken = Counter[str]()
     begins: dict[ExecutionId, Execution] = {}
     for identity, _ in sorted(candidates.items(), key=itemgetter(1)):
-        slots = _wanted(state, identity)
-        if all(_is_left(state, key, identity, taken[key], begins) for key in slots):
+        slots = _needed_slots(state, identity)
+        if all(_is_available_to(state, key, identity, taken[key], begins) for key in slots):
             taken.update(slots)
             begins[identity] = state.executions[identity]
             if len(begins) == most:
@@ -233,7 +235,7 @@ def next_in_line(state: State, most: int) -> list[Execution]:
     return list(begins.values())
 
 
-class Use(NamedTuple):
+class SemaphoreUsage(NamedTuple):
     """A semaphore's usage: its permits, and the first few runs that hold or wait for one."""
 
     permits: int
@@ -243,14 +245,14 @@ class Use(NamedTuple):
     line: tuple[Execution, ...]
 
 
-def use_of(state: State, key: str, most: int) -> Use:
+def semaphore_usage(state: State, key: str, most: int) -> SemaphoreUsage:
     """Return a semaphore's usage, with up to `most` holders and `most` waiting runs."""
     holders, line = (having.get(key, {}) for having in (state.shares.holders, state.shares.lines))
     first, next_ones = (
         tuple(state.executions[run_id] for run_id in islice(having, most))
         for having in (holders, line)
     )
-    return Use(places_at(state, key), len(holders), len(line), first, next_ones)
+    return SemaphoreUsage(slot_count(state, key), len(holders), len(line), first, next_ones)
 
 
 def begun_this_minute(state: State, namespace: str) -> int:
@@ -262,15 +264,15 @@ def begun_this_minute(state: State, namespace: str) -> int:
     return count if minute == now else 0
 
 
-def _wanted(state: State, identity: ExecutionId) -> tuple[str, ...]:
+def _needed_slots(state: State, identity: ExecutionId) -> tuple[str, ...]:
     execution = state.executions[identity]
-    return with_loans(state, execution, places_for(state, state.job_of(execution)))
+    return with_loans(state, execution, required_slots(state, state.job_of(execution)))
 
 
-def _is_left(
+def _is_available_to(
     state: State, key: str, identity: ExecutionId, taken: int, begins: Collection[ExecutionId]
 ) -> bool:
-    remaining = _free(state, key) - taken
+    remaining = _free_slots(state, key) - taken
     if remaining == 1 and not is_slot(key):
         first = next(iter(state.shares.lines.get(key, ())), identity)
         return first == identity or first in begins or _waits_for_workflow(state, first)

@@ -22,7 +22,7 @@ import msgspec
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, JobId
 from engine.model.job import Job
-from engine.model.sharing import share
+from engine.model.sharing import intern_job
 from engine.state.referrers import index_steps
 from engine.state.state import LastRun, State, full_name
 
@@ -30,10 +30,10 @@ FORMAT: Final = 2
 WITH_RESOURCES: Final = 3
 LEVEL_OF_FORMAT: Final = 2
 """The log format level from which nodes can read snapshot format 2."""
-JOBS_A_LINE: Final = 1_000
+JOBS_PER_LINE: Final = 1_000
 
 
-class _Kept(msgspec.Struct, array_like=True, gc=False):
+class _JobRow(msgspec.Struct, array_like=True, gc=False):
     """One job in a snapshot, with its next fire time and its last run."""
 
     job: Job
@@ -42,7 +42,7 @@ class _Kept(msgspec.Struct, array_like=True, gc=False):
 
 
 @dataclass(slots=True)
-class _Whole(State):
+class _Format1State(State):
     """The state in snapshot format 1, whose readers expect an explicit index of job names."""
 
     names: dict[str, JobId] = field(default_factory=dict)
@@ -50,7 +50,7 @@ class _Whole(State):
 
 _encoder = msgspec.json.Encoder()
 _heads = msgspec.json.Decoder(State)
-_rows = msgspec.json.Decoder(list[_Kept])
+_rows = msgspec.json.Decoder(list[_JobRow])
 
 
 def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
@@ -61,14 +61,14 @@ def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
         }
         names = {full_name(job.namespace, job.name): key for key, job in state.jobs.items()}
         parts |= {"format": 1, "by_name": {}, "run_by": {}}
-        yield _encoder.encode(_Whole(**parts, names=names)) + b"\n"
+        yield _encoder.encode(_Format1State(**parts, names=names)) + b"\n"
         return
     form = WITH_RESOURCES if state.resources else FORMAT
     head = replace(state, format=form, jobs={}, by_name={}, run_by={}, next_us={}, last_runs={})
     yield _encoder.encode(head) + b"\n"
     next_us, last_runs = state.next_us.get, state.last_runs.get
-    rows = (_Kept(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
-    while part := list(islice(rows, JOBS_A_LINE)):
+    rows = (_JobRow(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
+    while part := list(islice(rows, JOBS_PER_LINE)):
         yield _encoder.encode(part) + b"\n"
 
 
@@ -80,7 +80,7 @@ def decode_state(lines: Iterable[bytes]) -> State:
     """
     remaining_lines = iter(lines)
     state = _heads.decode(next(remaining_lines))
-    jobs: Iterable[_Kept]
+    jobs: Iterable[_JobRow]
     if state.format in (FORMAT, WITH_RESOURCES):
         state.format = FORMAT
         jobs = chain.from_iterable(map(_rows.decode, remaining_lines))
@@ -93,7 +93,7 @@ def decode_state(lines: Iterable[bytes]) -> State:
     ids = {job_id: job_id for job_id in _remembered_ids(state)}
     moments: dict[Instant, Instant] = {}
     for row in jobs:
-        job, fire_us = share(row.job, ids), row.next_us
+        job, fire_us = intern_job(row.job, ids), row.next_us
         key, spec = job.id, job.spec
         state.jobs[key] = job
         state.by_name.setdefault(spec.namespace, {})[spec.name] = key
@@ -113,6 +113,6 @@ def _remembered_ids(state: State) -> Iterator[JobId]:
             yield from (value for value in remembered.accepted.value if isinstance(value, str))
 
 
-def _jobs_of(state: State) -> Iterator[_Kept]:
+def _jobs_of(state: State) -> Iterator[_JobRow]:
     for key, job in state.jobs.items():
-        yield _Kept(job, state.next_us.get(key), state.last_runs.get(key))
+        yield _JobRow(job, state.next_us.get(key), state.last_runs.get(key))

@@ -13,7 +13,7 @@ from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.federation.register import Register
-from engine.model.archived import Archived
+from engine.model.archived import BackupProgress
 from engine.model.backfill import Backfill
 from engine.model.calendar import Calendar
 from engine.model.canary import Canary
@@ -29,12 +29,12 @@ from engine.model.pause import Pause
 from engine.model.redrive import Redrive
 from engine.model.resource import Resource
 from engine.model.saved_query import SavedQuery
-from engine.model.synced import Synced
+from engine.model.synced import RepositorySyncState
 from engine.model.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.model.workflow import step_job
 from engine.proof.head import AuditHead
-from engine.state.awaited import Awaited
+from engine.state.awaited import DependencyState
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected, Result
@@ -42,7 +42,7 @@ from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
-from engine.state.shares import Shares
+from engine.state.shares import SlotUsage
 from engine.state.subscriptions import Subscriptions
 from engine.state.workers import Workers
 from engine.timing.schedule import Span
@@ -50,7 +50,7 @@ from engine.timing.schedule import Span
 REQUESTS_MAX = 10_000
 IMPORT_LABELS_MAX = 1_000
 REQUEST_AGE_US_MAX = 24 * 3600 * 1_000_000
-BELIEVED_US = 3600 * 1_000_000
+TIME_TRUSTED_AFTER_US = 3600 * 1_000_000
 """How long after a large jump the log's time is trusted again."""
 
 
@@ -90,7 +90,7 @@ class Erased(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(slots=True)
-class Remembered:
+class RememberedResult:
     """The stored result of a request, so that a retry gets the same result.
 
     `sent` is a digest of the caller's request, or empty if it is unknown.
@@ -169,7 +169,7 @@ class State:
     redrives: dict[str, Redrive] = field(default_factory=dict)
     calendars: dict[str, Calendar] = field(default_factory=dict)
     findings: dict[str, Finding] = field(default_factory=dict)
-    requests: dict[RequestId, Remembered] = field(default_factory=dict)
+    requests: dict[RequestId, RememberedResult] = field(default_factory=dict)
     templates: dict[str, list[PublishedTemplate]] = field(default_factory=dict)
     queries: dict[str, SavedQuery] = field(default_factory=dict)
     imports: dict[str, int] = field(default_factory=dict)
@@ -186,7 +186,7 @@ class State:
     last_uses: dict[str, Instant] = field(default_factory=dict)
     ended_sessions: dict[str, Instant] = field(default_factory=dict)
     identities: dict[str, Identity] = field(default_factory=dict)
-    shares: Shares = field(default_factory=Shares)
+    shares: SlotUsage = field(default_factory=SlotUsage)
     circuits: dict[str, Circuit] = field(default_factory=dict)
     people: dict[str, str] = field(default_factory=dict)
     erased: dict[str, Erased] = field(default_factory=dict)
@@ -195,11 +195,11 @@ class State:
     audit_checks: dict[str, AuditCheck] = field(default_factory=dict)
     workers: Workers = field(default_factory=Workers)
     flows: dict[ExecutionId, Flow] = field(default_factory=dict)
-    awaited: Awaited = field(default_factory=Awaited)
+    awaited: DependencyState = field(default_factory=DependencyState)
     batches: EventBatches = field(default_factory=EventBatches)
     subscriptions: Subscriptions = field(default_factory=Subscriptions)
-    repositories: dict[str, Synced] = field(default_factory=dict)
-    backups: dict[str, Archived] = field(default_factory=dict)
+    repositories: dict[str, RepositorySyncState] = field(default_factory=dict)
+    backups: dict[str, BackupProgress] = field(default_factory=dict)
     trials: dict[str, Trial] = field(default_factory=dict)
     register: Register = field(default_factory=Register)
     replicas: Replicas = field(default_factory=Replicas)
@@ -209,13 +209,13 @@ class State:
     cluster_started_us: Instant = 0
     ownerships: dict[str, Ownership] = field(default_factory=dict)
 
-    def long_ago(self, age_us: int) -> Instant:
+    def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.
 
         Return 0 while the log's time may be wrong, because records that expired early would still
         be gone after the time is corrected.
         """
-        is_believed = self.now - self.leapt_us >= BELIEVED_US
+        is_believed = self.now - self.leapt_us >= TIME_TRUSTED_AFTER_US
         return self.now - age_us if is_believed else 0
 
     def sent_by(self, execution: Execution) -> Job:
@@ -256,7 +256,7 @@ class State:
         canary = self.canaries.get(job.id)
         return job if canary and version >= canary.version else self.proven(job)
 
-    def shared_out(self, job: Job, ahead: int = 0) -> Job:
+    def version_for_next_run(self, job: Job, ahead: int = 0) -> Job:
         """Return the job version for its next run, or for the run after `ahead` more."""
         canary = self.canaries.get(job.id)
         return job if canary is None or canary.takes(canary.runs + ahead) else self.proven(job)

@@ -12,7 +12,7 @@ SEEN_MAX: Final = 100_000
 """Number of published events that are remembered to detect duplicates."""
 
 
-class Delivered(Record, frozen=True, kw_only=True):
+class DeliveryPosition(Record, frozen=True, kw_only=True):
     """The log position up to which a subscription's events were delivered or abandoned.
 
     Attributes:
@@ -42,6 +42,6 @@ class Subscriptions:
         seen: the fingerprints of published events, each with the index of its log entry.
     """
 
-    delivered: dict[str, Delivered] = field(default_factory=dict)
+    delivered: dict[str, DeliveryPosition] = field(default_factory=dict)
     watched: tuple[str, ...] = ()
     seen: dict[int, int] = field(default_factory=dict)

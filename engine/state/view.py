@@ -16,13 +16,13 @@ from typing import Any, Final
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.core.version import LEVEL, RELEASED_LEVEL
 from engine.federation.register import Register
-from engine.federation.whereabouts import Whereabouts
+from engine.federation.whereabouts import JobLocator
 from engine.guard.delegation import job_delegations, resource_delegations
 from engine.guard.need import Need
-from engine.guard.places import EVERYWHERE, Places
-from engine.guard.policy.book import Book
+from engine.guard.places import EVERYWHERE, NamespaceSet
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.runs import Denial, RunPolicies
-from engine.model.archived import Archived
+from engine.model.archived import BackupProgress
 from engine.model.backfill import Backfill
 from engine.model.calendar import Calendar
 from engine.model.canary import Canary
@@ -37,16 +37,16 @@ from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
 from engine.model.pause import Pause, pause_of
-from engine.model.reach import Reach, reach_of
+from engine.model.reach import EgressPolicy, egress_policy_of
 from engine.model.redrive import Redrive
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.saved_query import SavedQuery
-from engine.model.synced import Synced
+from engine.model.synced import RepositorySyncState
 from engine.model.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.model.workflow import is_step, step_job, workflow_id
 from engine.proof.head import AuditHead
-from engine.state.awaited import next_asked
+from engine.state.awaited import runs_to_recheck
 from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.flows import Progress, progress_of
 from engine.state.long_waits import long_waits
@@ -55,25 +55,38 @@ from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
 from engine.state.referrers import is_referenced
-from engine.state.replicated import Replicated
-from engine.state.shares import Use, begun_this_minute, next_in_line, use_of, weight_of
+from engine.state.replicated import ReplicationView
+from engine.state.shares import (
+    SemaphoreUsage,
+    begun_this_minute,
+    semaphore_usage,
+    startable_queued_runs,
+    weight_of,
+)
 from engine.state.spent import is_spent
 from engine.state.state import LastRun, State
 from engine.state.step_overlap import blockers
-from engine.state.subscriptions import Delivered
-from engine.state.workers import Missed, Worker, lines_for, missed, next_for, silent
+from engine.state.subscriptions import DeliveryPosition
+from engine.state.workers import (
+    UnservedRuns,
+    Worker,
+    matching_queues,
+    next_run_for_worker,
+    silent_workers_to_handle,
+    unserved_runs,
+)
 from engine.timing.closures import Closures
 from engine.timing.parse import is_reboot
-from engine.timing.schedule import Schedule, without
+from engine.timing.schedule import Schedule, excluding_spans
 
-HELD_MAX: Final = 14
+BLOCKED_FIRES_MAX: Final = 14
 """Number of consecutive blocked fire times after which the search for a next run stops.
 
 Policies repeat weekly, and job listings run this search for every job.
 """
 
 
-def _place(job: Job) -> tuple[str, str]:
+def _namespace_and_name(job: Job) -> tuple[str, str]:
     spec = job.spec
     return spec.namespace, spec.name
 
@@ -98,16 +111,16 @@ class View:
         self._configured_members = members
         self._lock = lock
         self._sorted: dict[Callable[[Job], Any], tuple[Job, ...]] = {}
-        self._passing: tuple[Job, ...] | None = None
-        self._edition = 0
+        self._self_deleting_jobs: tuple[Job, ...] | None = None
+        self._job_changes = 0
         self._changes = 0
         self._resource_changes = 0
         self._closures: dict[str, tuple[Calendar, Closures]] = {}
         self._suspensions: tuple[int, Mapping[str, str]] = -1, {}
-        book = Book(self.resources, lambda: self.resource_changes)
+        book = PolicyCache(self.resources, lambda: self.resource_changes)
         self._policies = RunPolicies(book, suspensions=self.suspensions)
-        self.replicated = Replicated(lambda: self._state, lock)
-        self.whereabouts = Whereabouts(
+        self.replicated = ReplicationView(lambda: self._state, lock)
+        self.whereabouts = JobLocator(
             self.resources,
             lambda: self.resource_changes,
             lambda: self.register.value,
@@ -130,8 +143,8 @@ class View:
         self._resource_changes += resources
         if jobs:
             self._sorted = {}
-            self._passing = None
-            self._edition += 1
+            self._self_deleting_jobs = None
+            self._job_changes += 1
 
     @property
     def changes(self) -> int:
@@ -146,7 +159,7 @@ class View:
     @property
     def job_changes(self) -> int:
         """A counter of changes to jobs since startup."""
-        return self._edition
+        return self._job_changes
 
     @property
     def applied_index(self) -> int:
@@ -186,12 +199,12 @@ class View:
             first = islice(self._state.unaimed, most)
             return len(self._state.unaimed), [self._state.jobs[job_id] for job_id in first]
 
-    def answer_to(self, request_id: RequestId) -> Result | None:
+    def result_of_request(self, request_id: RequestId) -> Result | None:
         """Return the stored result of a request, or None if it is no longer remembered."""
         remembered = self._state.requests.get(request_id)
         return remembered.result if remembered else None
 
-    def sent_under(self, request_id: RequestId) -> str:
+    def request_digest(self, request_id: RequestId) -> str:
         """Return the digest of the request with this id, or "" if it is not remembered."""
         remembered = self._state.requests.get(request_id)
         return remembered.sent if remembered else ""
@@ -217,7 +230,7 @@ class View:
 
     def jobs(self) -> Sequence[Job]:
         """Return all jobs, sorted by namespace and name."""
-        return self._jobs_by(_place)
+        return self._jobs_by(_namespace_and_name)
 
     def jobs_by_name(self) -> Sequence[Job]:
         """Return all jobs, sorted by `name_key`."""
@@ -227,12 +240,12 @@ class View:
         sorted_jobs = self._sorted.get(key)
         if sorted_jobs is not None:
             return sorted_jobs
-        edition, jobs = self._edition, list(self._state.jobs.values())
+        edition, jobs = self._job_changes, list(self._state.jobs.values())
         # Sort outside the lock: a million jobs take a second, which would block log entries.
         jobs.sort(key=key)
         sorted_jobs = tuple(jobs)
         with self._lock:
-            if self._edition == edition:
+            if self._job_changes == edition:
                 self._sorted[key] = sorted_jobs
         return sorted_jobs
 
@@ -303,8 +316,8 @@ class View:
         schedule = spec.fires(key, closures)
         ran = self._state.ran.get(key)
         # A changed schedule or calendar starts a new generation, so `ran` does not apply to it.
-        if ran and not is_edited and self._state.jobs[key].spec.fires_like(spec):
-            return without(schedule, ran)
+        if ran and not is_edited and self._state.jobs[key].spec.has_same_fire_times(spec):
+            return excluding_spans(schedule, ran)
         return schedule
 
     def _closures_of(self, name: str) -> Closures | None:
@@ -360,7 +373,7 @@ class View:
         """Yield a job's fire times from `first` on that no pause or policy blocks."""
         fire_us: Instant | None = first
         skipped = 0
-        while fire_us is not None and skipped < HELD_MAX:
+        while fire_us is not None and skipped < BLOCKED_FIRES_MAX:
             blocker = self.held_at(job, fire_us)
             if blocker is None:
                 yield fire_us
@@ -394,21 +407,21 @@ class View:
         """Return the event batch that is waiting for this run, or None."""
         return self._state.batches.waiting.get(run)
 
-    def is_taken(self, mark: int) -> bool:
+    def is_event_accepted(self, mark: int) -> bool:
         """Return whether a trigger recently accepted the event with this fingerprint."""
         return mark in self._state.batches.taken
 
-    def delivered(self, subscription: str) -> Delivered | None:
+    def delivered(self, subscription: str) -> DeliveryPosition | None:
         """Return the delivery position of the subscription with this resource key."""
         return self._state.subscriptions.delivered.get(subscription)
 
-    def synced(self, repository: str) -> Synced:
+    def synced(self, repository: str) -> RepositorySyncState:
         """Return the sync status of the Git repository with this name."""
-        return self._state.repositories.get(repository) or Synced()
+        return self._state.repositories.get(repository) or RepositorySyncState()
 
-    def archived(self, backup: str) -> Archived:
+    def archived(self, backup: str) -> BackupProgress:
         """Return the progress of the backup with this name."""
-        return self._state.backups.get(backup) or Archived()
+        return self._state.backups.get(backup) or BackupProgress()
 
     def barred(self, job: Job) -> str:
         """Return why this cluster must not dispatch a job, or "" if it may.
@@ -437,12 +450,12 @@ class View:
         return self._state.trials.get(experiment) or Trial()
 
     @property
-    def heard_jobs(self) -> int:
+    def job_completions_index(self) -> int:
         """The log index up to which job completions have been passed to triggers."""
         return self._state.batches.heard
 
     @property
-    def forgotten_events(self) -> int:
+    def evicted_events_index(self) -> int:
         """The latest log index whose accepted events are only in the history, or 0 if none."""
         return self._state.batches.forgotten
 
@@ -460,10 +473,10 @@ class View:
         with self._lock:
             return self._state.asked(job, version)
 
-    def shared_out(self, job: Job, ahead: int) -> Job:
+    def version_for_next_run(self, job: Job, ahead: int) -> Job:
         """Return the job version for its next run, or for the run after `ahead` more."""
         with self._lock:
-            return self._state.shared_out(job, ahead)
+            return self._state.version_for_next_run(job, ahead)
 
     def last_run(self, job_id: JobId) -> LastRun | None:
         """Return the outcome of a job's latest decided fire time."""
@@ -509,7 +522,7 @@ class View:
         if not (self._state.shares.lines or self._state.awaited.ready):
             return []
         with self._lock:
-            return next_asked(self._state, most) or next_in_line(self._state, most)
+            return runs_to_recheck(self._state, most) or startable_queued_runs(self._state, most)
 
     def is_awaited(self, execution_id: ExecutionId) -> bool:
         """Return whether dependent runs or a workflow's next step wait for this run to end.
@@ -530,15 +543,15 @@ class View:
 
     def spent_jobs(self) -> list[Job]:
         """Return the jobs that are set to be deleted after their last run and have finished it."""
-        candidates = self._passing
+        candidates = self._self_deleting_jobs
         if candidates is None:
-            edition, jobs = self._edition, list(self._state.jobs.values())
+            edition, jobs = self._job_changes, list(self._state.jobs.values())
             candidates = tuple(
                 job for job in jobs if job.spec.after_last_run is AfterLastRun.DELETE
             )
             with self._lock:
-                if self._edition == edition:
-                    self._passing = candidates
+                if self._job_changes == edition:
+                    self._self_deleting_jobs = candidates
         with self._lock:
             state = self._state
             return [job for job in candidates if job.id in state.jobs and is_spent(state, job)]
@@ -556,10 +569,10 @@ class View:
         with self._lock:
             return is_referenced(self._state, job)
 
-    def use_of(self, semaphore: str, most: int) -> Use:
+    def use_of(self, semaphore: str, most: int) -> SemaphoreUsage:
         """Return a semaphore's usage by resource key, with up to `most` holders and waiters."""
         with self._lock:
-            return use_of(self._state, semaphore, most)
+            return semaphore_usage(self._state, semaphore, most)
 
     def quotas(self, namespace: str) -> dict[str, int]:
         """Return a namespace's quotas by name. A quota that is absent is unlimited."""
@@ -579,10 +592,10 @@ class View:
         """Return a namespace's dispatch weight relative to others. The default is 1."""
         return weight_of(self._state, namespace)
 
-    def reach(self, namespace: str) -> Reach | None:
+    def reach(self, namespace: str) -> EgressPolicy | None:
         """Return the targets that a namespace's jobs may call, or None if unrestricted."""
         described = self._state.resources.get(key_of(NAMESPACE, "", namespace))
-        return reach_of(namespace, described.body) if described else None
+        return egress_policy_of(namespace, described.body) if described else None
 
     def workers(self) -> list[Worker]:
         """Return all workers, sorted by name."""
@@ -604,22 +617,24 @@ class View:
         if not self._state.workers.known:
             return []
         with self._lock:
-            return silent(self._state, at)
+            return silent_workers_to_handle(self._state, at)
 
-    def has_work(self, worker: Worker, namespaces: Places) -> bool:
+    def has_work(self, worker: Worker, namespaces: NamespaceSet) -> bool:
         """Return whether a run in these namespaces is waiting for a worker like this one."""
         if not self._state.workers.waiting:
             return False
         with self._lock:
-            lines = lines_for(self._state, worker.all_labels)
-            return next_for(self._state, lines, namespaces) is not None
+            lines = matching_queues(self._state, worker.all_labels)
+            return next_run_for_worker(self._state, lines, namespaces) is not None
 
-    def missed_workers(self, at: Instant, namespaces: Places = EVERYWHERE) -> list[Missed]:
+    def missed_workers(
+        self, at: Instant, namespaces: NamespaceSet = EVERYWHERE
+    ) -> list[UnservedRuns]:
         """Return the groups of runs in these namespaces that no available worker can run."""
         if not self._state.workers.waiting:
             return []
         with self._lock:
-            return list(missed(self._state, at, namespaces))
+            return list(unserved_runs(self._state, at, namespaces))
 
     def flows(self) -> list[ExecutionId]:
         """Return the ids of the workflow runs in progress."""
@@ -643,7 +658,7 @@ class View:
             return find_deadlock(self._state)
 
     def long_waits(
-        self, now: Instant, limit_us: int, namespaces: Places = EVERYWHERE
+        self, now: Instant, limit_us: int, namespaces: NamespaceSet = EVERYWHERE
     ) -> dict[str, int]:
         """Count the runs in these namespaces that have waited longer than `limit_us`, by cause."""
         with self._lock:
@@ -823,7 +838,7 @@ class View:
         """
         members = members or self._configured_members
         least = min((node.level for node in self._members(members)), default=LEVEL)
-        return min(least, RELEASED_LEVEL) if self._unheard(members) else least
+        return min(least, RELEASED_LEVEL) if self._unregistered(members) else least
 
     def older_than(self, level: int, members: Collection[str] = ()) -> list[str]:
         """Return the members that may not support a log format level.
@@ -831,9 +846,9 @@ class View:
         `members` is as in `level`.
         """
         older = [node.node for node in self._members(members) if node.level < level]
-        return older + (self._unheard(members) if level > RELEASED_LEVEL else [])
+        return older + (self._unregistered(members) if level > RELEASED_LEVEL else [])
 
-    def _unheard(self, members: Collection[str]) -> list[str]:
+    def _unregistered(self, members: Collection[str]) -> list[str]:
         """Return the members that have not registered. A single-node cluster has none."""
         if len(members) < 2:
             return []

@@ -16,7 +16,7 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.state.broadcast import PIN, pinned_worker
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
 
 SILENCE_US: Final = 30 * SECOND_US
 """How long a worker may be out of contact before it loses its runs."""
-FORGOTTEN_US: Final = 24 * 3600 * SECOND_US
+WORKER_EXPIRY_US: Final = 24 * 3600 * SECOND_US
 """How long a worker may be out of contact before it is deregistered."""
-MISSED_US: Final = SILENCE_US
+UNSERVED_ALARM_US: Final = SILENCE_US
 """How long runs may wait with no matching worker available before an alarm is raised."""
 
 
@@ -61,9 +61,9 @@ class Worker(Record, frozen=True, kw_only=True):
     others: bool = True
 
     @property
-    def scope(self) -> Places:
+    def scope(self) -> NamespaceSet:
         """The namespaces whose jobs the worker may run, as of its registration or latest claim."""
-        return Places(frozenset(self.namespaces), self.others)
+        return NamespaceSet(frozenset(self.namespaces), self.others)
 
     @property
     def all_labels(self) -> frozenset[str]:
@@ -92,7 +92,7 @@ class Workers:
     turn: float = 0.0
 
 
-class Missed(NamedTuple):
+class UnservedRuns(NamedTuple):
     """A group of waiting runs that no available worker can run."""
 
     labels: str
@@ -100,22 +100,24 @@ class Missed(NamedTuple):
     since_us: Instant
 
 
-def worker_words(labels: Collection[str]) -> str:
+def describe_worker(labels: Collection[str]) -> str:
     """Describe the worker that a run with these labels is waiting for.
 
-    >>> worker_words(("host=db1", "region=eu"))
+    >>> describe_worker(("host=db1", "region=eu"))
     'a worker with host=db1, region=eu'
     """
     return f"a worker with {', '.join(labels)}"
 
 
-def lines_for(state: State, labels: Collection[str]) -> list[str]:
+def matching_queues(state: State, labels: Collection[str]) -> list[str]:
     """Return the keys of the waiting-run queues that a worker with these labels can serve."""
     worker_labels = frozenset(labels)
     return [line for line in state.workers.waiting if _labels_in(line) <= worker_labels]
 
 
-def next_for(state: State, lines: Collection[str], namespaces: Places) -> Execution | None:
+def next_run_for_worker(
+    state: State, lines: Collection[str], namespaces: NamespaceSet
+) -> Execution | None:
     """Return the next run for a worker, from these queues and namespaces."""
     workers = state.workers
     best: tuple[float, dict[JobId, dict[ExecutionId, None]]] | None = None
@@ -139,7 +141,7 @@ def runs_by_worker(executions: Iterable[Execution]) -> defaultdict[str, list[Exe
     return by_worker
 
 
-def forsaken(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[Execution]:
+def reassignable_runs(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[Execution]:
     """Return those of an unresponsive worker's `runs` that an available worker can take over.
 
     A run that no other worker can run stays with it: if the worker was only disconnected, its
@@ -161,7 +163,7 @@ def forsaken(state: State, runs: Sequence[Execution], at: Instant) -> Sequence[E
     ]
 
 
-def silent(state: State, at: Instant) -> list[str]:
+def silent_workers_to_handle(state: State, at: Instant) -> list[str]:
     """Return the unresponsive workers that must now be marked lost, lose runs or be removed."""
     quiet = [worker for worker in state.workers.known.values() if worker.is_silent(at)]
     runs = runs_by_worker(state.executions.values() if quiet else ())
@@ -169,12 +171,12 @@ def silent(state: State, at: Instant) -> list[str]:
         worker.name
         for worker in quiet
         if not worker.is_lost
-        or at - worker.heard_us > FORGOTTEN_US
-        or forsaken(state, runs[worker.name], at)
+        or at - worker.heard_us > WORKER_EXPIRY_US
+        or reassignable_runs(state, runs[worker.name], at)
     ]
 
 
-def overdue(execution: Execution, at: Instant) -> str:
+def lease_expiry_reason(execution: Execution, at: Instant) -> str:
     """Return why an attempt's lease has expired, or "" if it has not."""
     lease = execution.lease
     if lease is None or execution.status is not Status.RUNNING:
@@ -201,7 +203,7 @@ def exceeded_timeout(execution: Execution, job: Job, at: Instant) -> str:
     return ""
 
 
-def missed(state: State, at: Instant, places: Places) -> Iterator[Missed]:
+def unserved_runs(state: State, at: Instant, places: NamespaceSet) -> Iterator[UnservedRuns]:
     """Yield the groups of runs in these namespaces that no available worker can run."""
     available_labels = [
         worker.all_labels for worker in state.workers.known.values() if not worker.is_lost
@@ -215,8 +217,8 @@ def missed(state: State, at: Instant, places: Places) -> Iterator[Missed]:
         if not jobs:
             continue
         since_us = min(state.executions[next(iter(runs))].due_us for runs in jobs)
-        if at - since_us > MISSED_US:
-            yield Missed(line.replace(",", ", "), sum(map(len, jobs)), since_us)
+        if at - since_us > UNSERVED_ALARM_US:
+            yield UnservedRuns(line.replace(",", ", "), sum(map(len, jobs)), since_us)
 
 
 @lru_cache(10_000)

@@ -11,11 +11,11 @@ from typing import Final
 from engine.core.clock import to_datetime
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
-from engine.timing.closures import Observing
+from engine.timing.closures import CalendarSchedule
 from engine.timing.cron import SECOND_US, Cron, DstPolicy
-from engine.timing.schedule import Schedule, Within
+from engine.timing.schedule import BoundedSchedule, Schedule
 from engine.timing.union import CronUnion
-from engine.timing.zones import is_set_clock
+from engine.timing.zones import is_clock_correction
 
 _EXAMPLES: Final = 3
 _AHEAD_SECONDS: Final = 2 * 366 * 86_400  # a zone that changes at all does so each year
@@ -90,7 +90,7 @@ def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
     Return None if the schedule has no time zone, or the zone's offset never changes again.
     """
     inner = schedule
-    while isinstance(inner, Within | Observing):
+    while isinstance(inner, BoundedSchedule | CalendarSchedule):
         inner = inner.schedule
     if not isinstance(inner, Cron | CronUnion) or schedule.next_after(after_us) is None:
         return None
@@ -122,7 +122,7 @@ def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
 def _effect(cron: Cron, change_s: int) -> ChangeEffect:
     is_forward = change_s > 0
     if cron.dst is DstPolicy.DEBIAN:
-        is_corrected = cron.is_fixed and not is_set_clock(change_s)
+        is_corrected = cron.is_fixed and not is_clock_correction(change_s)
         if is_forward:
             return ChangeEffect.AT_THE_END if is_corrected else ChangeEffect.NOT_RUN
         return ChangeEffect.ONCE if is_corrected else ChangeEffect.TWICE

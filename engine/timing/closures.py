@@ -25,12 +25,12 @@ from engine.timing.cron import BETWEEN_MAX, SECOND_US
 from engine.timing.local_days import (
     DAY_US,
     day_at,
+    first_instant_showing,
     gaps_over_midnight,
     highest_wall,
-    landing,
     missing_days,
+    periods_showing,
     segment_at,
-    shown,
     wall_at,
 )
 from engine.timing.schedule import Schedule, Span
@@ -43,7 +43,9 @@ HORIZON_US: Final = 50 * 366 * DAY_US
 """If all fire times are in closures for this long, the schedule is assumed to have ended."""
 
 _MOVED_US_MAX: Final = MOVED_DAYS_MAX * DAY_US
-_FAR_US: Final = 3 * _MOVED_US_MAX  # to an open day, out of a span, and one more day for each
+_TOTAL_MOVE_US_MAX: Final = (
+    3 * _MOVED_US_MAX
+)  # to an open day, out of a span, and one more day for each
 _STEP_US: Final = 3600 * SECOND_US  # dense schedules are scanned an hour at a time,
 _STEP_US_MAX: Final = 64 * DAY_US  # sparse ones in steps that grow to two months
 _THURSDAY: Final = 4  # the weekday of 1970-01-01
@@ -187,7 +189,7 @@ def closed_at(closures: Closures, zone: Zone, instant: Instant) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Observing:
+class CalendarSchedule:
     """A schedule whose fire times respect a calendar's closures, using the zone's local days.
 
     A fire time that would have to move by more than `MOVED_DAYS_MAX` days is skipped. Moved fire
@@ -205,15 +207,15 @@ class Observing:
             return self._free_after(instant, HORIZON_US)
         first = self.schedule.next_after(instant)
         # Fire times before the instant cannot be moved further than this.
-        past = max([instant, *(span[1] for span in self.closures.spans[-1:])]) + _FAR_US
+        past = max([instant, *(span[1] for span in self.closures.spans[-1:])]) + _TOTAL_MOVE_US_MAX
         low, step = instant, _STEP_US
         for reach in (_STEP_US_MAX, HORIZON_US):
             free = self._free_after(instant, reach)
             ahead = past if first is None else first + reach
             end = ahead if free is None else free
             while low < end:
-                if first is not None and past < low < first - _FAR_US:
-                    low = first - _FAR_US
+                if first is not None and past < low < first - _TOTAL_MOVE_US_MAX:
+                    low = first - _TOTAL_MOVE_US_MAX
                 high = min(low + step, end)
                 if moved := self._moved(low, high):
                     return min(moved)
@@ -227,15 +229,15 @@ class Observing:
         if self.rule is ClosedRule.SKIP:
             return self._free_before(instant, HORIZON_US)
         last = self.schedule.last_before(instant)
-        past = min([instant, *(span[0] for span in self.closures.spans[:1])]) - _FAR_US
+        past = min([instant, *(span[0] for span in self.closures.spans[:1])]) - _TOTAL_MOVE_US_MAX
         high, step = instant - 1, _STEP_US
         for reach in (_STEP_US_MAX, HORIZON_US):
             free = self._free_before(instant, reach)
             ahead = past if last is None else last - reach
             end = ahead if free is None else free
             while high > end:
-                if last is not None and past > high > last + _FAR_US:
-                    high = last + _FAR_US
+                if last is not None and past > high > last + _TOTAL_MOVE_US_MAX:
+                    high = last + _TOTAL_MOVE_US_MAX
                 low = max(high - step, end)
                 if moved := self._moved(low, high):
                     return max(moved)
@@ -342,7 +344,7 @@ class Observing:
     def _moved(self, low: Instant, high: Instant) -> set[Instant]:
         """Return the fire times t with low < t <= high that were moved out of closures."""
         first, last = (highest_wall(self.zone, at) + 1 for at in (low, high))
-        landings = (landing(self.zone, wall) for wall in self._arrivals(first, last))
+        landings = (first_instant_showing(self.zone, wall) for wall in self._arrivals(first, last))
         free = {at for at in landings if not closed_at(self.closures, self.zone, at)}
         return free | set(self._exits(low, high))
 
@@ -350,12 +352,14 @@ class Observing:
         """Return the wall-clock times in [low, high) that closed days' times are moved to."""
         walls: set[int] = set()
         for day in range(low // DAY_US, (high - 1) // DAY_US + 1):
-            if not self._is_target(day) or self._is_target(day - self._way):
+            if not self._is_target(day) or self._is_target(day - self._direction):
                 continue
             first, last = max(low, day * DAY_US), min(high, (day + 1) * DAY_US)
             for closed in self._run(day):
                 shift = (day - closed) * DAY_US
-                for opening, closing, offset in shown(self.zone, first - shift, last - shift):
+                for opening, closing, offset in periods_showing(
+                    self.zone, first - shift, last - shift
+                ):
                     fires = self.schedule.between(opening - 1, closing - 1)
                     walls.update(fire + offset + shift for fire in fires)
         return walls
@@ -363,7 +367,7 @@ class Observing:
     def _run(self, day: int) -> Iterator[int]:
         """Yield the closed days whose fire times are moved to the open day `day`."""
         for distance in range(1, MOVED_DAYS_MAX + 1):
-            closed = day - distance * self._way
+            closed = day - distance * self._direction
             if self._is_target(closed):
                 return
             if self.closures.closes(closed):
@@ -375,18 +379,18 @@ class Observing:
             first, last = low - _MOVED_US_MAX, high
         else:
             first, last = low, high + _MOVED_US_MAX
-        for span in self._spans_left(first, last):
-            free = self._settled(self._way_out(span))
+        for span in self._spans_exited(first, last):
+            free = self._final_position(self._exit_instant(span))
             if free is not None and low < free <= high and self._catches(span):
                 yield free
         for gap in gaps_over_midnight(self.zone, first, last):
             # A time in a daylight saving gap at the end of an open day lands on the next day.
             if self.closures.closes(day_at(self.zone, gap)):
-                free = self._settled(gap)
+                free = self._final_position(gap)
                 if free is not None and low < free <= high and self._arrivals_at(gap, gap + 1):
                     yield free
 
-    def _spans_left(self, first: Instant, last: Instant) -> Iterator[Span]:
+    def _spans_exited(self, first: Instant, last: Instant) -> Iterator[Span]:
         """Yield the timed spans whose exit instant t is in first <= t <= last."""
         side = int(self.rule is ClosedRule.NEXT)
         late = 0 if side else SECOND_US
@@ -395,7 +399,7 @@ class Observing:
             yield self.closures.spans[index]
             index += 1
 
-    def _way_out(self, span: Span) -> Instant:
+    def _exit_instant(self, span: Span) -> Instant:
         return span[1] if self.rule is ClosedRule.NEXT else span[0] - SECOND_US
 
     def _catches(self, span: Span) -> bool:
@@ -416,28 +420,28 @@ class Observing:
     def _arrivals_at(self, start: Instant, end: Instant) -> list[Instant]:
         """Return the instants start <= t < end on open days that closed days' times move to."""
         low, high = (highest_wall(self.zone, at - 1) + 1 for at in (start, end))
-        return [landing(self.zone, wall) for wall in self._arrivals(low, high)]
+        return [first_instant_showing(self.zone, wall) for wall in self._arrivals(low, high)]
 
-    def _settled(self, instant: Instant) -> Instant | None:
+    def _final_position(self, instant: Instant) -> Instant | None:
         """Return where a moved fire time at `instant` leaves all closures, or None if too far."""
         at = instant
         while abs(at - instant) <= _MOVED_US_MAX:
             day, time = divmod(wall_at(self.zone, at), DAY_US)
             if self.closures.closes(day):
-                target = day + self._way
+                target = day + self._direction
                 while not self._is_target(target):
-                    target += self._way
+                    target += self._direction
                     if abs(target - day) > MOVED_DAYS_MAX:
                         return None
-                at = landing(self.zone, target * DAY_US + time)
+                at = first_instant_showing(self.zone, target * DAY_US + time)
             elif span := self.closures.span_at(at):
-                at = self._way_out(span)
+                at = self._exit_instant(span)
             else:
                 return at
         return None
 
     @property
-    def _way(self) -> int:
+    def _direction(self) -> int:
         """The direction in which fire times are moved: 1 for later, -1 for earlier."""
         return 1 if self.rule is ClosedRule.NEXT else -1
 

@@ -212,7 +212,7 @@ class Cron:
         while low < high:
             first, end, days = self._month
             if not first <= low < end:
-                first, end, days = self._turn_to(low)
+                first, end, days = self._load_month(low)
             stop = min(high, end)
             total += (days >> low - first & (1 << stop - low) - 1).bit_count()
             low = stop
@@ -254,7 +254,7 @@ class Cron:
         day, time = divmod(minute, 1440)
         first, end, days = self._month
         if not first <= day < end:
-            first, end, days = self._turn_to(day)
+            first, end, days = self._load_month(day)
         later_days = days >> day - first
         if later_days & 1:
             times = self._times >> time
@@ -263,7 +263,7 @@ class Cron:
             later_days -= 1
         while not later_days:
             day = end
-            _, end, later_days = self._turn_to(end)
+            _, end, later_days = self._load_month(end)
         return (day + (later_days & -later_days).bit_length() - 1) * 1440 + self._first_time
 
     def _minute_to(self, minute: int) -> int:
@@ -271,7 +271,7 @@ class Cron:
         day, time = divmod(minute, 1440)
         first, end, days = self._month
         if not first <= day < end:
-            first, end, days = self._turn_to(day)
+            first, end, days = self._load_month(day)
         earlier_days = days & (2 << day - first) - 1
         if earlier_days >> day - first:
             times = self._times & (2 << time) - 1
@@ -279,10 +279,10 @@ class Cron:
                 return day * 1440 + times.bit_length() - 1
             earlier_days &= (1 << day - first) - 1
         while not earlier_days:
-            first, _, earlier_days = self._turn_to(first - 1)
+            first, _, earlier_days = self._load_month(first - 1)
         return (first + earlier_days.bit_length() - 1) * 1440 + self._times.bit_length() - 1
 
-    def _turn_to(self, day: int) -> tuple[int, int, int]:
+    def _load_month(self, day: int) -> tuple[int, int, int]:
         index, cycle = locate(day)
         month = (
             cycle + FIRST_DAYS[index],

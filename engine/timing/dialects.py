@@ -31,12 +31,12 @@ from engine.timing.fields import (
     YEAR,
     FieldError,
     Unit,
-    backwards,
     parse_fields,
     parse_step,
     parse_value,
+    reversed_range_error,
 )
-from engine.timing.spread import drawn, is_spread
+from engine.timing.spread import is_spread, resolve_spread_term
 
 
 class Dialect(StrEnum):
@@ -165,10 +165,10 @@ def canonical(dialect: Dialect, text: str, key: str = "") -> str:
     )
 
 
-def goes_around(text: str) -> bool:
+def has_wrapping_range(text: str) -> bool:
     """Return whether an AWS EventBridge expression has a range that ends before it starts.
 
-    >>> goes_around("cron(0/30 20-2 ? * MON-FRI *)"), goes_around("cron(0 8-18 ? * MON-FRI *)")
+    >>> has_wrapping_range("cron(0/30 20-2 ? * MON-FRI *)"), has_wrapping_range("cron(0 8-18 ? * MON-FRI *)")
     (True, False)
     """
     parts = text.lower().removeprefix("cron(").removesuffix(")").split()
@@ -182,7 +182,7 @@ def goes_around(text: str) -> bool:
     return False
 
 
-def takers(text: str) -> list[Dialect]:
+def accepting_dialects(text: str) -> list[Dialect]:
     """Return the cron dialects in which an expression is valid."""
     dialects = []
     for dialect in Dialect:
@@ -196,7 +196,10 @@ def takers(text: str) -> list[Dialect]:
 
 def _debian(unit: Unit, part: str, key: str) -> str:
     """Resolve the `H` terms of a Debian field, which is otherwise already canonical."""
-    return ",".join(drawn(unit, term, key) if is_spread(term) else term for term in part.split(","))
+    return ",".join(
+        resolve_spread_term(unit, term, key) if is_spread(term) else term
+        for term in part.split(",")
+    )
 
 
 def _check_question(
@@ -264,7 +267,7 @@ def _shift(unit: Unit) -> int:
 
 def _term(dialect: Dialect, unit: Unit, term: str, key: str) -> str:
     if is_spread(term):
-        return drawn(unit, term, key, _shift(unit))
+        return resolve_spread_term(unit, term, key, _shift(unit))
     if unit.name in (DAY.name, WEEKDAY.name) and (special := _special(dialect, unit, term)):
         return special
     grammar = GRAMMARS[dialect]
@@ -283,14 +286,14 @@ def _term(dialect: Dialect, unit: Unit, term: str, key: str) -> str:
     shift = _shift(unit)
     if low > high:
         if not grammar.wraps or unit is YEAR:
-            raise backwards(unit, span)
-        return _around(unit, low, high, step, shift)
+            raise reversed_range_error(unit, span)
+        return _wrapping_range(unit, low, high, step, shift)
     if low == high:
         return str(low - shift)
     return f"{low - shift}-{high - shift}{suffix}"
 
 
-def _around(unit: Unit, low: int, high: int, step: int, shift: int) -> str:
+def _wrapping_range(unit: Unit, low: int, high: int, step: int, shift: int) -> str:
     """Expand a range that wraps around the end of its unit, applying its step."""
     size = unit.high - unit.low + 1
     if step == 1:

@@ -32,7 +32,7 @@ from engine.timing.fields import (
     values_of,
 )
 from engine.timing.parse import Timing, is_reboot, schedule_of
-from engine.timing.schedule import Every, Never, Once, Within
+from engine.timing.schedule import BoundedSchedule, Every, Never, Once
 from engine.timing.spread import has_spread
 from engine.timing.union import expressions_of
 
@@ -47,14 +47,14 @@ _NUMBERS: Final = ("first", "second", "third", "fourth", "fifth")
 _TIMES_MAX: Final = 6  # a longer list of clock times is unreadable
 
 
-class _When(NamedTuple):
+class _TimePhrase(NamedTuple):
     """A phrase for the time of day. `is_clock` is true for "at 02:25", not "every 5 minutes"."""
 
     words: str
     is_clock: bool
 
 
-class _Which(NamedTuple):
+class _DayPhrase(NamedTuple):
     """Phrases for the days, to open a sentence ("every Monday") or end one ("on Mondays")."""
 
     opening: str
@@ -80,7 +80,7 @@ def explain(timing: Timing, key: str = "") -> str:
     if isinstance(schedule, Never):
         return "Only when it is asked to run"
     if timing.starts_us is not None or timing.ends_us is not None:
-        assert isinstance(schedule, Within)
+        assert isinstance(schedule, BoundedSchedule)
         schedule = schedule.schedule
     if isinstance(schedule, Every):
         sentence = f"Every {_duration(schedule.period_us)}{_phase(schedule, key)}"
@@ -129,7 +129,7 @@ def _sentence(parts: list[str]) -> str:
         parts.insert(0, "0")
     second, minute, hour, day, month, weekday, *year = parts
     in_years = f" in {_join(_spans(values_of(parse_set(YEAR, year[0]))))}" if year else ""
-    time_phrase = _when(
+    time_phrase = _time_phrase(
         values_of(parse_set(SECOND, second)),
         values_of(parse_set(MINUTE, minute)),
         values_of(parse_set(HOUR, hour)),
@@ -143,13 +143,13 @@ def _sentence(parts: list[str]) -> str:
             days = f"{dates}, if that is {_alternatives(weekdays)},"
         else:
             days = f"{dates} and {weekdays.ending}"
-        day_phrase = _Which(days, days)
+        day_phrase = _DayPhrase(days, days)
     elif dates:
-        day_phrase = _Which(dates, dates)
+        day_phrase = _DayPhrase(dates, dates)
     elif weekdays:
         day_phrase = weekdays
     else:
-        day_phrase = _Which("every day", "")
+        day_phrase = _DayPhrase("every day", "")
     if dates and len(months) != 12 and not weekdays and day.isdigit():
         in_months = ""  # the date already names the months
     if time_phrase.is_clock:
@@ -157,7 +157,7 @@ def _sentence(parts: list[str]) -> str:
     return " ".join(filter(None, [time_phrase.words, day_phrase.ending])) + in_months + in_years
 
 
-def _when(seconds: list[int], minutes: list[int], hours: list[int]) -> _When:
+def _time_phrase(seconds: list[int], minutes: list[int], hours: list[int]) -> _TimePhrase:
     if len(seconds) * len(minutes) * len(hours) <= _TIMES_MAX:
         with_seconds = seconds != [0]
         times = [
@@ -166,20 +166,20 @@ def _when(seconds: list[int], minutes: list[int], hours: list[int]) -> _When:
             for m in minutes
             for s in seconds
         ]
-        return _When(f"at {_join(times)}", True)
+        return _TimePhrase(f"at {_join(times)}", True)
     phrase = _minutes_and_hours(minutes, hours)
     if seconds == [0]:
-        return _When(phrase, False)
+        return _TimePhrase(phrase, False)
     if len(seconds) == 1:
-        return _When(f"{phrase}, at second {seconds[0]}", False)
+        return _TimePhrase(f"{phrase}, at second {seconds[0]}", False)
     step = _step(seconds, 60)
     each_second = f"every {step} seconds" if step else f"at {_counted('second', seconds)} of"
     if len(seconds) == 60:
         each_second = "every second"
     if len(minutes) == 60 and len(hours) == 24 and (step or len(seconds) == 60):
-        return _When(each_second, False)
+        return _TimePhrase(each_second, False)
     each_second = each_second.removesuffix(" of")
-    return _When(f"{each_second} of {phrase.removeprefix('at ')}", False)
+    return _TimePhrase(f"{each_second} of {phrase.removeprefix('at ')}", False)
 
 
 def _minutes_and_hours(minutes: list[int], hours: list[int]) -> str:
@@ -242,7 +242,7 @@ def _dates(text: str, months: list[int]) -> str:
     return f"on {_join([*phrases, *special])} of the month"
 
 
-def _weekdays(text: str) -> _Which | None:
+def _weekdays(text: str) -> _DayPhrase | None:
     if text == "*":
         return None
     plain, special = [], []
@@ -261,15 +261,15 @@ def _weekdays(text: str) -> _Which | None:
             return None
     if special:
         phrase = _join([*(f"each {_WEEKDAYS[day]}" for day in days), *special])
-        return _Which(f"on {phrase} of the month", f"on {phrase} of the month")
+        return _DayPhrase(f"on {phrase} of the month", f"on {phrase} of the month")
     if days == [1, 2, 3, 4, 5]:
-        return _Which("every weekday", "on weekdays")
+        return _DayPhrase("every weekday", "on weekdays")
     days.sort(key=lambda day: (day - 1) % 7)  # list the days starting from Monday
     names = [_WEEKDAYS[day] for day in days]
-    return _Which(f"every {_join(names)}", f"on {_join([f'{name}s' for name in names])}")
+    return _DayPhrase(f"every {_join(names)}", f"on {_join([f'{name}s' for name in names])}")
 
 
-def _alternatives(weekdays: _Which) -> str:
+def _alternatives(weekdays: _DayPhrase) -> str:
     if weekdays.opening == "every weekday":
         return "a weekday"
     for opening, article in (("every ", "a "), ("on ", "")):

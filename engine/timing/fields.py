@@ -56,7 +56,7 @@ NEAREST: Final = re.compile(r"(\d{1,2})w")
 FROM_END: Final = re.compile(r"l(?:-(\d{1,2}))?")
 NEAREST_FROM_END: Final = re.compile(r"l(?:-(\d{1,2}))?w")
 
-Pick = Callable[[int, int], int]
+DaySelector = Callable[[int, int], int]
 """A function from a month's length and first weekday to the bit set of matching days."""
 
 
@@ -184,14 +184,14 @@ def _term(unit: Unit, term: str) -> int:
             reason = f"{term!r} has a step but no range, which Debian's cron refuses"
             raise FieldError(unit, reason, f"{first}-{unit.high}/{step}")
         if low > high:
-            raise backwards(unit, span)
+            raise reversed_range_error(unit, span)
     bits = 0
     for value in range(low, high + 1, step):
         bits |= 1 << value
     return bits
 
 
-def backwards(unit: Unit, span: str) -> FieldError:
+def reversed_range_error(unit: Unit, span: str) -> FieldError:
     """Return the error for a range that ends before it starts, with a corrected form."""
     first, _, last = span.partition("-")
     hint = f"{first}-{unit.high},{unit.low}-{last}"
@@ -228,9 +228,9 @@ def parse_value(unit: Unit, text: str, term: str) -> int:
     raise FieldError(unit, f"{text!r}{in_term} is not a value" if text else f"empty{in_term}", hint)
 
 
-def _day_of_month(text: str) -> tuple[int, list[Pick]]:
+def _day_of_month(text: str) -> tuple[int, list[DaySelector]]:
     bits = 0
-    picks: list[Pick] = []
+    picks: list[DaySelector] = []
     for term in text.split(","):
         if match := NEAREST.fullmatch(term):
             picks.append(_nearest_working_day(parse_value(DAY, match[1], term)))
@@ -243,10 +243,10 @@ def _day_of_month(text: str) -> tuple[int, list[Pick]]:
     return bits, picks
 
 
-def _day_of_week(text: str) -> tuple[int, list[Pick]]:
+def _day_of_week(text: str) -> tuple[int, list[DaySelector]]:
     """Parse the day-of-week field into bits for six weeks from a Sunday, and `L`/`#` terms."""
     bits = 0
-    picks: list[Pick] = []
+    picks: list[DaySelector] = []
     for term in text.split(","):
         if match := NTH.fullmatch(term):
             picks.append(_nth(parse_value(WEEKDAY, match[1], term) % 7, int(match[2]), term))
@@ -259,7 +259,7 @@ def _day_of_week(text: str) -> tuple[int, list[Pick]]:
     return sum(week << 7 * index for index in range(6)), picks
 
 
-def _from_end(distance: int, term: str) -> Pick:
+def _from_end(distance: int, term: str) -> DaySelector:
     if distance > 30:
         raise FieldError(DAY, f"{term!r} is before every month", "L to L-30")
     return lambda length, _: 1 << length - 1 - distance if distance < length else 0
@@ -275,18 +275,18 @@ def _working_day(length: int, first: int, day: int) -> int:
     return 1 << day
 
 
-def _nearest_from_end(distance: int, term: str) -> Pick:
+def _nearest_from_end(distance: int, term: str) -> DaySelector:
     _from_end(distance, term)
     return lambda length, first: (
         _working_day(length, first, length - 1 - distance) if distance < length else 0
     )
 
 
-def _nearest_working_day(day: int) -> Pick:
+def _nearest_working_day(day: int) -> DaySelector:
     return lambda length, first: _working_day(length, first, day - 1) if day <= length else 0
 
 
-def _nth(weekday: int, number: int, term: str) -> Pick:
+def _nth(weekday: int, number: int, term: str) -> DaySelector:
     if not 1 <= number <= 5:
         raise FieldError(
             WEEKDAY,
@@ -296,7 +296,7 @@ def _nth(weekday: int, number: int, term: str) -> Pick:
     return lambda _, first: 1 << (weekday - first) % 7 + 7 * (number - 1)
 
 
-def _last(weekday: int) -> Pick:
+def _last(weekday: int) -> DaySelector:
     def pick(length: int, first: int) -> int:
         day = (weekday - first) % 7 + 28
         return 1 << (day if day < length else day - 7)

@@ -8,7 +8,7 @@ from typing import Final
 
 from engine.core.ids import Instant
 from engine.timing.cron import Cron
-from engine.timing.schedule import Every, Schedule, Within
+from engine.timing.schedule import BoundedSchedule, Every, Schedule
 from engine.timing.union import CronUnion
 
 _MONDAY_US: Final = 1_767_571_200_000_000  # 2026-01-05, far from daylight saving changes
@@ -29,7 +29,7 @@ def shortest_interval(schedule: Schedule) -> Instant | None:
     Returns:
         The interval in microseconds, or None if the schedule does not repeat, as with `@at`.
     """
-    if isinstance(schedule, Within):
+    if isinstance(schedule, BoundedSchedule):
         return shortest_interval(schedule.schedule)
     if isinstance(schedule, Every):
         return schedule.period_us

@@ -40,7 +40,8 @@ def day_at(zone: Zone, instant: Instant) -> int:
 def highest_wall(zone: Zone, instant: Instant) -> int:
     """Return the highest wall-clock time that a zone has shown up to and including an instant.
 
-    As a result, `landing(zone, wall) > instant` exactly if `wall > highest_wall(zone, instant)`.
+    As a result, `first_instant_showing(zone, wall) > instant` exactly if
+    `wall > highest_wall(zone, instant)`.
     """
     second = instant // SECOND_US
     table = zone.grow(second)
@@ -52,7 +53,7 @@ def highest_wall(zone: Zone, instant: Instant) -> int:
     return highest
 
 
-def landing(zone: Zone, wall: int) -> Instant:
+def first_instant_showing(zone: Zone, wall: int) -> Instant:
     """Return the first instant at which a zone's clocks show `wall`.
 
     If the clocks skip that time, return the end of the gap.
@@ -63,7 +64,7 @@ def landing(zone: Zone, wall: int) -> Instant:
     return instant_s * SECOND_US + (fraction_us if is_shown else 0)
 
 
-def shown(zone: Zone, low: int, high: int) -> Iterator[tuple[Instant, Instant, int]]:
+def periods_showing(zone: Zone, low: int, high: int) -> Iterator[tuple[Instant, Instant, int]]:
     """Yield the periods in which a zone's clocks show a time with low <= wall < high.
 
     Yields:

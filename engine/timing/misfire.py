@@ -19,7 +19,7 @@ RUN_COUNT_MAX: Final = 1_000
 
 
 @dataclass(frozen=True, slots=True)
-class Missed:
+class MissedFires:
     """The fire times in a gap, divided into those to run and those to skip.
 
     Attributes:
@@ -45,7 +45,7 @@ def split_missed(
     policy: MisfirePolicy,
     limit: int = RUN_COUNT_MAX,
     grace_us: int = ON_TIME_US,
-) -> Missed:
+) -> MissedFires:
     """Decide which fire times from `first_missed` to `now` run and which are skipped.
 
     A fire time no older than `grace_us` is on time, and runs under any policy. Of the older ones,
@@ -68,7 +68,7 @@ def split_missed(
     made_up = _latest(schedule, start, late_end, keep)
     skip_end = made_up[0] - 1 if made_up else late_end
     skipped = schedule.count(start, skip_end)
-    return Missed(
+    return MissedFires(
         run=(*made_up, *on_time),
         skipped=skipped,
         skipped_from=schedule.next_after(start) if skipped else None,

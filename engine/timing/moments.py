@@ -23,12 +23,12 @@ _MONTHS: Final = (
     *("jul", "aug", "sep", "oct", "nov", "dec"),
 )
 _UNITS: Final = {"s": 1, "m": 60, "h": 3_600, "d": 86_400, "w": 604_800}
-_AWAY: Final = re.compile(
+_RELATIVE: Final = re.compile(
     r"(?P<ahead>in )?(?P<count>\d{1,6}) ?"
     r"(?P<unit>s|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)(?P<past> ago)?",
     re.IGNORECASE,
 )
-_WRITTEN: Final = re.compile(
+_ABSOLUTE: Final = re.compile(
     rf"""(?: (?P<named>{"|".join(_NAMED)})
            | (?P<iso>\d{{4}}-\d\d-\d\d)
            | (?P<weekday>(?:{"|".join(_WEEKDAYS)})[a-z]*)?[, ]*
@@ -68,7 +68,9 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
     try:
         tz = ZoneInfo(zone) if zone else None
         return from_datetime(
-            _exact(normalized) or _away(normalized, now_us) or _written(normalized, tz, now_us)
+            _parse_rfc3339(normalized)
+            or _parse_relative(normalized, now_us)
+            or _parse_absolute(normalized, tz, now_us)
         )
     except _Contradiction as error:
         reason = str(error)
@@ -81,7 +83,7 @@ class _Contradiction(ValueError):
     """Raised when the parts of a written time contradict each other."""
 
 
-def _exact(text: str) -> datetime | None:
+def _parse_rfc3339(text: str) -> datetime | None:
     """Parse an RFC 3339 time with a UTC offset, or return None."""
     try:
         moment = datetime.fromisoformat(text)
@@ -90,21 +92,21 @@ def _exact(text: str) -> datetime | None:
     return moment if moment.tzinfo else None
 
 
-def _away(text: str, now_us: Instant) -> datetime | None:
+def _parse_relative(text: str, now_us: Instant) -> datetime | None:
     """Parse a time relative to now, such as "2 h ago" or "in 5 min", or return None."""
     now = to_datetime(now_us)
     if text.lower() == "now":
         return now
-    match = _AWAY.fullmatch(text)
+    match = _RELATIVE.fullmatch(text)
     if match is None or bool(match["ahead"]) == bool(match["past"]):
         return None
     span = timedelta(seconds=int(match["count"]) * _UNITS[match["unit"][0].lower()])
     return now + span if match["ahead"] else now - span
 
 
-def _written(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
+def _parse_absolute(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
     """Parse a day, a time or both, with an optional time zone."""
-    match = _WRITTEN.fullmatch(text)
+    match = _ABSOLUTE.fullmatch(text)
     if match is None or not text:
         raise ValueError(text)
     name = match["zone"] or ""

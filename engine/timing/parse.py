@@ -18,7 +18,7 @@ from engine.timing import dialects, spread
 from engine.timing.cron import SECOND_US, Cron, DstPolicy, ShiftedCron
 from engine.timing.dialects import GRAMMARS, Dialect
 from engine.timing.fields import DESCRIPTORS, FieldError, parse_fields
-from engine.timing.schedule import Every, Never, Once, Schedule, Span, Within
+from engine.timing.schedule import BoundedSchedule, Every, Never, Once, Schedule, Span
 from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR, CronUnion, expressions_of
 from engine.timing.zones import Zone, find_zone
 
@@ -75,7 +75,7 @@ def schedule_of(timing: Timing, key: str = "") -> Schedule:
         InvalidDocument: with a Problem for each invalid field among "schedule", "timezone",
             "starts_at" and "ends_at".
     """
-    return _parse(timing, key if is_drawn(timing.text) else "")
+    return _parse(timing, key if depends_on_job_id(timing.text) else "")
 
 
 def is_reboot(text: str) -> bool:
@@ -84,10 +84,10 @@ def is_reboot(text: str) -> bool:
 
 
 @lru_cache(CACHE_SIZE)
-def is_drawn(text: str) -> bool:
+def depends_on_job_id(text: str) -> bool:
     """Return whether a schedule's fire times depend on the job's id."""
     if SEPARATOR in text:
-        return any(map(is_drawn, expressions_of(text)))
+        return any(map(depends_on_job_id, expressions_of(text)))
     text = text.strip()
     if match := _AWS_FORM.fullmatch(text):
         return match[1] == "rate" or spread.has_spread(match[2])
@@ -126,15 +126,17 @@ def _bounded(schedule: Schedule, timing: Timing) -> Schedule:
             "it is not after starts_at" if ends <= starts else "none of them is earlier"
         )
         raise InvalidDocument([Problem("ends_at", reason, "a later time, or none")])
-    return Within(schedule, ((starts, ends),))
+    return BoundedSchedule(schedule, ((starts, ends),))
 
 
 def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
     text = timing.text.strip()
     if len(text) > TEXT_LENGTH_MAX:
-        raise _refusal(f"is longer than {TEXT_LENGTH_MAX} characters", "a shorter expression")
+        raise _schedule_error(
+            f"is longer than {TEXT_LENGTH_MAX} characters", "a shorter expression"
+        )
     if not text:
-        raise _refusal("is empty", 'such as "25 2 * * *" or "@every 90s"')
+        raise _schedule_error("is empty", 'such as "25 2 * * *" or "@every 90s"')
     if SEPARATOR in text:
         return _union(timing, zone, key)
     if timing.dialect is Dialect.AWS and (match := _AWS_FORM.fullmatch(text)):
@@ -158,24 +160,26 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
                 "" if timing.dialect is Dialect.DEBIAN else f" in the dialect {timing.dialect}"
             )
             examples = [*descriptors, "@every 90s", "@at 2027-01-01T09:00:00Z", MANUALLY, REBOOT]
-            raise _refusal(f"{text!r} is unknown{in_dialect}", " ".join(examples))
+            raise _schedule_error(f"{text!r} is unknown{in_dialect}", " ".join(examples))
     return _cron(text, timing, zone, key)
 
 
 def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
     texts = expressions_of(timing.text)
     if len(texts) > EXPRESSIONS_MAX:
-        raise _refusal(f"has {len(texts)} expressions", f"at most {EXPRESSIONS_MAX}")
+        raise _schedule_error(f"has {len(texts)} expressions", f"at most {EXPRESSIONS_MAX}")
     parts = []
     for number, text in enumerate(texts, 1):
         try:
             part = _read(replace(timing, text=text), zone, key)
         except InvalidDocument as error:
             problem = error.problems[0]
-            raise _refusal(f"expression {number}: {problem.reason}", problem.hint) from None
+            raise _schedule_error(f"expression {number}: {problem.reason}", problem.hint) from None
         if not isinstance(part, Cron):
             reason = f"expression {number}: {text!r} cannot be combined with other expressions"
-            raise _refusal(reason, "cron expressions without years, or descriptors such as @daily")
+            raise _schedule_error(
+                reason, "cron expressions without years, or descriptors such as @daily"
+            )
         parts.append(part)
     return CronUnion(tuple(parts))
 
@@ -183,34 +187,34 @@ def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
 def _cron(text: str, timing: Timing, zone: Zone, key: str) -> Schedule:
     dialect = timing.dialect
     if match := _ZONE_PREFIX.match(text):
-        raise _refusal(
+        raise _schedule_error(
             f"the time zone prefix {match[0]!r} is not allowed in the expression",
             f"timezone: {match[1] or 'UTC'}",
         )
     try:
         fields = parse_fields(dialects.canonical(dialect, text, key))
     except FieldError as error:
-        hint = "; ".join(filter(None, [error.hint, _elsewhere(text)]))
-        raise _refusal(f"{error.unit.name}: {error.reason}", hint) from None
+        hint = "; ".join(filter(None, [error.hint, _other_dialects_hint(text)]))
+        raise _schedule_error(f"{error.unit.name}: {error.reason}", hint) from None
     except ValueError as error:
-        hint = "; ".join(filter(None, [GRAMMARS[dialect].counts, _elsewhere(text)]))
-        raise _refusal(str(error), hint) from None
+        hint = "; ".join(filter(None, [GRAMMARS[dialect].counts, _other_dialects_hint(text)]))
+        raise _schedule_error(str(error), hint) from None
     kind = ShiftedCron if timing.dst is DstPolicy.SHIFT else Cron
     try:
         cron = kind(timing.text, fields, zone, timing.dst)
     except ValueError:
-        raise _refusal("never fires: no month has such a day", "a day that exists") from None
+        raise _schedule_error("never fires: no month has such a day", "a day that exists") from None
     if fields.years is None:
         return cron
-    schedule = Within(cron, _year_spans(fields.years, zone))
+    schedule = BoundedSchedule(cron, _year_spans(fields.years, zone))
     if schedule.next_after(-_EVER) is None:
-        raise _refusal("never fires: none of its years has such a day", "a year that has it")
+        raise _schedule_error("never fires: none of its years has such a day", "a year that has it")
     return schedule
 
 
-def _elsewhere(text: str) -> str:
+def _other_dialects_hint(text: str) -> str:
     """Return a hint that names the cron dialects which accept the expression, or ""."""
-    names = [str(dialect) for dialect in dialects.takers(text)]
+    names = [str(dialect) for dialect in dialects.accepting_dialects(text)]
     return f"the dialect{'s' if len(names) > 1 else ''} {' and '.join(names)} would take it" * bool(
         names
     )
@@ -234,7 +238,7 @@ def _every(text: str, key: str) -> Every:
     period_us = parse_duration(text, "schedule")
     if period_us < _EVERY_US_MIN:
         reason = f"@every {format_duration(period_us)} is too often"
-        raise _refusal(reason, "a period of at least 1s")
+        raise _schedule_error(reason, "a period of at least 1s")
     return _phased(period_us, key)
 
 
@@ -251,7 +255,9 @@ def _rate(text: str, key: str) -> Every:
     match = _RATE.fullmatch(text)
     if not match or (match[1] == "1") == bool(match[3]):
         reason = f"rate({text}) is not a rate"
-        raise _refusal(reason, "rate(1 minute), rate(5 minutes), rate(1 hour) or rate(7 days)")
+        raise _schedule_error(
+            reason, "rate(1 minute), rate(5 minutes), rate(1 hour) or rate(7 days)"
+        )
     unit = {"minute": 60, "hour": 3_600, "day": 86_400}[match[2]]
     return _phased(int(match[1]) * unit * SECOND_US, key)
 
@@ -260,7 +266,7 @@ def _once(text: str) -> Once:
     hint = "@at 2027-01-01T09:00:00Z or @at 2027-01-01T09:00:00+01:00"
     moment = _moment(text, hint)
     if moment.utcoffset() is None:
-        raise _refusal(f"{text.strip()!r} has no UTC offset", hint)
+        raise _schedule_error(f"{text.strip()!r} has no UTC offset", hint)
     return Once(from_datetime(moment))
 
 
@@ -268,7 +274,7 @@ def _local(text: str, zone: Zone) -> Once:
     hint = "at(2027-01-01T09:00:00), which uses the job's time zone"
     moment = _moment(text, hint)
     if moment.utcoffset() is not None:
-        raise _refusal(f"at({text}) must not include a UTC offset", hint)
+        raise _schedule_error(f"at({text}) must not include a UTC offset", hint)
     return Once(from_datetime(moment.replace(tzinfo=ZoneInfo(zone.name))))
 
 
@@ -276,11 +282,13 @@ def _moment(text: str, hint: str) -> datetime:
     try:
         moment = datetime.fromisoformat(text.strip())
     except ValueError:
-        raise _refusal(f"{text.strip()!r} is not a date and time", hint) from None
+        raise _schedule_error(f"{text.strip()!r} is not a date and time", hint) from None
     if not 1970 <= moment.year <= _YEAR_MAX:
-        raise _refusal(f"{text.strip()!r} is out of range", f"a year from 1970 to {_YEAR_MAX}")
+        raise _schedule_error(
+            f"{text.strip()!r} is out of range", f"a year from 1970 to {_YEAR_MAX}"
+        )
     return moment
 
 
-def _refusal(reason: str, hint: str) -> InvalidDocument:
+def _schedule_error(reason: str, hint: str) -> InvalidDocument:
     return InvalidDocument([Problem("schedule", reason, hint)])

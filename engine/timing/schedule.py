@@ -105,19 +105,19 @@ class Never:
         return 0
 
 
-def without(schedule: Schedule, spans: tuple[Span, ...]) -> Schedule:
+def excluding_spans(schedule: Schedule, spans: tuple[Span, ...]) -> Schedule:
     """Return a schedule without the fire times in `spans`, which ascend and do not touch.
 
-    >>> without(Every(10), ((20, 41),)).between(0, 60)
+    >>> excluding_spans(Every(10), ((20, 41),)).between(0, 60)
     [10, 50, 60]
     """
     starts = [_FIRST, *(end for _, end in spans)]
     ends = [*(start for start, _ in spans), _LAST]
-    return Within(schedule, tuple(zip(starts, ends, strict=True)))
+    return BoundedSchedule(schedule, tuple(zip(starts, ends, strict=True)))
 
 
 @dataclass(frozen=True, slots=True)
-class Within:
+class BoundedSchedule:
     """A schedule limited to the fire times in `spans`, which ascend and do not touch."""
 
     schedule: Schedule

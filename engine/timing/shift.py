@@ -51,9 +51,9 @@ def shifted(timing: Timing, minutes: int) -> Timing | None:
     hours = values_of(fields.hours)
     if carry and (len(hours) == 24 or hours[-1] + carry > 23):
         return None
-    moved = _with(parts, MINUTE, [value % 60 for value in later])
+    moved = _replace_field(parts, MINUTE, [value % 60 for value in later])
     if carry:
-        moved = _with(moved, HOUR, [hour + carry for hour in hours])
+        moved = _replace_field(moved, HOUR, [hour + carry for hour in hours])
     after = replace(timing, text=_text(moved))
     # A leading star determines how daylight saving changes are handled, which must not change.
     is_fixed = parse_fields(canonical(after.dialect, after.text)).is_fixed
@@ -80,7 +80,7 @@ def with_hours(timing: Timing, hours: list[int]) -> Timing:
     parts = _parts(timing)
     if parts is None or not hours:
         raise ValueError(f"the schedule has no hour field that can be changed: {timing.text}")
-    return replace(timing, text=_text(_with(parts, HOUR, hours)))
+    return replace(timing, text=_text(_replace_field(parts, HOUR, hours)))
 
 
 def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
@@ -93,9 +93,12 @@ def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
         return None
 
 
-def _with(parts: list[tuple[Unit, str]], unit: Unit, values: list[int]) -> list[tuple[Unit, str]]:
+def _replace_field(
+    parts: list[tuple[Unit, str]], unit: Unit, values: list[int]
+) -> list[tuple[Unit, str]]:
     return [
-        (field_unit, listed(values) if field_unit is unit else text) for field_unit, text in parts
+        (field_unit, format_field_values(values) if field_unit is unit else text)
+        for field_unit, text in parts
     ]
 
 
@@ -103,10 +106,10 @@ def _text(parts: list[tuple[Unit, str]]) -> str:
     return " ".join(text for _, text in parts)
 
 
-def listed(values: list[int]) -> str:
+def format_field_values(values: list[int]) -> str:
     """Format the ascending values of a cron field in the shortest of the usual forms.
 
-    >>> listed([2]), listed([0, 1, 2, 4, 5, 6]), listed([7, 22, 37, 52]), listed([3, 9])
+    >>> format_field_values([2]), format_field_values([0, 1, 2, 4, 5, 6]), format_field_values([7, 22, 37, 52]), format_field_values([3, 9])
     ('2', '0-2,4-6', '7-52/15', '3,9')
     """
     steps = {after - before for before, after in pairwise(values)}

@@ -32,7 +32,7 @@ def is_spread(term: str) -> bool:
     return term[:1] in {"h", "H"}
 
 
-def drawn(unit: Unit, term: str, key: str, shift: int = 0) -> str:
+def resolve_spread_term(unit: Unit, term: str, key: str, shift: int = 0) -> str:
     """Resolve `H`, `H/n`, `H(a-b)` or `H(a-b)/n` to a plain cron term.
 
     Args:

@@ -8,7 +8,7 @@ from engine.timing.spread import digest_of
 _STEP_US = 1_000
 
 
-def drawn_start(key: str, fire_us: Instant, window_us: int) -> Instant:
+def jittered_start(key: str, fire_us: Instant, window_us: int) -> Instant:
     """Return the pseudo-random start of a fire time within its window.
 
     The start is a whole number of milliseconds after the fire time, and fire_us <= start <= fire_us

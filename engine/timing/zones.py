@@ -105,7 +105,7 @@ class Zone:
         return table.offsets[bisect_right(table.starts, instant) - 1]
 
 
-def is_set_clock(change: int) -> bool:
+def is_clock_correction(change: int) -> bool:
     """Return whether Debian's cron treats an offset change as a clock correction.
 
     It compares minutes. After a jump forward of three hours, the following minute is beyond its
@@ -132,7 +132,7 @@ def _sample(offset: Callable[[int], int], until: int) -> Table:
     wall_starts, fixed_starts, once_starts = [-_FOREVER], [-_FOREVER], [-_FOREVER]
     for start, before, after in zip(starts[1:], offsets, offsets[1:], strict=False):
         wall_starts.append(start + after)
-        fixed_starts.append(start + (after if is_set_clock(after - before) else before))
+        fixed_starts.append(start + (after if is_clock_correction(after - before) else before))
         once_starts.append(start + max(before, after))
     starts.append(_FOREVER)
     covered = until if len(offsets) > 1 and until < _LAST else _FOREVER
@@ -141,14 +141,14 @@ def _sample(offset: Callable[[int], int], until: int) -> Table:
 
 
 @lru_cache(1)
-def _by_letters() -> dict[str, str]:
+def _names_by_casefold() -> dict[str, str]:
     """Return all time zone names, keyed by their case-folded form."""
     return {name.casefold(): name for name in available_timezones()}
 
 
 def zone_names() -> list[str]:
     """Return the names of all time zones, in no particular order."""
-    return [*_by_letters().values()]
+    return [*_names_by_casefold().values()]
 
 
 @lru_cache(1024)
@@ -168,7 +168,7 @@ def find_zone(name: str) -> Zone:
         info = ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
         # OSError is raised for a directory of the zone database, such as "America".
-        if near := _by_letters().get("_".join(name.split()).casefold()):
+        if near := _names_by_casefold().get("_".join(name.split()).casefold()):
             hint = f"did you mean {near}?"
         problem = Problem("timezone", f"{name!r} is not a known time zone", hint)
         raise InvalidDocument([problem]) from None

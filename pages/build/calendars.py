@@ -11,7 +11,7 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.upload import uploaded_text
 from app.files.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
@@ -54,7 +54,7 @@ def render(console: Console) -> None:
     with right:
         if stored:
             _closures(console, stored)
-            _observers(console, stored)
+            _using_jobs(console, stored)
         elif not names:
             empty_state(
                 "No calendar yet",
@@ -98,7 +98,7 @@ def _today() -> str:
     return f"{to_datetime(SystemClock().now_us()):%Y-%m-%d}"
 
 
-def _observers(console: Console, calendar: dict[str, Any]) -> None:
+def _using_jobs(console: Console, calendar: dict[str, Any]) -> None:
     with card("Observed by", key="observers"):
         if not calendar["jobs"]:
             st.caption(
@@ -119,7 +119,9 @@ def _observers(console: Console, calendar: dict[str, Any]) -> None:
                     st.rerun()
 
             effect = f"The calendar **{plain(calendar['name'])}** will be deleted."
-            confirmed("Delete", f"calendar_{calendar['name']}", effect, delete, ":material/delete:")
+            confirm_button(
+                "Delete", f"calendar_{calendar['name']}", effect, delete, ":material/delete:"
+            )
             return
         st.markdown(" · ".join(plain(name) for name in calendar["jobs"][:50]))
 

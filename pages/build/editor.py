@@ -9,7 +9,7 @@ import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.drafts import Draft, draft_of, with_news
+from app.console.drafts import Draft, draft_of, merge_concurrent_edits
 from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
@@ -19,9 +19,15 @@ from app.console.widgets.job_defaults import NEW_JOB
 from app.console.widgets.job_timing import TIMING, timing_fields
 from app.console.widgets.layout import card, header
 from app.console.widgets.plans import show_plan
-from app.console.widgets.said import said_job, say_job, says_change
-from app.console.widgets.target import belongs, fault, tags_of, tags_text, target
-from app.console.widgets.telling import keep_telling, telling
+from app.console.widgets.said import described_job, describes_existing_job, job_description_input
+from app.console.widgets.target import (
+    error_belongs_to,
+    show_field_error,
+    tags_of,
+    tags_text,
+    target,
+)
+from app.console.widgets.telling import alert_channels_card, save_job_alert_rule
 from engine.model.job import COMMAND_PROTOCOLS, HEARTBEAT
 from engine.model.targets import PROTOCOLS
 
@@ -65,13 +71,13 @@ FIELDS = (
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     report = st.query_params.get("writes", "")
-    stored = console.client.job(identity) if identity else _new(report, console)
+    stored = console.client.job(identity) if identity else _new_job(report, console)
     draft = draft_of(f"job_{identity}{report}", stored)
     base = draft.base
-    if not identity and not report and says_change():
+    if not identity and not report and describes_existing_job():
         with header("Change a job", "by a sentence"):
             pass
-        say_job(console, draft)
+        job_description_input(console, draft)
         return
     with header(f"Edit {base['name']}" if identity else "New job", "every field of the job"):
         if identity and st.button("As text", icon=":material/code:"):
@@ -84,19 +90,19 @@ def render(console: Console) -> None:
             shortcut="Ctrl+Enter",
             key=draft.here,
         )
-    _kept_note(draft, stored)
-    _unplaced(draft)
+    _draft_notice(draft, stored)
+    _general_errors(draft)
     if not identity and not report:
-        say_job(console, draft)
+        job_description_input(console, draft)
     left, right = st.columns([2, 1])
     with left:
-        document = _what_and_when(console, draft)
+        document = _basic_fields(console, draft)
         document |= target(console, draft, document["namespace"])
         protocol = document.get("dispatch", {}).get("type", "http")
         document |= behaviour_fields(
             draft, is_new_command=not identity and protocol in COMMAND_PROTOCOLS
         )
-        notify_channels = telling(console, draft)
+        notify_channels = alert_channels_card(console, draft)
     with right:
         _preview(console, {name: document[name] for name in TIMING}, identity)
         _plan(console, document, identity)
@@ -108,11 +114,15 @@ def render(console: Console) -> None:
         _save(console, stored, document, draft, notify_channels)
 
 
-def _new(report: str, console: Console) -> dict[str, Any]:
+def _new_job(report: str, console: Console) -> dict[str, Any]:
     """Return the initial document of a new job. A report job runs every Monday morning."""
-    new = {**NEW_JOB, "namespace": console.place_for("job:create"), "timezone": console.zone}
+    new = {
+        **NEW_JOB,
+        "namespace": console.default_namespace_for("job:create"),
+        "timezone": console.zone,
+    }
     if not report:
-        return _with(new, said_job())
+        return _apply_suggested_fields(new, described_job())
     order = {"dispatch": {"type": "report", "report": {"kind": report}}}
     begun = {key: value for key, value in new.items() if key != "webhook"}
     return {
@@ -123,7 +133,7 @@ def _new(report: str, console: Console) -> dict[str, Any]:
     }
 
 
-def _with(new: dict[str, Any], suggested: Mapping[str, Any]) -> dict[str, Any]:
+def _apply_suggested_fields(new: dict[str, Any], suggested: Mapping[str, Any]) -> dict[str, Any]:
     """Merge the fields parsed from the user's plain-language description into a new job."""
     if "dispatch" in suggested:
         del new["webhook"]
@@ -133,7 +143,7 @@ def _with(new: dict[str, Any], suggested: Mapping[str, Any]) -> dict[str, Any]:
     return new
 
 
-def _kept_note(draft: Draft, stored: Mapping[str, Any]) -> None:
+def _draft_notice(draft: Draft, stored: Mapping[str, Any]) -> None:
     """Show a notice if the form holds an unsaved draft rather than the stored job."""
     newest = stored.get("version")
     if not draft.changed or not (draft.returned or draft.version != newest):
@@ -148,28 +158,28 @@ def _kept_note(draft: Draft, stored: Mapping[str, Any]) -> None:
             st.rerun()
 
 
-def _unplaced(draft: Draft) -> None:
+def _general_errors(draft: Draft) -> None:
     """Show server errors that concern the whole job or fields which the form does not show."""
     if draft.faults:
         count = counted(len(draft.faults), "fault")
         st.markdown(f":red-badge[:material/error: Not saved: {count}, beside the fields]")
     for name, text in draft.faults:
-        if not any(belongs(name, field) for field in FIELDS):
+        if not any(error_belongs_to(name, field) for field in FIELDS):
             st.error(plain(f"{name} {text}".strip()), icon=":material/error:")
 
 
-def _what_and_when(console: Console, draft: Draft) -> dict[str, Any]:
+def _basic_fields(console: Console, draft: Draft) -> dict[str, Any]:
     stored = draft.base
     with card("What and when", key="what"):
         row = st.columns([2, 1, 1])
         with row[0]:
             name = st.text_input("Name", stored["name"], **draft.field("name"))
-            fault(draft, "name")
+            show_field_error(draft, "name")
         with row[1]:
             namespace = st.text_input("Namespace", stored["namespace"], **draft.field("namespace"))
-            fault(draft, "namespace")
+            show_field_error(draft, "namespace")
         with row[2]:
-            st.space("small")
+            st.effective_namespace("small")
             enabled = st.toggle("Enabled", stored["enabled"], **draft.field("enabled"))
         row = st.columns([2, 1])
         with row[0]:
@@ -183,19 +193,19 @@ def _what_and_when(console: Console, draft: Draft) -> dict[str, Any]:
                     "semicolons."
                 ),
             )
-            fault(draft, "schedule")
+            show_field_error(draft, "schedule")
         with row[1]:
             zones = list(dict.fromkeys([stored["timezone"], *ZONES]))
             timezone = st.selectbox(
                 "Time zone", zones, **draft.field("zone"), accept_new_options=True
             )
-            fault(draft, "timezone")
+            show_field_error(draft, "timezone")
         row = st.columns([2, 1])
         with row[0]:
             description = st.text_input(
                 "Description", stored["description"], **draft.field("about")
             )
-            fault(draft, "description")
+            show_field_error(draft, "description")
         with row[1]:
             tags = st.text_input(
                 "Tags",
@@ -203,7 +213,7 @@ def _what_and_when(console: Console, draft: Draft) -> dict[str, Any]:
                 **draft.field("tags"),
                 placeholder="team:data, tier:1",
             )
-            fault(draft, "tags")
+            show_field_error(draft, "tags")
         details = timing_fields(console, draft, timezone)
     return {
         "name": name,
@@ -259,7 +269,7 @@ def _save(
 ) -> None:
     identity, version = stored.get("id", ""), draft.version
     if stored.get("version") != version:
-        merged = with_news(draft.base, document, stored)
+        merged = merge_concurrent_edits(draft.base, document, stored)
         if merged is not None:
             document, version = merged, stored["version"]
 
@@ -272,7 +282,7 @@ def _save(
 
     intent = f"save_{identity}_{version}_{hash(str(document))}"
     job, warnings = save_form(console, draft, intent, write)
-    keep_telling(console, draft.base, job, notify_channels)
+    save_job_alert_rule(console, draft.base, job, notify_channels)
     draft.discard()
-    console.flash_with("Job saved", warnings)
+    console.flash_with_warnings("Job saved", warnings)
     console.go("job", id=job["id"])

@@ -16,8 +16,8 @@ from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.upload import encoding_asked, show_faults
-from app.importers.crontab.commands import Commands
+from app.console.widgets.upload import resolve_encoding, show_file_problems
+from app.importers.crontab.commands import CommandRunner
 from app.importers.crontab.rows import IMPORTED, KNOWN, NOTED, REFUSED, Options, Row, read_crontab
 from engine.core.errors import InvalidDocument
 from engine.model.resource import CONNECTION
@@ -31,7 +31,7 @@ PAGE = Page(
     keywords="cron move migrate",
 )
 COLORS: Final = {IMPORTED: "green", KNOWN: "gray", NOTED: "blue", REFUSED: "red"}
-WORDS: Final = {
+OUTCOME_LABELS: Final = {
     IMPORTED: "new job",
     KNOWN: "is a job already",
     NOTED: "setting",
@@ -46,14 +46,14 @@ _PRESENT: Final = "crontab_present"
 def render(console: Console) -> None:
     with header("Import crontab", "paste or upload a crontab, review it, and create the jobs"):
         console.link("Imported jobs", "jobs", jobs_tag="source:crontab")
-    _tell_created(console)
+    _show_created(console)
     left, right = st.columns([2, 1])
     with left, card("Crontab", "the output of crontab -l, or a file from /etc", key="crontab"):
         file = st.file_uploader("Upload", key="crontab_file", label_visibility="collapsed")
         text = st.text_area(
             "Or paste it", key="crontab_text", placeholder=EXAMPLE, height=170, disabled=bool(file)
         )
-        encoding = encoding_asked(file) if file else ""
+        encoding = resolve_encoding(file) if file else ""
     with right:
         options = _options(console, file.name if file else "crontab")
     data = file.getvalue() if file else text.encode()
@@ -66,12 +66,12 @@ def render(console: Console) -> None:
             key="crontab",
         )
         return
-    present = _present(console, options.namespace, data)
+    present = _existing_jobs(console, options.namespace, data)
     options = replace(options, present=present, encoding=encoding)
     try:
         rows = read_crontab(data, options)
     except InvalidDocument as error:
-        show_faults(error)
+        show_file_problems(error)
         return
     _report(rows)
     _create(console, rows)
@@ -80,7 +80,7 @@ def render(console: Console) -> None:
 def _options(console: Console, source: str) -> Options:
     with card("What the jobs are like", key="crontab_options"):
         namespace = st.text_input(
-            "Namespace", console.place_for("job:create"), key="crontab_namespace"
+            "Namespace", console.default_namespace_for("job:create"), key="crontab_namespace"
         )
         timezone = st.text_input(
             "Time zone of its machine",
@@ -109,7 +109,7 @@ def _options(console: Console, source: str) -> Options:
     )
 
 
-def _runner(console: Console) -> tuple[str, Commands | None]:
+def _runner(console: Console) -> tuple[str, CommandRunner | None]:
     """Ask what runs the crontab's commands: a URL, or Chronos on a node, worker or SSH."""
     runner = st.segmented_control(
         "Commands are run by",
@@ -144,10 +144,10 @@ def _runner(console: Console) -> tuple[str, Commands | None]:
             "node or worker."
         ),
     )
-    return "", Commands(labels={"host": host} if host else {}, user=user.strip())
+    return "", CommandRunner(labels={"host": host} if host else {}, user=user.strip())
 
 
-def _over_ssh(console: Console) -> Commands | None:
+def _over_ssh(console: Console) -> CommandRunner | None:
     """Ask which SSH connection runs the crontab's commands."""
     connections = over_ssh(console.client)
     if not connections:
@@ -175,7 +175,7 @@ def _host(console: Console) -> str:
     return host
 
 
-def _present(console: Console, namespace: str, data: bytes) -> dict[str, str]:
+def _existing_jobs(console: Console, namespace: str, data: bytes) -> dict[str, str]:
     """Return the namespace's existing jobs, cached per crontab because there may be many."""
     cache_key = (namespace, data)
     if st.session_state.get(_PRESENT, (None,))[0] != cache_key:
@@ -190,7 +190,7 @@ def _report(rows: list[Row]) -> None:
     table = pd.DataFrame(
         {
             "line": [row.number for row in rows],
-            "becomes": [[WORDS[row.outcome]] for row in rows],
+            "becomes": [[OUTCOME_LABELS[row.outcome]] for row in rows],
             "job": [row.job for row in rows],
             "crontab": [row.text.strip() for row in rows],
             "why": [" · ".join(filter(None, [row.reason, row.hint, *row.notes])) for row in rows],
@@ -198,7 +198,7 @@ def _report(rows: list[Row]) -> None:
     )
     counts = Counter(row.outcome for row in rows)
     summary = " · ".join(
-        f"{WORDS[outcome]}: {counts[outcome]}" for outcome in outcomes if counts[outcome]
+        f"{OUTCOME_LABELS[outcome]}: {counts[outcome]}" for outcome in outcomes if counts[outcome]
     )
     with card("What becomes of each line", summary, key="crontab_report"):
         st.dataframe(
@@ -211,7 +211,7 @@ def _report(rows: list[Row]) -> None:
                 "line": st.column_config.NumberColumn(width=50),
                 "becomes": st.column_config.MultiselectColumn(
                     width=140,
-                    options=[WORDS[outcome] for outcome in outcomes],
+                    options=[OUTCOME_LABELS[outcome] for outcome in outcomes],
                     color=[COLORS[outcome] for outcome in outcomes],
                 ),
                 "job": st.column_config.TextColumn(width=190),
@@ -243,7 +243,7 @@ def _create(console: Console, rows: list[Row]) -> None:
     st.rerun()
 
 
-def _tell_created(console: Console) -> None:
+def _show_created(console: Console) -> None:
     created = st.session_state.pop(_CREATED, None)
     if created is None:
         return

@@ -19,7 +19,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.upload import encoding_choice, show_faults
+from app.console.widgets.upload import encoding_choice, show_file_problems
 from engine.core.errors import InvalidDocument
 
 PAGE = Page("Import history", ":material/upload_file:", 30, "Build", needs="execution:create")
@@ -69,7 +69,7 @@ RESULT: Final = "import_result"
 
 
 @dataclass(frozen=True, slots=True)
-class Chosen:
+class ImportSelection:
     """An uploaded history file and the user's settings for reading it."""
 
     identity: str
@@ -100,13 +100,13 @@ def render(console: Console) -> None:
         plan = make_plan(sheet.columns, mapping, job=reading.job, sample=sheet.sample())
         reading = settled((line.values for line in sheet.lines()), plan, reading)
     except InvalidDocument as error:
-        show_faults(error)
+        show_file_problems(error)
         return
     for note in filter(None, [*plan.notes, zone_note(sheet.sample(), plan, reading)]):
         st.caption(f":material/info: {plain(note)}")
-    chosen = Chosen(identity, label.strip(), sheet, plan, reading)
+    chosen = ImportSelection(identity, label.strip(), sheet, plan, reading)
     _preview(console, chosen)
-    _act(console, chosen)
+    _import_buttons(console, chosen)
     _result(console, chosen)
 
 
@@ -210,7 +210,7 @@ def _example(value: Any) -> str:
     return f"First row: {plain(str(value)[:80]) or 'empty'}"
 
 
-def _preview(console: Console, chosen: Chosen) -> None:
+def _preview(console: Console, chosen: ImportSelection) -> None:
     rows = []
     for line in islice(chosen.sheet.lines(), PREVIEW_ROWS):
         error_detail, document = line.fault, dict[str, Any]()
@@ -222,13 +222,13 @@ def _preview(console: Console, chosen: Chosen) -> None:
         rows.append(
             {
                 "line": line.number,
-                "fault": str(replace(error_detail, hint=_here(error_detail.hint)))
+                "fault": str(replace(error_detail, hint=_console_hint(error_detail.hint)))
                 if error_detail
                 else "",
                 "job": document.get("job_name") or document.get("job_id") or "",
-                "due": _shown(document.get("scheduled_time"), console.zone),
-                "started": _shown(document.get("started_at"), console.zone),
-                "ended": _shown(document.get("completed_at"), console.zone),
+                "due": _format_time(document.get("scheduled_time"), console.zone),
+                "started": _format_time(document.get("started_at"), console.zone),
+                "ended": _format_time(document.get("completed_at"), console.zone),
                 "status": document.get("status", ""),
                 "error": document.get("error", ""),
             }
@@ -247,11 +247,11 @@ def _preview(console: Console, chosen: Chosen) -> None:
         )
 
 
-def _shown(text: str | None, zone: str) -> str:
+def _format_time(text: str | None, zone: str) -> str:
     return clock(text, zone) if text else ""
 
 
-def _act(console: Console, chosen: Chosen) -> None:
+def _import_buttons(console: Console, chosen: ImportSelection) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         imports = st.button("Import", type="primary", icon=":material/upload:")
         tries = st.button("Dry run", icon=":material/rule:")
@@ -265,7 +265,7 @@ def _act(console: Console, chosen: Chosen) -> None:
             st.session_state[RESULT] = (chosen.identity, chosen.label, tries, account)
 
 
-def _run(console: Console, chosen: Chosen, *, dry_run: bool) -> Account | None:
+def _run(console: Console, chosen: ImportSelection, *, dry_run: bool) -> Account | None:
     """Import all rows with a progress bar. Return None if the node refused or was unreachable."""
     total = max(1, sum(1 for _ in chosen.sheet.lines()))
     bar = st.progress(0.0, f"0 of {total} rows")
@@ -295,7 +295,7 @@ def _run(console: Console, chosen: Chosen, *, dry_run: bool) -> Account | None:
     return account
 
 
-def _result(console: Console, chosen: Chosen) -> None:
+def _result(console: Console, chosen: ImportSelection) -> None:
     """Show the result of the last import or dry run of this file under this label."""
     identity, label, was_dry, account = st.session_state.get(RESULT, ("", "", False, None))
     if account is None or (identity, label) != (chosen.identity, chosen.label):
@@ -318,10 +318,10 @@ def _result(console: Console, chosen: Chosen) -> None:
             console.link("Executions", "executions")
 
 
-def _here(hint: str) -> str:
+def _console_hint(hint: str) -> str:
     """Rewrite a hint to point to this page's setting instead of a `chronosctl` option.
 
-    >>> _here("say which comes first: --dates dmy or mdy")
+    >>> _console_hint("say which comes first: --dates dmy or mdy")
     'say which comes first, under Spelling'
     """
     advice, option, _ = hint.partition(": --")
@@ -338,7 +338,7 @@ def _refusals(account: Account) -> None:
                 "line": [refusal.line for refusal in refusals],
                 "column": [refusal.field for refusal in refusals],
                 "reason": [refusal.reason for refusal in refusals],
-                "what would be right": [_here(refusal.hint) for refusal in refusals],
+                "what would be right": [_console_hint(refusal.hint) for refusal in refusals],
             }
         ),
         hide_index=True,

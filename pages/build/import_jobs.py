@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.upload import encoding_asked
+from app.console.widgets.upload import resolve_encoding
 from app.importers.files import BYTES_MAX
 
 PAGE = Page(
@@ -26,7 +26,7 @@ PAGE = Page(
     keywords="kubernetes cronjob systemd timer airflow dag eventbridge dkron rundeck cronicle "
     "github actions cloud scheduler move migrate",
 )
-WORDS: Final = {
+OUTCOME_BADGES: Final = {
     "equal": ("the same", "green"),
     "differs": ("differs", "orange"),
     "refused": ("not carried over", "red"),
@@ -48,7 +48,7 @@ def render(console: Console) -> None:
         "Import jobs", "import from other schedulers; nothing is created until you confirm"
     ):
         console.link("Import a crontab", "import_crontab")
-        _take_out(console)
+        _export_jobs(console)
     systems = {system["system"]: system for system in console.client.import_systems()["systems"]}
     chosen = st.pills(
         "From",
@@ -79,7 +79,7 @@ def render(console: Console) -> None:
     with right, card("What the jobs are like", key="import_options"):
         options = _options(console, system)
     if file is not None:
-        options |= {"name": file.name, "encoding": encoding_asked(file)}
+        options |= {"name": file.name, "encoding": resolve_encoding(file)}
     elif not text.strip():
         return
     data = file.getvalue() if file else f"{text.rstrip()}\n".encode()
@@ -90,7 +90,7 @@ def render(console: Console) -> None:
         _create(console, chosen, data, options, report)
 
 
-def _take_out(console: Console) -> None:
+def _export_jobs(console: Console) -> None:
     """Offer the jobs for download in the formats of other schedulers."""
     with st.popover("Take jobs out", icon=":material/outbox:", key="export_jobs"):
         namespace = st.text_input("Namespace", key="export_namespace", placeholder="all").strip()
@@ -107,7 +107,7 @@ def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
     """Ask for the import settings that the exported file does not specify."""
     options: dict[str, Any] = {
         "namespace": st.text_input(
-            "Namespace", console.place_for("job:create"), key="import_jobs_namespace"
+            "Namespace", console.default_namespace_for("job:create"), key="import_jobs_namespace"
         ),
         "timezone": st.text_input(
             "Time zone",
@@ -179,12 +179,14 @@ def _report(
 
 def _show(report: dict[str, Any]) -> None:
     items, counts = report["items"], report["counts"]
-    summary = " · ".join(f"{WORDS[name][0]}: {count}" for name, count in counts.items() if count)
+    summary = " · ".join(
+        f"{OUTCOME_BADGES[name][0]}: {count}" for name, count in counts.items() if count
+    )
     table = pd.DataFrame(
         {
             "there": [item["name"] for item in items],
             "schedule": [item["schedule"] for item in items],
-            "is": [[WORDS[item["outcome"]][0]] for item in items],
+            "is": [[OUTCOME_BADGES[item["outcome"]][0]] for item in items],
             "job": [item["job"] for item in items],
             "why": [
                 " · ".join(
@@ -208,8 +210,8 @@ def _show(report: dict[str, Any]) -> None:
             column_config={
                 "is": st.column_config.MultiselectColumn(
                     width=130,
-                    options=[label for label, _ in WORDS.values()],
-                    color=[color for _, color in WORDS.values()],
+                    options=[label for label, _ in OUTCOME_BADGES.values()],
+                    color=[color for _, color in OUTCOME_BADGES.values()],
                 ),
                 "why": st.column_config.TextColumn(width="large"),
             },

@@ -15,7 +15,7 @@ from app.console.together.text import text_editor
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.plans import show_plan, show_times
-from app.console.writing import Writing, writing_of
+from app.console.writing import YamlDraft, yaml_draft_for
 from app.files.document import write_yaml
 from engine.core.errors import InvalidDocument
 
@@ -31,7 +31,7 @@ def render(console: Console) -> None:
     job = console.client.job(identity)
     # Show all fields, because any that are left out get the node's defaults when the job is saved.
     document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
-    writing = writing_of(f"job {job['id']}", write_yaml(document), job["version"])
+    writing = yaml_draft_for(f"job {job['id']}", write_yaml(document), job["version"])
     may_write = console.may("job:update", job["namespace"])
     with header(f"Edit {job['name']}", f"version {job['version']}, as text"):
         if st.button("As a form", icon=":material/edit:"):
@@ -41,7 +41,7 @@ def render(console: Console) -> None:
         )
     # always drawn, so that the editor below does not move while the user types
     with st.container():
-        _note(writing)
+        _unsaved_notice(writing)
     if save:
         _save(console, job, writing)
     left, right = st.columns([3, 2])
@@ -54,7 +54,7 @@ def render(console: Console) -> None:
         _plan(console, job["id"], writing)
 
 
-def _note(writing: Writing) -> None:
+def _unsaved_notice(writing: YamlDraft) -> None:
     """Show a badge for unsaved changes, and any errors that the node returned."""
     if writing.is_changed:
         with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
@@ -66,7 +66,7 @@ def _note(writing: Writing) -> None:
         st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _plan(console: Console, identity: str, writing: Writing) -> None:
+def _plan(console: Console, identity: str, writing: YamlDraft) -> None:
     document, unreadable = writing.read()
     if unreadable:
         st.caption(f":red[:material/error: {plain(unreadable)}]")
@@ -83,7 +83,7 @@ def _plan(console: Console, identity: str, writing: Writing) -> None:
         show_times(plan, console.zone)
 
 
-def _save(console: Console, job: dict[str, Any], writing: Writing) -> None:
+def _save(console: Console, job: dict[str, Any], writing: YamlDraft) -> None:
     writing.faults = []
     try:
         document = writing.document()
@@ -98,5 +98,5 @@ def _save(console: Console, job: dict[str, Any], writing: Writing) -> None:
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)
     writing.is_saved(saved["version"])
-    console.flash_with(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     st.rerun()

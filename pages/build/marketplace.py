@@ -17,7 +17,7 @@ from app.console.widgets.upload import uploaded_text
 PAGE = Page("Marketplace", ":material/storefront:", 5, "Build")
 VIEWS = ["Templates", "Installed"]
 COLUMNS = 3
-WORDS = {
+CATEGORY_LABELS = {
     "backup": "Backup",
     "monitoring": "Monitoring",
     "notification": "Notification",
@@ -70,7 +70,9 @@ def _templates(console: Console) -> None:
             width=240,
         )
         tag = st.text_input("Tag", key="market_tag", bind="query-params", width=120)
-        category = st.pills("Category", list(WORDS), key="market_category", bind="query-params")
+        category = st.pills(
+            "Category", list(CATEGORY_LABELS), key="market_category", bind="query-params"
+        )
     try:
         matches = console.client.templates(
             q=search or None, category=category or None, tag=tag.strip() or None
@@ -90,7 +92,7 @@ def _templates(console: Console) -> None:
         return
     for name, templates in groupby(matches, lambda template: template["category"]):
         of_one = list(templates)
-        st.markdown(f"#### {WORDS[name]} :gray[{len(of_one)}]")
+        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[{len(of_one)}]")
         _cards(console, of_one, name)
 
 
@@ -118,7 +120,7 @@ def _card(console: Console, template: dict[str, Any]) -> None:
         **namespace_param,
     )
     st.caption(plain(template["description"]))
-    st.space("stretch")
+    st.effective_namespace("stretch")
     tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"]]
     if not template["built_in"]:
         tags.insert(0, f":violet-badge[:material/group: {plain(template['namespace'])}]")

@@ -12,8 +12,8 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Repositories",
@@ -63,11 +63,13 @@ def render(console: Console) -> None:
         "changed here": [len(repository["drifted"]) for repository in repositories],
         "why": [repository["fault"] for repository in repositories],
     }
-    chosen = chosen_of("repository", columns, STATES, "repositories with their commits")
-    _one(console, console.client.repository_status(chosen))
+    chosen = select_from_state_table(
+        "repository", columns, STATES, "repositories with their commits"
+    )
+    _repository_details(console, console.client.repository_status(chosen))
 
 
-def _one(console: Console, status: Mapping[str, Any]) -> None:
+def _repository_details(console: Console, status: Mapping[str, Any]) -> None:
     name = status["repository"]
 
     def sync(agreed: str = "") -> None:
@@ -89,7 +91,7 @@ def _one(console: Console, status: Mapping[str, Any]) -> None:
             )
             _list(removing)
             effect = f"This deletes {counted(len(removing), 'resource')} and syncs everything else."
-            confirmed("Remove them", "agree", effect, lambda: sync(status["tried"]))
+            confirm_button("Remove them", "agree", effect, lambda: sync(status["tried"]))
         if changed := status["drifted"]:
             st.markdown("Changed in the cluster, and now different from Git:")
             _list([line for drifted in changed for line in _edits(drifted)])
@@ -129,7 +131,7 @@ def _plan(console: Console, name: str) -> None:
                         "A pull request will be opened for someone with merge permission to review."
                     )
                 promote = partial(_promote, console, name, branch, merge=merge)
-                confirmed(label, f"promote_{merge}", effect, promote, ":material/publish:")
+                confirm_button(label, f"promote_{merge}", effect, promote, ":material/publish:")
 
 
 def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:

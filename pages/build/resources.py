@@ -14,14 +14,14 @@ from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_editor import (
-    PLACE,
-    about_of,
+    IDENTITY_FIELDS,
+    describe_kind,
     id_of,
     ref_of,
     resource_editor,
     title_of,
 )
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 from engine.model.kinds import KINDS
 
 PAGE = Page(
@@ -78,7 +78,7 @@ def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None
         (candidate for candidate in find_pages() if name in candidate.page.kinds), None
     )
     with st.container(horizontal=True, vertical_alignment="center"):
-        st.caption(plain(about_of(kind)), width="stretch")
+        st.caption(plain(describe_kind(kind)), width="stretch")
         if dedicated_page:
             console.link(f"Also in {dedicated_page.page.title}", dedicated_page.path)
     _table(console, kind)
@@ -102,7 +102,7 @@ def _table(console: Console, kind: Json) -> None:
         placeholder="Filter by name or content",
         label_visibility="collapsed",
     )
-    summaries = [_said(resource) for resource in resources]
+    summaries = [_summarize(resource) for resource in resources]
     rows = [
         (resource, text)
         for resource, text in zip(resources, summaries, strict=True)
@@ -120,12 +120,14 @@ def _table(console: Console, kind: Json) -> None:
     )
     keys = [id_of(resource) for resource, _ in rows]
     alt_text = f"{len(rows)} of {counted(len(resources), kind['name'])}"
-    table_to_open(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=alt_text)
+    linked_table(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=alt_text)
 
 
-def _said(resource: Json) -> str:
+def _summarize(resource: Json) -> str:
     """Return a one-line summary of a resource's user-written fields, with secrets redacted."""
-    written = {name: value for name, value in as_written(resource).items() if name not in PLACE}
+    written = {
+        name: value for name, value in as_written(resource).items() if name not in IDENTITY_FIELDS
+    }
     return " · ".join(f"{name}: {_short(value)}" for name, value in written.items())
 
 

@@ -11,7 +11,7 @@ from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 
 PAGE = Page(
     "Secrets",
@@ -30,7 +30,7 @@ def render(console: Console) -> None:
     with header("Secrets", "values that jobs refer to by name, and that are never displayed"):
         pass
     if console.may("secret:create"):
-        _in_text(console)
+        _inline_secrets(console)
     left, right = st.columns([3, 2])
     if console.may("secret:create"):
         with right:
@@ -79,7 +79,7 @@ def _vaults(console: Console) -> None:
             console.link("Add a vault", "resources", new="vault")
 
 
-def _in_text(console: Console) -> None:
+def _inline_secrets(console: Console) -> None:
     """Offer to move secrets that are written directly in jobs into secret resources."""
     inline = console.client.move_secrets([], dry_run=True)["moved"]
     if not inline:
@@ -105,14 +105,14 @@ def _in_text(console: Console) -> None:
                 st.rerun()
 
         effect = "Each of these jobs gets a new version that refers to its secrets by name."
-        confirmed("Keep them apart", "move_secrets", effect, move, ":material/key:")
+        confirm_button("Keep them apart", "move_secrets", effect, move, ":material/key:")
 
 
 def _table(console: Console, secrets: list[dict[str, Any]]) -> None:
     with card("Kept", counted(len(secrets), "secret"), key="secrets_kept"):
         table = pd.DataFrame(
             {
-                "name": [_place(secret) for secret in secrets],
+                "name": [_full_name(secret) for secret in secrets],
                 "what it opens": [secret["description"] for secret in secrets],
                 "only for": [", ".join(secret.get("hosts", ())) for secret in secrets],
                 "jobs": [len(secret["used_by"]) for secret in secrets],
@@ -125,7 +125,7 @@ def _table(console: Console, secrets: list[dict[str, Any]]) -> None:
 
 
 def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
-    by_name = {_place(secret): secret for secret in secrets}
+    by_name = {_full_name(secret): secret for secret in secrets}
     with card("Set a value", key="secret_form"):
         chosen = st.selectbox("Secret", [NEW, *by_name], key="secret_chosen")
         stored = by_name.get(chosen)
@@ -149,13 +149,13 @@ def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
             )
             submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
         if submitted:
-            fields = _said(value, about, hosts, stored)
+            fields = _form_fields(value, about, hosts, stored)
             save_resource(console, "secrets", {"name": name, "namespace": namespace} | fields)
         if stored:
-            _use(console, stored)
+            _usage(console, stored)
 
 
-def _said(
+def _form_fields(
     value: str, about: str, hosts: str, stored: dict[str, Any] | None
 ) -> dict[str, str | list[str]]:
     """Return a secret's fields from the form. An empty value leaves the stored one unchanged."""
@@ -166,28 +166,28 @@ def _said(
     }
 
 
-def _use(console: Console, secret: dict[str, Any]) -> None:
+def _usage(console: Console, secret: dict[str, Any]) -> None:
     """Show how to refer to a secret and which jobs use it. Offer deletion if none does."""
     st.code(f"${{secret:{secret['name']}}}", language=None)
-    console.link("Its versions", "resources", id=f"secret/{_place(secret)}")
+    console.link("Its versions", "resources", id=f"secret/{_full_name(secret)}")
     if secret["used_by"]:
         st.caption("In " + " · ".join(plain(name) for name in secret["used_by"][:50]))
         return
 
     def delete() -> None:
         done = console.carry_out(
-            f"delete_secret_{_place(secret)}",
+            f"delete_secret_{_full_name(secret)}",
             lambda key: console.client.delete_resource(
-                "secrets", _place(secret), idempotency_key=key
+                "secrets", _full_name(secret), idempotency_key=key
             ),
             "Deleted",
         )
         if done is not None:
             st.rerun()
 
-    effect = f"The secret **{plain(_place(secret))}** will be deleted. No job uses it."
-    confirmed("Delete", f"secret_{_place(secret)}", effect, delete, ":material/delete:")
+    effect = f"The secret **{plain(_full_name(secret))}** will be deleted. No job uses it."
+    confirm_button("Delete", f"secret_{_full_name(secret)}", effect, delete, ":material/delete:")
 
 
-def _place(secret: dict[str, Any]) -> str:
+def _full_name(secret: dict[str, Any]) -> str:
     return f"{secret['namespace']}/{secret['name']}"

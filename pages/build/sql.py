@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.answers import answer_card
+from app.console.widgets.answers import query_result_card
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, header
 from engine.core.ids import new_query_id
@@ -26,7 +26,7 @@ LINK: Final = "sql"
 LINKED: Final = "sql_linked"
 """Session key of the SQL last loaded from the URL, so that it is only loaded once."""
 ASK: Final = "ask"
-ASKED: Final = "sql_asked"
+QUESTION_RESULT: Final = "sql_asked"
 """Session key of the latest question and its result."""
 LINK_MAX: Final = 2_000
 """Maximum length, in characters, of a query that is put in the page's URL."""
@@ -87,10 +87,10 @@ def _ask(console: Console) -> None:
     question = st.session_state[ASK].strip()
     if not question:
         return
-    translation = st.session_state.get(ASKED, {})
+    translation = st.session_state.get(QUESTION_RESULT, {})
     if translation.get("input") != question:
         response = console.attempt(lambda: console.client.ask_history(question, console.zone)) or {}
-        translation = st.session_state[ASKED] = {**response, "input": question}
+        translation = st.session_state[QUESTION_RESULT] = {**response, "input": question}
         if translation.get("sql"):
             st.session_state["query"] = translation["query"] or None
             st.session_state["sql_filled_with"] = translation["query"]
@@ -199,20 +199,20 @@ def _start(
     thread.join(0.3)
 
 
-def _over(request: dict[str, Any]) -> bool:
+def _is_finished(request: dict[str, Any]) -> bool:
     return "answer" in request or "error" in request
 
 
 def _progress(console: Console) -> None:
     request = st.session_state.get("sql_asked")
-    if request is not None and not _over(request):
+    if request is not None and not _is_finished(request):
         _running(console)
 
 
 @st.fragment(run_every="1s")
 def _running(console: Console) -> None:
     request = st.session_state["sql_asked"]
-    if _over(request):
+    if _is_finished(request):
         st.rerun()
     with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
         st.markdown(":material/hourglass_top: Running", width="stretch")
@@ -222,11 +222,11 @@ def _running(console: Console) -> None:
 
 def _outcome(console: Console) -> None:
     request = st.session_state.get("sql_asked")
-    if request is None or not _over(request):
+    if request is None or not _is_finished(request):
         return
     error = request.get("error")
     if isinstance(error, ApiError):
-        _mistake(error)
+        _show_sql_error(error)
     elif error is not None:
         raise error
     elif request["answer"].get("plan"):
@@ -235,10 +235,10 @@ def _outcome(console: Console) -> None:
             with st.expander("As a tree"):
                 st.json(request["answer"]["plan"]["tree"])
     else:
-        answer_card(console, request)
+        query_result_card(console, request)
 
 
-def _mistake(error: ApiError) -> None:
+def _show_sql_error(error: ApiError) -> None:
     """Show a query error. If it names a line, show that line and its caret in monospace."""
     reason = error.details[0].get("reason", "") if error.details else ""
     message, mark, location = reason.partition("LINE ")
@@ -327,7 +327,7 @@ def _recent() -> None:
 
 def _schema(console: Console) -> None:
     with card("Tables", key="schema"):
-        for table in _facts(console):
+        for table in _table_statistics(console):
             with st.expander(table["name"]):
                 st.caption(table["description"])
                 if table.get("rows") is not None:
@@ -343,19 +343,21 @@ def _schema(console: Console) -> None:
                     placeholder="Insert a name",
                     label_visibility="collapsed",
                 )
-                rows = {f"`{column['name']}`": _meaning(column) for column in table["columns"]}
+                rows = {
+                    f"`{column['name']}`": _describe_column(column) for column in table["columns"]
+                }
                 alt_text = f"The {counted(len(rows), 'column')} of {table['name']}"
                 st.table(rows, border="horizontal", alt=alt_text)
 
 
-def _meaning(column: dict[str, Any]) -> str:
+def _describe_column(column: dict[str, Any]) -> str:
     """Return a column's type, description and a few sample values as Markdown."""
     samples = ", ".join(map(str, column.get("samples") or []))
     description = plain(f"{column['description']}{': ' if samples else ''}{samples}")
     return f":gray[{column['type'].lower()}] {description}"
 
 
-def _facts(console: Console) -> list[dict[str, Any]]:
+def _table_statistics(console: Console) -> list[dict[str, Any]]:
     """Return the history's tables with their statistics, cached for the session."""
     if "sql_facts" not in st.session_state:
         st.session_state["sql_facts"] = console.client.sql_schema(facts=True)["tables"]

@@ -48,10 +48,10 @@ def render(console: Console) -> None:
     left, right = st.columns([1, 1])
     form = Form(draft)
     with left:
-        job_fields = _place(template, draft, form)
+        job_fields = _job_identity(template, draft, form)
         with card("Values", "∗ required", key="values"):
             form.ask(template["variables"])
-        _more(console, template, ref, namespace)
+        _versions_and_export(console, template, ref, namespace)
     request = {"values": form.values, **job_fields}
     with right:
         _preview(console, ref, namespace, request, form, pressed=install)
@@ -60,7 +60,7 @@ def render(console: Console) -> None:
         _install(console, ref, namespace, request, draft)
 
 
-def _place(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]:
+def _job_identity(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]:
     """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
     template_namespace = template["namespace"]
     with card("The job", key="place"):
@@ -101,9 +101,9 @@ def _preview(
     """Preview the job that the values produce, or show what is wrong with them."""
     with card("Preview", key="template_preview"):
         try:
-            preview = console.client.preview_template(ref, _asked(request, namespace))
+            preview = console.client.preview_template(ref, _request_body(request, namespace))
         except ApiError as error:
-            errors = {detail["field"]: _told(detail) for detail in error.details}
+            errors = {detail["field"]: _format_detail(detail) for detail in error.details}
             other_errors = form.say(errors, missing=pressed)
             missing = len(errors) - len(other_errors)
             if missing:
@@ -157,12 +157,12 @@ def _pretty(body: str) -> tuple[str, str | None]:
         return body, None
 
 
-def _told(detail: dict[str, Any]) -> str:
+def _format_detail(detail: dict[str, Any]) -> str:
     hint = detail.get("hint")
     return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])
 
 
-def _asked(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
+def _request_body(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
     """Return the request without an empty name, so that the template's own name is used."""
     body = {key: value for key, value in request.items() if value != ""}
     return {**body, "namespace": namespace or body["namespace"]}
@@ -171,7 +171,7 @@ def _asked(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
 def _install(
     console: Console, ref: str, namespace: str | None, request: dict[str, Any], draft: Draft
 ) -> None:
-    body = _asked(request, namespace)
+    body = _request_body(request, namespace)
     job = console.carry_out(
         f"install_{ref}_{hash(str(body))}",
         lambda key: console.client.install_template(ref, body, idempotency_key=key),
@@ -182,7 +182,9 @@ def _install(
         console.go("job", id=job["id"])
 
 
-def _more(console: Console, template: dict[str, Any], ref: str, namespace: str | None) -> None:
+def _versions_and_export(
+    console: Console, template: dict[str, Any], ref: str, namespace: str | None
+) -> None:
     """Show a template's version history, documentation link, export and withdrawal."""
     with st.expander("Versions, export and documentation"):
         for version in template["versions"]:

@@ -38,7 +38,7 @@ def render(console: Console) -> None:
     span = f"{first['template']} · {first['from_version']} → {first['to_version']}"
     with header(f"Upgrade {job['name']}", span):
         button_slot = st.empty()
-    _news(first)
+    _release_notes(first)
     note = st.empty()
     if first["needs"]:
         with card(
@@ -55,7 +55,7 @@ def render(console: Console) -> None:
     open_ones = [name for name in plan["conflicts"] if name not in decided]
     waits = bool(plan["needs"] or open_ones)
     moves = plan["from_version"] != plan["to_version"] or bool(form.values)
-    if reason := _why_not(plan, open_ones):
+    if reason := _blocked_reason(plan, open_ones):
         note.caption(f":material/info: {reason}")
     pressed = button_slot.button(
         "Upgrade",
@@ -78,7 +78,7 @@ def render(console: Console) -> None:
             console.go("job", id=identity)
 
 
-def _why_not(plan: dict[str, Any], open_ones: list[str]) -> str:
+def _blocked_reason(plan: dict[str, Any], open_ones: list[str]) -> str:
     if plan["needs"]:
         return "Fill in the values below to upgrade."
     names = ", ".join(f"`{name}`" for name in open_ones)
@@ -89,7 +89,7 @@ def _why_not(plan: dict[str, Any], open_ones: list[str]) -> str:
     )
 
 
-def _news(plan: dict[str, Any]) -> None:
+def _release_notes(plan: dict[str, Any]) -> None:
     for release in plan["news"]:
         if release["changes"]:
             st.markdown(f":violet-badge[{release['version']}] &nbsp;{plain(release['changes'])}")

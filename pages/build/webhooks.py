@@ -12,10 +12,10 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.studio.capture import show_capture
-from app.console.studio.making import new_bin, take_job
-from app.console.widgets.choice import choosing
+from app.console.studio.making import capture_job_dialog, new_bin_dialog
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import clock, counted
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 
 PAGE = Page(
     "Webhooks",
@@ -35,7 +35,7 @@ SIGNED: Final = {True: "signed", False: "not signed", None: ""}
 def render(console: Console) -> None:
     with header("Webhooks", f"captured requests, exactly as received · {console.times}"):
         if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
-            st.dialog("New bin")(new_bin)(console)
+            st.dialog("New bin")(new_bin_dialog)(console)
     bins = console.client.resources("bins")
     if not bins:
         empty_state(
@@ -56,20 +56,20 @@ def render(console: Console) -> None:
             console.may("capture:send", request_bin["namespace"]) and request_bin["capture_path"]
         )
         if may_send and st.button("Take a job's request", icon=":material/login:"):
-            st.dialog("Take a job's request")(take_job)(console, name)
+            st.dialog("Take a job's request")(capture_job_dialog)(console, name)
         if console.may("bin:update", request_bin["namespace"]):
             if st.button("Edit", icon=":material/edit:"):
                 console.go("resources", id=f"bin/{name}")
-            with_care(console, name)
+            destructive_actions(console, name)
     if request_bin["capture_path"]:
         st.code(console.client.url + request_bin["capture_path"], language=None)
     latest = _captures(console, name)
-    st.fragment(run_every=PACE, key="webhooks")(_look)(console, name, latest)
+    st.fragment(run_every=PACE, key="webhooks")(_poll_for_captures)(console, name, latest)
     if chosen := st.query_params.get(CHOSEN):
         show_capture(console, request_bin, chosen)
 
 
-def with_care(console: Console, name: str) -> None:
+def destructive_actions(console: Console, name: str) -> None:
     """Show the irreversible actions on a request bin: emptying it and changing its URL."""
 
     def clear() -> None:
@@ -89,7 +89,7 @@ def with_care(console: Console, name: str) -> None:
         ):
             st.rerun()
 
-    confirmed(
+    confirm_button(
         "Empty",
         "clear_bin",
         "All requests captured so far will be deleted.",
@@ -97,7 +97,7 @@ def with_care(console: Console, name: str) -> None:
         ":material/mop:",
     )
     effect = "The old address will stop accepting requests."
-    confirmed("New address", "renew_bin", effect, renew, ":material/key:")
+    confirm_button("New address", "renew_bin", effect, renew, ":material/key:")
 
 
 def _captures(console: Console, name: str) -> str:
@@ -128,7 +128,7 @@ def _captures(console: Console, name: str) -> str:
             table["signature"] = [SIGNED[capture["signed"]] for capture in captures]
         st.dataframe(
             table,
-            **choosing(CHOSEN, [capture["id"] for capture in captures], "captures_table"),
+            **url_row_selection(CHOSEN, [capture["id"] for capture in captures], "captures_table"),
             hide_index=True,
             height=min(300, 36 * (len(captures) + 1)),
             alt=f"{counted(len(captures), 'request')}, the latest first",
@@ -136,7 +136,7 @@ def _captures(console: Console, name: str) -> str:
     return str(captures[0]["id"])
 
 
-def _look(console: Console, name: str, latest: str) -> None:
+def _poll_for_captures(console: Console, name: str, latest: str) -> None:
     """Redraw the page when a new request has been captured."""
     with suppress(ApiError, Unreachable):  # the node may be reachable at the next poll
         captures = console.client.captures(name, 1)["captures"]

@@ -12,7 +12,7 @@ from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
 from app.console.workflows.editor import workflow_editor
 from app.console.workflows.runs import workflow_run
@@ -70,7 +70,7 @@ def _list(console: Console) -> None:
             f"Showing the first {len(workflows):,} of {total:,} workflows. Use search to find the "
             "others."
         )
-    table_to_open(console, table, "workflow", ids, key="workflows", alt="Workflows by name")
+    linked_table(console, table, "workflow", ids, key="workflows", alt="Workflows by name")
 
 
 @st.fragment(key="workflow_runs")

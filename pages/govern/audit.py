@@ -15,10 +15,10 @@ from app.client.errors import ApiError
 from app.client.resources import describe_protection
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from engine.core.clock import SystemClock, to_datetime
 
 PAGE = Page(
@@ -29,8 +29,8 @@ PAGE = Page(
     needs="admin:audit",
     keywords="who changed history log proof evidence legal hold",
 )
-SHOWN: Final = 200
-EXPORTED: Final = 100_000
+RECORDS_SHOWN: Final = 200
+EXPORT_LINES_MAX: Final = 100_000
 """Maximum number of lines in a browser export. `chronosctl audit export` has no limit."""
 PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
 OUTCOMES: Final = {"done": "true", "refused": "false"}
@@ -49,7 +49,7 @@ def render(console: Console) -> None:
     filters = _filters()
     with exporting:
         _export(console, filters)
-    response = console.client.audit(**filters, limit=SHOWN)
+    response = console.client.audit(**filters, limit=RECORDS_SHOWN)
     left, right = st.columns([3, 2])
     with left:
         if response["records"]:
@@ -106,7 +106,7 @@ def _filters() -> dict[str, Any]:
 def _export(console: Console, filters: dict[str, Any]) -> None:
     with st.popover("Export", icon=":material/download:"):
         st.caption(
-            f"Exports the oldest {EXPORTED:,} matching records. `chronosctl audit export` "
+            f"Exports the oldest {EXPORT_LINES_MAX:,} matching records. `chronosctl audit export` "
             "has no limit, and its `--format proof` can be verified without the cluster."
         )
         for form, label, suffix in (
@@ -116,7 +116,7 @@ def _export(console: Console, filters: dict[str, Any]) -> None:
         ):
             st.download_button(
                 label,
-                partial(_written, console, form, filters),
+                partial(_export_bytes, console, form, filters),
                 f"chronos-audit.{suffix}",
                 icon=":material/download:",
                 key=f"audit_{form}",
@@ -124,8 +124,8 @@ def _export(console: Console, filters: dict[str, Any]) -> None:
             )
 
 
-def _written(console: Console, form: str, filters: dict[str, Any]) -> bytes:
-    return b"".join(islice(console.client.audit_lines(form, **filters), EXPORTED))
+def _export_bytes(console: Console, form: str, filters: dict[str, Any]) -> bytes:
+    return b"".join(islice(console.client.audit_lines(form, **filters), EXPORT_LINES_MAX))
 
 
 def _records(console: Console, response: dict[str, Any]) -> None:
@@ -135,8 +135,8 @@ def _records(console: Console, response: dict[str, Any]) -> None:
             "at": [clock(record["timestamp"], console.zone) for record in records],
             "who": [record["user_id"] or "unknown" for record in records],
             "did": [record["action"].replace("_", " ") for record in records],
-            "on": [_about(record) for record in records],
-            "came of it": [_in_words(record) for record in records],
+            "on": [_subject(record) for record in records],
+            "came of it": [_outcome_text(record) for record in records],
             "from": [record["ip_address"] for record in records],
         }
     )
@@ -144,7 +144,7 @@ def _records(console: Console, response: dict[str, Any]) -> None:
     total = counted(response["total"], "record")
     st.dataframe(
         table,
-        **choosing("record", ids, f"audit_{hash(''.join(ids))}"),
+        **url_row_selection("record", ids, f"audit_{hash(''.join(ids))}"),
         hide_index=True,
         row_height=36,
         height="content" if len(records) < 15 else 620,
@@ -154,29 +154,29 @@ def _records(console: Console, response: dict[str, Any]) -> None:
         st.caption(f"The latest {len(records)} of {total}")
 
 
-def _about(record: dict[str, Any]) -> str:
+def _subject(record: dict[str, Any]) -> str:
     """Return an audit record's subject: a job's name, or another resource's kind and name.
 
-    >>> _about({"resource_name": "", "resource": "policy//https"})
+    >>> _subject({"resource_name": "", "resource": "policy//https"})
     'policy https'
     """
     return str(record["resource_name"] or _KIND.sub(r"\1 ", record["resource"]))
 
 
-def _why_not(record: dict[str, Any]) -> str:
+def _refusal_reason(record: dict[str, Any]) -> str:
     return REFUSALS.get(record["error"], str(record["error"]))
 
 
-def _in_words(record: dict[str, Any]) -> str:
+def _outcome_text(record: dict[str, Any]) -> str:
     times = f" ({record['times']:,} times)" if record["times"] > 1 else ""
     if not record["success"]:
-        return f"refused: {_why_not(record)}{times}"
+        return f"refused: {_refusal_reason(record)}{times}"
     fields = [change["field"] for change in record["changes"]]
     return (", ".join(fields[:4]) + (" …" if len(fields) > 4 else "") or "done") + times
 
 
 def _record(console: Console, record: dict[str, Any]) -> None:
-    subject = plain(_about(record))
+    subject = plain(_subject(record))
     with card(
         f"{plain(record['user_id'] or 'unknown')}: {record['action'].replace('_', ' ')}",
         clock(record["timestamp"], console.zone),
@@ -185,7 +185,7 @@ def _record(console: Console, record: dict[str, Any]) -> None:
         if subject:
             st.markdown(subject)
         if not record["success"]:
-            st.markdown(f":red[refused] {plain(_why_not(record))}")
+            st.markdown(f":red[refused] {plain(_refusal_reason(record))}")
         for change in record["changes"]:
             st.markdown(f"**{plain(change['field'])}** :gray[{plain(change['of'])}]")
             st.code(
@@ -224,15 +224,15 @@ def _holds(console: Console) -> None:
                     f"**{plain(hold['name'])}** :gray[{plain(scope)}] {plain(hold['reason'])}",
                     width="stretch",
                 )
-                _lifting(console, hold["name"])
+                _lift_button(console, hold["name"])
             st.markdown(_protection(hold))
         with st.popover("Hold", icon=":material/gavel:"), st.form("hold", border=False):
             document = {
                 "name": st.text_input("Name", placeholder="case-2027-04"),
                 "reason": st.text_input("Reason"),
-                "namespaces": _listed(st.text_input("Namespaces", placeholder="billing")),
-                "jobs": _listed(st.text_input("Jobs", placeholder="shop/export")),
-                "people": _listed(st.text_input("People", placeholder="ann")),
+                "namespaces": _split_commas(st.text_input("Namespaces", placeholder="billing")),
+                "jobs": _split_commas(st.text_input("Jobs", placeholder="shop/export")),
+                "people": _split_commas(st.text_input("People", placeholder="ann")),
             }
             if st.form_submit_button("Save", type="primary", icon=":material/check:"):
                 act = partial(console.client.save_resource, "holds", document)
@@ -248,7 +248,7 @@ def _protection(hold: dict[str, Any]) -> str:
     return f":orange[:material/warning: {text}]"
 
 
-def _lifting(console: Console, name: str) -> None:
+def _lift_button(console: Console, name: str) -> None:
     def lift() -> None:
         act = partial(console.client.delete_resource, "holds", name)
         done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
@@ -258,8 +258,8 @@ def _lifting(console: Console, name: str) -> None:
     effect = (
         f"The data held by **{plain(name)}** will expire under the normal retention rules again."
     )
-    confirmed("Lift", f"hold_{name}", effect, lift, ":material/lock_open:")
+    confirm_button("Lift", f"hold_{name}", effect, lift, ":material/lock_open:")
 
 
-def _listed(text: str) -> list[str]:
+def _split_commas(text: str) -> list[str]:
     return [part.strip() for part in text.split(",") if part.strip()]

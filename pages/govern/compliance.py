@@ -27,7 +27,7 @@ BADGES: Final = {
     "passed": ":green-badge[:material/check: {}]",
 }
 """The badge for each control status, in the order in which controls are listed."""
-DEEDS: Final = {
+ACTIVITIES: Final = {
     "access_review": "Access review",
     "restore": "Restore test",
     "incident_drill": "Incident drill",
@@ -82,7 +82,7 @@ def _attest(console: Console) -> None:
         card("Attest", "record manual evidence", key="attest"),
         st.form("attestation", border=False),
     ):
-        deed = st.selectbox("Activity", list(DEEDS), format_func=DEEDS.__getitem__)
+        deed = st.selectbox("Activity", list(ACTIVITIES), format_func=ACTIVITIES.__getitem__)
         done_on = st.date_input("Date", max_value="today")
         evidence = st.text_area("Evidence", placeholder="The result, or a link to it")
         if st.form_submit_button("Attest", type="primary"):

@@ -11,8 +11,8 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.rows import linked_table
 
 PAGE = Page(
     "Limits",
@@ -61,7 +61,7 @@ def _table(namespaces: list[dict[str, Any]]) -> None:
         table = pd.DataFrame(
             {
                 "name": [namespace["name"] for namespace in namespaces],
-                "fullest": [_fullest(namespace) for namespace in namespaces],
+                "fullest": [_highest_quota_use(namespace) for namespace in namespaces],
                 **{
                     title[0].lower() + title[1:]: [
                         _used(namespace, quota) for namespace in namespaces
@@ -98,7 +98,7 @@ def _table(namespaces: list[dict[str, Any]]) -> None:
         )
 
 
-def _fullest(namespace: dict[str, Any]) -> float | None:
+def _highest_quota_use(namespace: dict[str, Any]) -> float | None:
     """Return the used fraction of the namespace's quota that is closest to its limit."""
     shares = [
         (namespace[QUOTAS[name][0]] or 0) / most if most else 1.0
@@ -129,7 +129,11 @@ def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> 
         if not chosen:
             return
         name = chosen.strip()
-        stored = _described(console, name) if namespaces.get(name, {}).get("is_described") else {}
+        stored = (
+            _namespace_resource(console, name)
+            if namespaces.get(name, {}).get("is_described")
+            else {}
+        )
         with st.form(f"namespace_{name}", border=False):
             title = st.text_input("Title", stored.get("title", ""))
             row = st.columns(2)
@@ -150,10 +154,10 @@ def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> 
             fields = {"name": name, "title": title, "owner": owner, "weight": weight}
             _save(console, "namespaces", stored | fields | {"quotas": quotas})
         if stored and not namespaces[name]["jobs"]:
-            _deletion(console, "namespaces", name)
+            _delete_button(console, "namespaces", name)
 
 
-def _described(console: Console, name: str) -> dict[str, Any]:
+def _namespace_resource(console: Console, name: str) -> dict[str, Any]:
     try:
         return console.client.resource("namespaces", name)
     except ApiError as error:
@@ -206,7 +210,7 @@ def _semaphores(console: Console, semaphores: list[dict[str, Any]]) -> None:
                 about = f" &nbsp; :gray[{plain(semaphore['description'])}]"
                 st.markdown(f"**{plain(name)}** {taken}{waiting}{about}", width="stretch")
                 if not semaphore["taken"] and not semaphore["waiting"]:
-                    _deletion(console, "semaphores", name)
+                    _delete_button(console, "semaphores", name)
             _runs(console, name, semaphore)
 
 
@@ -229,7 +233,7 @@ def _runs(console: Console, name: str, semaphore: dict[str, Any]) -> None:
     )
     ids = [run["execution_id"] for _, run in runs]
     alt_text = f"The runs that hold or wait for the semaphore {name}"
-    table_to_open(console, table, "execution", ids, key=f"runs_{name}", alt=alt_text)
+    linked_table(console, table, "execution", ids, key=f"runs_{name}", alt=alt_text)
 
 
 def _semaphore_form(console: Console) -> None:
@@ -237,7 +241,9 @@ def _semaphore_form(console: Console) -> None:
         with st.form("semaphore", clear_on_submit=True, border=False):
             row = st.columns([2, 2, 1])
             name = row[0].text_input("Name", placeholder="db-load")
-            namespace = row[1].text_input("Namespace", console.place_for("semaphore:create"))
+            namespace = row[1].text_input(
+                "Namespace", console.default_namespace_for("semaphore:create")
+            )
             permits = row[2].number_input("Permits", 1, 100_000, 1, help="1 is a mutex.")
             about = st.text_input("What it is for", key="semaphore_about")
             submitted = st.form_submit_button("Save semaphore", icon=":material/check:")
@@ -256,7 +262,7 @@ def _save(console: Console, plural: str, document: dict[str, Any]) -> None:
         st.rerun()
 
 
-def _deletion(console: Console, plural: str, name: str) -> None:
+def _delete_button(console: Console, plural: str, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{plural}_{name}",
@@ -267,4 +273,4 @@ def _deletion(console: Console, plural: str, name: str) -> None:
             st.rerun()
 
     effect = f"**{plain(name)}** will be deleted. This is refused if a job still uses it."
-    confirmed("Delete", f"{plural}_{name}", effect, delete, ":material/delete:")
+    confirm_button("Delete", f"{plural}_{name}", effect, delete, ":material/delete:")

@@ -12,7 +12,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.files.document import parse, write_yaml
 from engine.core.errors import InvalidDocument
 
@@ -27,7 +27,7 @@ PAGE = Page(
 )
 TEXT: Final = "policy_text"
 CHOSEN: Final = "policy"
-SEEN: Final = "policy_seen"
+PREVIEW_RESULT: Final = "policy_seen"
 """Session key of the latest preview result, stored with the text that was previewed."""
 NEW: Final = """id: my-policy
 name: What it is for
@@ -39,8 +39,8 @@ rules:
     condition: {field: webhook.url, operator: starts_with, value: "https://"}
     message: Jobs must use HTTPS
 """
-_APART: Final = ("version", "created_at", "updated_at", "updated_by", "set_by", "used_by")
-_USUAL: Final = {"enabled": True, "severity": "error", "timezone": "UTC"}
+_SERVER_FIELDS: Final = ("version", "created_at", "updated_at", "updated_by", "set_by", "used_by")
+_DEFAULTS: Final = {"enabled": True, "severity": "error", "timezone": "UTC"}
 _ACTIONS: Final = {"deny": "red", "warn": "orange", "audit": "orange", "allow": "gray"}
 _ADVICE: Final = {
     "never": "The rule **{rule}** can never be satisfied.",
@@ -71,12 +71,12 @@ def render(console: Console) -> None:
         _exceptions(console, list(by_id))
 
 
-def _many(policies: list[dict[str, Any]]) -> str:
+def _policy_count(policies: list[dict[str, Any]]) -> str:
     return "1 policy" if len(policies) == 1 else f"{len(policies):,} policies"
 
 
 def _table(policies: list[dict[str, Any]]) -> None:
-    with card("In force", _many(policies), key="policies"):
+    with card("In force", _policy_count(policies), key="policies"):
         table = pd.DataFrame(
             {
                 "policy": [policy["name"] or policy["id"] for policy in policies],
@@ -92,7 +92,7 @@ def _table(policies: list[dict[str, Any]]) -> None:
             table,
             hide_index=True,
             key="policies_table",
-            alt=f"{_many(policies)}, with the type and action of each",
+            alt=f"{_policy_count(policies)}, with the type and action of each",
             column_config={
                 "action": st.column_config.MultiselectColumn(
                     options=[*_ACTIONS, "off"], color=[*_ACTIONS.values(), "gray"]
@@ -130,16 +130,16 @@ def _editor(
             is_saved = st.button("Save", type="primary", icon=":material/check:", key="policy_save")
             name = chosen.removeprefix("cluster ")
             if name in policies and chosen != name:
-                _removal(console, name)
+                _delete_button(console, name)
         document = _document(text) if is_tried or is_saved else None
         if document is not None and is_saved:
             _save(console, document)
         if document is not None and is_tried:
             preview = console.attempt(lambda: console.client.preview_policy(document))
-            st.session_state[SEEN] = (text, preview)
-        seen_of, preview = st.session_state.get(SEEN, ("", None))
+            st.session_state[PREVIEW_RESULT] = (text, preview)
+        seen_of, preview = st.session_state.get(PREVIEW_RESULT, ("", None))
         if preview is not None and seen_of == text:
-            _found(preview)
+            _show_preview(preview)
 
 
 def _label(choice: str) -> str:
@@ -152,7 +152,9 @@ def _text(document: Mapping[str, Any]) -> str:
     fields = {
         name: value
         for name, value in document.items()
-        if name not in _APART and value != _USUAL.get(name) and (value or name == "enabled")
+        if name not in _SERVER_FIELDS
+        and value != _DEFAULTS.get(name)
+        and (value or name == "enabled")
     }
     return write_yaml(fields)
 
@@ -181,7 +183,7 @@ def _save(console: Console, document: dict[str, Any]) -> None:
         st.rerun()
 
 
-def _removal(console: Console, name: str) -> None:
+def _delete_button(console: Console, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_policy_{name}",
@@ -192,7 +194,7 @@ def _removal(console: Console, name: str) -> None:
             del st.session_state[CHOSEN]
             st.rerun()
 
-    confirmed(
+    confirm_button(
         "Delete",
         "policy",
         f"The policy **{plain(name)}** will be deleted and no longer enforced.",
@@ -201,7 +203,7 @@ def _removal(console: Console, name: str) -> None:
     )
 
 
-def _found(preview: Mapping[str, Any]) -> None:
+def _show_preview(preview: Mapping[str, Any]) -> None:
     """Show a policy's preview: its effect, warnings about its rules, and violations."""
     icon, color = (
         (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
@@ -274,7 +276,9 @@ def _request(console: Console, policies: list[str]) -> None:
         document = {
             "policy": row[0].selectbox("From", policies),
             "name": row[1].text_input("Called", placeholder="old-reports"),
-            "namespace": row[0].text_input("Namespace", console.place_for("exception:create")),
+            "namespace": row[0].text_input(
+                "Namespace", console.default_namespace_for("exception:create")
+            ),
             "about": row[1].text_input("Names", placeholder="report-*, export").split(","),
             "owner": row[0].text_input("Owner", placeholder="who is responsible for ending it"),
         }

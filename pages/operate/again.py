@@ -15,10 +15,10 @@ from app.console.session import Console, show_error
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.options import Typed, options_form
-from app.console.widgets.schema_form import EMPTY, pairs_text
+from app.console.widgets.options import OptionsDraft, options_form
+from app.console.widgets.schema_form import EMPTY_VALUES, pairs_text
 from app.console.widgets.target import METHODS
-from engine.model.asked import APART, PLACE
+from engine.model.asked import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 
 PAGE = Page("Run again", ":material/replay:", 23, "Operate", hidden=True)
 EXAMPLE: Final = "Content-Type: application/json"
@@ -55,7 +55,7 @@ def render(console: Console) -> None:
             requested = _form(identity, original, job)
     usual = console.client.replay_execution(job["id"], identity, dry_run=True)["request"]
     usual = {**usual, "timeout": job["timeout"]}
-    change = _options_apart(requested, usual, protocol) if protocol else _change(requested, usual)
+    change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
     with right, card("What differs", "from the original request", key="again_differences"):
         if change is None:
             return
@@ -75,29 +75,35 @@ def _options(
     """Show a form for a non-HTTP protocol's options, filled with what the run sent."""
     before = str((original["change"] or {}).get("timeout", job["timeout"]))
     timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
-    typed = Typed(f"again_{identity}", _sent(original["request"], protocol))
-    requested = options_form(console, protocol, typed, job["namespace"], PLACE)
+    typed = OptionsDraft(f"again_{identity}", _sent_options(original["request"], protocol))
+    requested = options_form(console, protocol, typed, job["namespace"], SERVER_OPTIONS)
     return {**requested, "timeout": timeout.strip()}
 
 
-def _sent(request: Json, protocol: Json) -> dict[str, Any]:
+def _sent_options(request: Json, protocol: Json) -> dict[str, Any]:
     """Extract a protocol's options from a recorded request."""
     options = {**request, **(request.get("options") or {})}
     fields = protocol["schema"]["properties"]
-    return {name: value for name, value in options.items() if name in fields and name not in PLACE}
+    return {
+        name: value
+        for name, value in options.items()
+        if name in fields and name not in SERVER_OPTIONS
+    }
 
 
-def _options_apart(requested: Json, usual: Json, protocol: Json) -> dict[str, Any]:
+def _changed_options(requested: Json, usual: Json, protocol: Json) -> dict[str, Any]:
     """Return the requested options that differ from those of the job."""
-    sent = {**_sent(usual, protocol), "timeout": usual["timeout"]}
+    sent = {**_sent_options(usual, protocol), "timeout": usual["timeout"]}
     changed = {}
     for name in dict.fromkeys([*requested, *sent]):
         field = protocol["schema"]["properties"].get(name, {})
-        default = field.get("default", EMPTY.get(field.get("type")))
+        default = field.get("default", EMPTY_VALUES.get(field.get("type")))
         value = requested.get(name, default)
         if value is not None and value != sent.get(name, default):
             changed[name] = value
-    top_level = {name: changed.pop(name) for name in (*APART, "timeout") if name in changed}
+    top_level = {
+        name: changed.pop(name) for name in (*HTTP_LIKE_OPTIONS, "timeout") if name in changed
+    }
     return top_level | ({"options": changed} if changed else {})
 
 

@@ -12,7 +12,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.groups import job_choice
-from app.console.widgets.heatmaps import MEASURES, picked_day, strongest, week_map, year_map
+from app.console.widgets.heatmaps import MEASURES, format_peak_value, picked_day, week_map, year_map
 from app.console.widgets.layout import card, empty_state, header
 
 PAGE = Page("Calendar", ":material/calendar_month:", 24, "Operate")
@@ -99,7 +99,7 @@ def _is_zone(name: str) -> bool:
 def _year(console: Console, year: dict[str, Any], label: str) -> None:
     measure, title = MEASURES[label], f"{_name(label)} by day"
     counts = f"{year['runs']:,} runs · {year['failed']:,} failed in {year['year']}, {year['zone']}"
-    most = strongest(year["days"], measure)
+    most = format_peak_value(year["days"], measure)
     with card(title, f"{counts} · at most {most} a day · click a day for details", key="year"):
         event = st.echarts_chart(
             year_map(year, measure),
@@ -157,7 +157,7 @@ def _bounds(day: date, zone: str) -> tuple[str, str]:
 
 def _week(year: dict[str, Any], label: str) -> None:
     measure, title = MEASURES[label], f"{_name(label)} by hour of the week"
-    most = strongest(year["hours"], measure)
+    most = format_peak_value(year["hours"], measure)
     caption = f"all weeks of {year['year']} together, {year['zone']} · at most {most} an hour"
     with card(title, caption, key="week"):
         st.echarts_chart(

@@ -7,14 +7,14 @@ from typing import Any, Final
 import pandas as pd
 import streamlit as st
 
-from analytics.charts.clock import zoned
+from analytics.charts.clock import format_in_zone
 from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.groups import job_choice
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 
 PAGE = Page(
@@ -57,7 +57,7 @@ def _missed(console: Console) -> None:
                 "fires": [row["fires"] for row in rows],
                 "first": [clock(row["first"], console.zone) for row in rows],
                 "last": [clock(row["last"], console.zone) for row in rows],
-                "why": [_why(row["reason"]) for row in rows],
+                "why": [_short_reason(row["reason"]) for row in rows],
             }
         )
         event = st.dataframe(
@@ -70,24 +70,24 @@ def _missed(console: Console) -> None:
             alt=f"{counted(len(rows), 'row')} of missed fire times, the newest first",
         )
         if chosen := event["selection"]["rows"]:
-            _fill_in(console, rows[chosen[0]])
+            _prefill_form(console, rows[chosen[0]])
 
 
-def _why(reason: str) -> str:
+def _short_reason(reason: str) -> str:
     """Return a skip reason without the part that the table's other columns already show.
 
-    >>> _why("missed: 3 fire times while no leader could decide (missed_run_policy ignore)")
+    >>> _short_reason("missed: 3 fire times while no leader could decide (missed_run_policy ignore)")
     'no leader could decide (missed_run_policy ignore)'
     """
     return reason.partition(" while ")[2] or reason.removeprefix("missed: ")
 
 
-def _fill_in(console: Console, row: dict[str, Any]) -> None:
+def _prefill_form(console: Console, row: dict[str, Any]) -> None:
     """Copy a selected row into the backfill form once, so that the user can still edit it."""
     if st.session_state.get("missed_chosen") != row["execution_id"]:
         st.session_state["missed_chosen"] = row["execution_id"]
         st.session_state["backfill_job"] = f"{row['namespace']}/{row['job_name']}"
-        st.session_state["backfill_from"] = zoned(row["first"], console.zone)
+        st.session_state["backfill_from"] = format_in_zone(row["first"], console.zone)
 
 
 def _backfills(console: Console) -> None:
@@ -130,10 +130,10 @@ def _backfills(console: Console) -> None:
         )
         for row in rows:
             if row["state"] == "running":
-                _cancelling(console, row)
+                _cancel_button(console, row)
 
 
-def _cancelling(console: Console, row: dict[str, Any]) -> None:
+def _cancel_button(console: Console, row: dict[str, Any]) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
@@ -146,7 +146,7 @@ def _cancelling(console: Console, row: dict[str, Any]) -> None:
     left = row["total"] - row["begun"]
     effect = f"{counted(left, 'fire time')} of **{plain(row['job_name'])}** will not be started."
     label = f"Cancel {plain(row['job_name'])}"
-    confirmed(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")
+    confirm_button(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")
 
 
 def _form(console: Console) -> None:

@@ -11,8 +11,8 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, on_clock, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.format import clock, counted, localize_timestamps, plain
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 
 PAGE = Page(
@@ -88,7 +88,7 @@ def _target(console: Console, response: Mapping[str, Any]) -> str:
                 "jobs": [row["jobs"] for row in rows],
                 "first": [clock(row["first"], console.zone) for row in rows],
                 "last": [clock(row["last"], console.zone) for row in rows],
-                "latest error": [on_clock(row["error"], console.zone) for row in rows],
+                "latest error": [localize_timestamps(row["error"], console.zone) for row in rows],
             }
         )
         event = st.dataframe(
@@ -115,7 +115,7 @@ def _runs(console: Console, response: Mapping[str, Any], filters: Mapping[str, A
                 "target": [row["target"] for row in rows],
                 "attempts": [row["attempts"] for row in rows],
                 "went well since": [row["recovered"] for row in rows],
-                "error": [on_clock(row["error"], console.zone) for row in rows],
+                "error": [localize_timestamps(row["error"], console.zone) for row in rows],
             }
         )
         event = st.dataframe(
@@ -197,10 +197,10 @@ def _redrives(console: Console) -> None:
         )
         for row in rows:
             if row["state"] == "running":
-                _cancelling(console, row)
+                _cancel_button(console, row)
 
 
-def _cancelling(console: Console, row: dict[str, Any]) -> None:
+def _cancel_button(console: Console, row: dict[str, Any]) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
@@ -212,4 +212,4 @@ def _cancelling(console: Console, row: dict[str, Any]) -> None:
 
     effect = f"{counted(row['left'], 'run')} will not be sent again."
     label = f"Cancel {plain(row['note']) or row['id']}"
-    confirmed(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")
+    confirm_button(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")

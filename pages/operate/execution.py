@@ -17,8 +17,15 @@ from app.console.replay.walk import failing_step
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import clock, counted, injected, on_clock, plain, status_badge
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.format import (
+    clock,
+    counted,
+    injected,
+    localize_timestamps,
+    plain,
+    status_badge,
+)
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 
 PAGE = Page("Execution", ":material/receipt_long:", 21, "Operate", hidden=True)
@@ -51,7 +58,7 @@ def render(console: Console) -> None:
     _facts(console, execution)
     if execution["status"] in OPEN:
         _watch(console, execution)
-    _relatives(console, execution)
+    _related_runs(console, execution)
     if runs_a_command(execution) and execution["status"] == "running":
         _output(console, identity)
     for attempt in execution.get("attempts_detail", []):
@@ -115,7 +122,7 @@ def _actions(console: Console, execution: dict[str, Any]) -> None:
     if execution["status"] in OPEN:
         if not console.may("execution:cancel", namespace):
             return
-        confirmed(
+        confirm_button(
             "Cancel",
             identity,
             "The run will end as cancelled. Anything that its target has already done is "
@@ -170,7 +177,7 @@ def _facts(console: Console, execution: dict[str, Any]) -> None:
     with card("Outcome", key="outcome"):
         facts = {
             "Status": status_badge(execution["status"]),
-            "Why": plain(_why(console, execution)) or "–",
+            "Why": plain(_reason_text(console, execution)) or "–",
             "Scheduled": console.time_of(execution, execution["scheduled_time"]),
             "Started": console.time_of(execution, execution["started_at"]),
             "Ended": console.time_of(execution, execution["completed_at"]),
@@ -184,11 +191,13 @@ def _facts(console: Console, execution: dict[str, Any]) -> None:
             console.link("What would mend it", "job", id=execution["job_id"], job_tab="Repairs")
 
 
-def _why(console: Console, execution: dict[str, Any]) -> str:
-    return on_clock(execution["reason"] or execution["error"], console.zone_of(execution))
+def _reason_text(console: Console, execution: dict[str, Any]) -> str:
+    return localize_timestamps(
+        execution["reason"] or execution["error"], console.zone_of(execution)
+    )
 
 
-def _relatives(console: Console, execution: dict[str, Any]) -> None:
+def _related_runs(console: Console, execution: dict[str, Any]) -> None:
     """Show a run's parent workflow, its original and its replays, with any differences."""
     identity, original = execution["id"], execution["replay_of"]
     if step := execution.get("step_of"):
@@ -218,7 +227,7 @@ def imported_under(execution: dict[str, Any]) -> str | None:
     return label if colon and kind == "import" else None
 
 
-def _known(attempt: dict[str, Any], zone: str, *, is_http: bool) -> list[str]:
+def _attempt_summary(attempt: dict[str, Any], zone: str, *, is_http: bool) -> list[str]:
     """Return the parts of an attempt's one-line summary: outcome, response, node and start."""
     response = answer_words(attempt, is_http=is_http)
     parts = [attempt["outcome"] or "running", injected(attempt), response, attempt["node_id"]]
@@ -229,7 +238,7 @@ def _attempt(attempt: dict[str, Any], zone: str, execution: dict[str, Any]) -> N
     number = attempt["attempt"]
     with card(
         f"Attempt {number}",
-        " · ".join(_known(attempt, zone, is_http=is_call(execution))),
+        " · ".join(_attempt_summary(attempt, zone, is_http=is_call(execution))),
         key=f"attempt_{number}",
     ):
         if attempt["error"]:

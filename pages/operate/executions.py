@@ -10,11 +10,11 @@ import streamlit as st
 from analytics.charts.units import duration
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import cause, counted, stretch
+from app.console.widgets.format import cause, counted, format_time_range
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import empty_state, header, tall
 from app.console.widgets.moments import HELP, read_moment
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 
 PAGE = Page("Executions", ":material/history:", 20, "Operate")
 STATUSES = ["running", "pending", "success", "failed", "skipped", "cancelled", "unknown"]
@@ -55,7 +55,7 @@ def render(console: Console) -> None:
         }
     )
     with tall("executions"):
-        table_to_open(
+        linked_table(
             console,
             table,
             "execution",
@@ -119,7 +119,7 @@ def _filters(console: Console) -> dict[str, Any] | None:
     if since is None or until is None:
         return None
     if since and until:
-        st.caption(f":material/date_range: {stretch(since, until, console.zone)}")
+        st.caption(f":material/date_range: {format_time_range(since, until, console.zone)}")
     return {
         "q": search or None,
         "status": status,

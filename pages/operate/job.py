@@ -18,28 +18,36 @@ from app.console.widgets import descriptions
 from app.console.widgets.canaries import canary_card, canary_form
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.comments import comments
-from app.console.widgets.dependencies import neighbours
+from app.console.widgets.dependencies import dependency_links
 from app.console.widgets.explore import explore, explore_runs
 from app.console.widgets.format import cause, clock, counted, fire_times, percent, plain
-from app.console.widgets.heatmaps import WEEK_MEASURES, profile_map, strongest
+from app.console.widgets.heatmaps import WEEK_MEASURES, format_peak_value, profile_map
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.pauses import pause_banner, pause_button
-from app.console.widgets.placed import placed
+from app.console.widgets.placed import show_placement
 from app.console.widgets.repairs import repairs
-from app.console.widgets.reporting import reporting
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.reporting import heartbeat_instructions
+from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
 from app.console.widgets.why import why
 
 PAGE = Page("Job", ":material/work:", 11, "Operate", hidden=True)
-NOBODY: Final = "anonymous"
+ANONYMOUS_USER: Final = "anonymous"
 """The name recorded for changes made on a node without authentication."""
 PACE_S: Final = 4.0
 STATUSES = ["success", "failed", "running", "pending", "skipped", "cancelled", "unknown"]
 COLORS = ["green", "red", "blue", "gray", "violet", "gray", "orange"]
-UNTOLD = ("version", "updated_at", "updated_by", "next_run", "last_run", "last_status", "ping")
+VOLATILE_FIELDS = (
+    "version",
+    "updated_at",
+    "updated_by",
+    "next_run",
+    "last_run",
+    "last_status",
+    "ping",
+)
 
 
 def render(console: Console) -> None:
@@ -57,14 +65,14 @@ def render(console: Console) -> None:
     if job["description"]:
         st.caption(plain(job["description"]))
     _last_change(console, job)
-    neighbours(console, job)
-    placed(console, job)
+    dependency_links(console, job)
+    show_placement(console, job)
     if not _is_heartbeat(job):
         started_by(console, job)
     suspension_notice(job)
     pause_banner(console, job)
     if job.get("ping"):
-        reporting(console, job)
+        heartbeat_instructions(console, job)
     _facts(console, job)
     comments(console, f"job/{job['id']}", job["namespace"])
 
@@ -75,7 +83,7 @@ def _is_heartbeat(job: dict[str, Any]) -> bool:
 
 def _last_change(console: Console, job: dict[str, Any]) -> None:
     """Show who last changed the job, unless anonymous, with a link to its audit records."""
-    if not console.person and job["updated_by"] == NOBODY:
+    if not console.person and job["updated_by"] == ANONYMOUS_USER:
         return
     label = (
         f"Changed by {plain(job['updated_by'])}, {clock(job['updated_at'], console.zone_of(job))}"
@@ -90,7 +98,7 @@ def _last_change(console: Console, job: dict[str, Any]) -> None:
 def _facts(console: Console, job: dict[str, Any]) -> None:
     """Show a job's metrics and tabs. The history tab updates while it is open."""
     canary_card(console, job)
-    _numbers(console, job)
+    _metrics(console, job)
     tabs = st.tabs(list(TABS), key="job_tab", bind="query-params")
     for tab, draw in zip(tabs, TABS.values(), strict=True):
         if tab.open:  # only fetch and draw the open tab
@@ -162,7 +170,7 @@ def _confirm_delete(console: Console, job: dict[str, Any]) -> None:
             console.go("jobs")
 
 
-def _numbers(console: Console, job: dict[str, Any]) -> None:
+def _metrics(console: Console, job: dict[str, Any]) -> None:
     stats = console.client.job_stats(job["id"], "24h")
     row = st.columns(4)
     row[0].metric("Runs, 24 h", stats["runs"], border=True)
@@ -194,7 +202,7 @@ def _history(console: Console, job: dict[str, Any]) -> None:
             "reason": [cause(row, zone) for row in rows],
         }
     )
-    table_to_open(
+    linked_table(
         console,
         table,
         "execution",
@@ -214,7 +222,7 @@ def _statistics(console: Console, job: dict[str, Any]) -> None:
     if not stats["runs"]:
         st.caption("No scheduled run has ended yet.")
         return
-    st.markdown(_in_words(stats))
+    st.markdown(_statistics_summary(stats))
     zone, times = console.zone_of(job), console.times_of(job)
     with card("Latest runs", f"{stats['drift_words']} · {times}", key="job_latest"):
         series = console.client.job_stats(job["id"], "31d")["series"]
@@ -243,14 +251,14 @@ def _statistics(console: Console, job: dict[str, Any]) -> None:
             required=True,
         )
         measure = WEEK_MEASURES[selected or "Duration"]
-        st.caption(f"The strongest colour represents {strongest(stats['week'], measure)}.")
+        st.caption(f"The strongest colour represents {format_peak_value(stats['week'], measure)}.")
         st.echarts_chart(
             profile_map(stats["week"], measure),
             key=f"job_week_{job['id']}",
             height=230,
             alt=(
                 f"{selected} by hour of the week of {job['name']}, in the time zone "
-                f"{job['timezone']}: at most {strongest(stats['week'], measure)}"
+                f"{job['timezone']}: at most {format_peak_value(stats['week'], measure)}"
             ),
         )
     if len(stats["failure_rates"]) > 1:
@@ -275,7 +283,7 @@ def _runs(series: list[dict[str, Any]], zone: str, ids: list[str]) -> pd.DataFra
     )
 
 
-def _in_words(stats: dict[str, Any]) -> str:
+def _statistics_summary(stats: dict[str, Any]) -> str:
     took = stats["duration_ms"]
     parts = [f"**{stats['runs']:,}** scheduled runs, **{percent(stats['failure_rate'])}** failed"]
     if took["count"]:
@@ -286,7 +294,7 @@ def _in_words(stats: dict[str, Any]) -> str:
     return " · ".join(parts)
 
 
-def _coming(console: Console, job: dict[str, Any]) -> None:
+def _next_runs(console: Console, job: dict[str, Any]) -> None:
     coming = console.client.job_next(job["id"])
     st.markdown(f"**{coming['words']}**")
     if not job["enabled"]:
@@ -301,7 +309,7 @@ def _coming(console: Console, job: dict[str, Any]) -> None:
 def _versions(console: Console, job: dict[str, Any]) -> None:
     canary_form(console, job)
     versions = console.client.job_versions(job["id"])["versions"]
-    number = earlier_version(versions, _told, key="job", zone=console.zone_of(job))
+    number = earlier_version(versions, _version_lines, key="job", zone=console.zone_of(job))
     if not number:
         return
     rolled = console.carry_out(
@@ -313,9 +321,9 @@ def _versions(console: Console, job: dict[str, Any]) -> None:
         st.rerun()
 
 
-def _told(config: dict[str, Any]) -> list[str]:
+def _version_lines(config: dict[str, Any]) -> list[str]:
     """Return a job version's JSON lines, without the fields that change in every version."""
-    fields = {key: value for key, value in config.items() if key not in UNTOLD}
+    fields = {key: value for key, value in config.items() if key not in VOLATILE_FIELDS}
     return json.dumps(fields, indent=2).splitlines()
 
 
@@ -326,7 +334,7 @@ def _definition(_: Console, job: dict[str, Any]) -> None:
 TABS: Final[dict[str, Callable[[Console, dict[str, Any]], None]]] = {
     "History": _history,
     "Statistics": _statistics,
-    "Next runs": _coming,
+    "Next runs": _next_runs,
     "Why": why,
     "Repairs": repairs,
     "Versions": _versions,

@@ -10,14 +10,14 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.bulk import ACTIONS, ask, earlier_changes, last_action
+from app.console.widgets.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
 from app.console.widgets.run_bars import RUNS, run_bars
 
 PAGE = Page("Jobs", ":material/list_alt:", 10, "Operate")
 PAGE_SIZE = 50
-CHOSEN_MAX: Final = 1_000
+SELECTED_MAX: Final = 1_000
 DEMO_TAG = "chronos-demo:true"
 STATUSES = ["success", "failed", "skipped", "cancelled", "unknown", "none"]
 SORTS = {
@@ -74,7 +74,7 @@ def _all_that_match(
     console: Console, filters: dict[str, Any], total: int, filter_key: str
 ) -> list[dict[str, Any]]:
     """Offer to select the matching jobs on all pages, up to the limit for bulk changes."""
-    most = min(total, CHOSEN_MAX)
+    most = min(total, SELECTED_MAX)
     if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
         return []
     jobs: list[dict[str, Any]] = console.client.jobs(**filters, limit=most)["jobs"]
@@ -118,7 +118,7 @@ def _filters() -> tuple[dict[str, Any], str]:
             "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
         )
         state = st.pills("State", ["enabled", "disabled"], key="jobs_state", bind="query-params")
-        st.space("stretch")
+        st.effective_namespace("stretch")
         sort = st.selectbox(
             "Sort by",
             list(SORTS),
@@ -152,7 +152,7 @@ def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[
             "on": [job["enabled"] for job in jobs],
             "last runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
             "last": [[_latest(job)[0]] for job in jobs],
-            "schedule": [_in_words(job) for job in jobs],
+            "schedule": [_schedule_text(job) for job in jobs],
             "next run": [console.time_of(job, job["next_run"]) for job in jobs],
             "last run": [console.time_of(job, _latest(job)[1]) for job in jobs],
             "namespace": [job["namespace"] for job in jobs],
@@ -201,7 +201,7 @@ def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
     return "failed" if latest["failed"] else "success", latest["scheduled_time"]
 
 
-def _in_words(job: dict[str, Any]) -> str:
+def _schedule_text(job: dict[str, Any]) -> str:
     """Return a job's schedule description without the time zone, which has its own column."""
     description: str = job.get("words") or job["schedule"]
     return description.replace(f", {job['timezone']}", "", 1)
@@ -218,12 +218,12 @@ def _actions(console: Console, chosen: list[dict[str, Any]]) -> None:
             if none:  # the list changed between the selection and the click
                 console.flash("The list has changed. Select the jobs again.", ":material/info:")
                 st.rerun()
-            ask(console, action, chosen)
+            confirm_bulk_action(console, action, chosen)
     if not offered:
         return
     with st.popover("Undo", icon=":material/undo:", key="jobs_undo", on_change="rerun") as earlier:
         if earlier.open:
-            earlier_changes(console)
+            undoable_changes(console)
 
 
 def _paging(page: dict[str, Any], cursors: list[Any]) -> None:

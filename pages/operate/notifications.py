@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
 
@@ -76,7 +76,7 @@ def render(console: Console) -> None:
             rotas = console.client.resources("rotas")
             names = [channel["name"] for channel in channels]
             _rules(console, [*names, *(f"@{schedule['name']}" for schedule in rotas)])
-            _rotas(console, rotas)
+            _on_call_schedules(console, rotas)
     redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
 
 
@@ -94,7 +94,7 @@ def _incidents(console: Console) -> None:
             "state": [[incident["state"]] for incident in incidents],
             "what": [incident["title"] for incident in incidents],
             "since": [clock(incident["opened_at"], console.zone) for incident in incidents],
-            "told": [_told(incident) for incident in incidents],
+            "told": [_notified_channels(incident) for incident in incidents],
             "by": [incident["by"] for incident in incidents],
         }
     )
@@ -102,7 +102,7 @@ def _incidents(console: Console) -> None:
     with card("Incidents", "select one to see who was notified", key="incidents"):
         st.dataframe(
             table,
-            **choosing(CHOSEN, identities, f"incidents_{hash(''.join(identities))}"),
+            **url_row_selection(CHOSEN, identities, f"incidents_{hash(''.join(identities))}"),
             hide_index=True,
             row_height=36,
             alt=f"{counted(len(incidents), 'incident')}, the latest first",
@@ -118,7 +118,7 @@ def _incidents(console: Console) -> None:
         show_error(error)
 
 
-def _told(incident: dict[str, Any]) -> str:
+def _notified_channels(incident: dict[str, Any]) -> str:
     channels = dict.fromkeys(
         message["channel"].partition("/")[2]
         for message in incident["messages"]
@@ -140,7 +140,7 @@ def _incident(console: Console, incident: dict[str, Any]) -> None:
         if incident["by"]:
             note = f": {incident['note']}" if incident["note"] else ""
             st.caption(plain(f"answered by {incident['by']}{note}"))
-        _answers(console, incident)
+        _incident_actions(console, incident)
         if sent := incident["messages"]:
             table = pd.DataFrame(
                 {
@@ -159,7 +159,7 @@ def _incident(console: Console, incident: dict[str, Any]) -> None:
             st.dataframe(table, hide_index=True, key="incident_messages", alt=alt_text)
 
 
-def _answers(console: Console, incident: dict[str, Any]) -> None:
+def _incident_actions(console: Console, incident: dict[str, Any]) -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
         if incident["state"] != "resolved":
             note = st.text_input("Note", key=f"note_{incident['id']}", placeholder="Why", width=240)
@@ -168,16 +168,16 @@ def _answers(console: Console, incident: dict[str, Any]) -> None:
                 icon=":material/visibility:",
                 help=("Stop notifying further people about this incident."),
             ):
-                _answer(console, incident, "acknowledge", note)
+                _update_incident(console, incident, "acknowledge", note)
             if st.button(
                 "Resolve", icon=":material/check_circle:", help=("Mark this incident as resolved.")
             ):
-                _answer(console, incident, "resolve", note)
+                _update_incident(console, incident, "resolve", note)
         if incident["execution_id"] and st.button("The run", icon=":material/receipt_long:"):
             console.go("execution", id=incident["execution_id"])
 
 
-def _answer(console: Console, incident: dict[str, Any], action: str, note: str) -> None:
+def _update_incident(console: Console, incident: dict[str, Any], action: str, note: str) -> None:
     act = partial(console.client.answer_incident, incident["id"], action, note)
     name = f"{action}_{incident['id']}_{note}"
     if console.carry_out(name, lambda key: act(idempotency_key=key), f"{action}d") is not None:
@@ -232,14 +232,15 @@ def _rules(console: Console, receivers: list[str]) -> None:
         for rule in rules:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.markdown(
-                    f"**{plain(rule['name'])}** :gray[{plain(_said(rule))}]", width="stretch"
+                    f"**{plain(rule['name'])}** :gray[{plain(_rule_summary(rule))}]",
+                    width="stretch",
                 )
                 _edit(console, "rule", rule)
         with st.popover("Add a rule", icon=":material/add:"), st.form("rule", border=False):
             _rule_form(console, receivers)
 
 
-def _rotas(console: Console, rotas: list[dict[str, Any]]) -> None:
+def _on_call_schedules(console: Console, rotas: list[dict[str, Any]]) -> None:
     with card(
         "On call", "channels that take turns; a rule refers to the schedule by name", key="rotas"
     ):
@@ -254,7 +255,7 @@ def _rotas(console: Console, rotas: list[dict[str, Any]]) -> None:
             console.go("resources", new="rota")
 
 
-def _said(rule: dict[str, Any]) -> str:
+def _rule_summary(rule: dict[str, Any]) -> str:
     about = ", ".join([*rule["jobs"], *rule["tags"]]) or "all jobs"
     deadline = f", done by {rule['done_by']}" if rule["done_by"] else ""
     to = ", ".join(rule["channels"]) or "all channels"
@@ -266,8 +267,8 @@ def _rule_form(console: Console, receivers: list[str]) -> None:
     document: dict[str, Any] = {
         "name": st.text_input("Name", placeholder="backup-by-three"),
         "on": st.multiselect("Of what", list(KINDS), ["failed", "not_done"], KINDS.__getitem__),
-        "jobs": _listed(st.text_input("Jobs", placeholder="backup, etl/*")),
-        "tags": _listed(st.text_input("Tags", placeholder="team:data")),
+        "jobs": _split_commas(st.text_input("Jobs", placeholder="backup, etl/*")),
+        "tags": _split_commas(st.text_input("Tags", placeholder="team:data")),
         "done_by": st.text_input("Done by", placeholder="03:00"),
         "probability": st.number_input(
             "Probably late from, %",
@@ -286,5 +287,5 @@ def _rule_form(console: Console, receivers: list[str]) -> None:
         save_resource(console, "rules", document, "Rule saved")
 
 
-def _listed(text: str) -> list[str]:
+def _split_commas(text: str) -> list[str]:
     return [part.strip() for part in text.split(",") if part.strip()]

@@ -38,7 +38,7 @@ def render(console: Console) -> None:
             pass
         first_job(console)
         return
-    with header("Overview", f"{status['node_id']} · {console.times_on_one_line()}"):
+    with header("Overview", f"{status['node_id']} · {console.shared_axis_zone_caption()}"):
         window = st.segmented_control(
             "Window",
             list(SPANS),
@@ -79,7 +79,7 @@ def _live(console: Console, window: str) -> None:
             st.echarts_chart(options, key="overview_throughput", height=220, alt=alt_text)
     with right:
         _attention(console, data, now)
-        _unusual(console)
+        _anomalies(console)
         _up_next(data, now)
     st.caption(f"updated {clock(now.isoformat(), console.zone)[11:]}")
 
@@ -114,7 +114,7 @@ def _executions(console: Console, board: dict[str, Any], window: str) -> None:
 
 def _cards(console: Console, data: dict[str, Any], window: str) -> None:
     """Show the five key metrics, each with a link to its details."""
-    series = charts.since_first(data["series"])
+    series = charts.trim_leading_empty_buckets(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
     row = st.columns(5)
     with row[0], _number("success"):
@@ -136,7 +136,7 @@ def _cards(console: Console, data: dict[str, Any], window: str) -> None:
         console.link("Executions", "executions")
     with row[2], _number("running"):
         _metric("Running now", data["running"], f"{data['pending']} waiting")
-        st.space("stretch")
+        st.effective_namespace("stretch")
         console.link("Running executions", "executions", executions_status="running")
     with row[3], _number("lateness"):
         _metric(
@@ -148,7 +148,7 @@ def _cards(console: Console, data: dict[str, Any], window: str) -> None:
         console.link("By minute", "sql", query="lateness-by-minute")
     with row[4], _number("jobs"):
         _metric("Jobs", data["jobs_total"], f"{data['jobs_enabled']} enabled")
-        st.space("stretch")
+        st.effective_namespace("stretch")
         console.link("Jobs", "jobs")
 
 
@@ -193,7 +193,7 @@ def _attention(console: Console, data: dict[str, Any], now: datetime) -> None:
                     console.go("job", id=row["job_id"])
 
 
-def _unusual(console: Console) -> None:
+def _anomalies(console: Console) -> None:
     """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
     response = console.client.findings(state="open", limit=UNUSUAL_MAX)
     if not response["findings"]:

@@ -11,14 +11,14 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.groups import group_choice, job_choice
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 from app.console.widgets.pauses import (
     OPEN_END,
-    carry_out_end,
+    describe_pause_scope,
+    end_pause,
     length_and_note,
     pause_jobs,
-    scope_words,
 )
 
 PAGE = Page(
@@ -45,7 +45,7 @@ def render(console: Console) -> None:
             _table(console, pauses)
             for pause in pauses:
                 if pause["state"] != "over":
-                    _ending(console, pause)
+                    _end_button(console, pause)
     if console.may("pause:create"):
         with right:
             _form(console)
@@ -56,7 +56,7 @@ def _table(console: Console, pauses: list[dict[str, Any]]) -> None:
     table = pd.DataFrame(
         {
             "state": [[pause["state"]] for pause in pauses],
-            "what": [scope_words(pause) for pause in pauses],
+            "what": [describe_pause_scope(pause) for pause in pauses],
             "from": [clock(pause["from"], console.zone) for pause in pauses],
             "until": [
                 clock(pause["until"], console.zone) if pause["until"] else OPEN_END
@@ -80,18 +80,18 @@ def _table(console: Console, pauses: list[dict[str, Any]]) -> None:
     )
 
 
-def _ending(console: Console, pause: dict[str, Any]) -> None:
-    scope = plain(scope_words(pause))
+def _end_button(console: Console, pause: dict[str, Any]) -> None:
+    scope = plain(describe_pause_scope(pause))
     verb = "Resume" if pause["state"] == "active" else "Cancel"
 
     effect = (
         f"**{scope}** runs again from now on. Fire times that were already skipped are not made up."
     )
-    confirmed(
+    confirm_button(
         f"{verb} {scope}",
         f"resume_{pause['id']}",
         effect,
-        lambda: carry_out_end(console, pause),
+        lambda: end_pause(console, pause),
         ":material/play_arrow:",
     )
 
@@ -99,7 +99,7 @@ def _ending(console: Console, pause: dict[str, Any]) -> None:
 def _form(console: Console) -> None:
     with card("Pause jobs", key="pause_form"):
         kind = st.selectbox("What", list(SCOPES), format_func=SCOPES.__getitem__, key="pause_kind")
-        value = _which(console, kind)
+        value = _scope_input(console, kind)
         start = moment_field("From", console.zone, key="pause_from")
         document = length_and_note("pause")
         document |= {"from": start} if start else {}
@@ -109,7 +109,7 @@ def _form(console: Console) -> None:
             pause_jobs(console, {"scope": value, **document})
 
 
-def _which(console: Console, kind: str) -> str:
+def _scope_input(console: Console, kind: str) -> str:
     """Ask which job, tag or namespace to pause. Return the scope, or "" until one is chosen."""
     if kind == "all":
         return kind

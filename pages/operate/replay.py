@@ -12,12 +12,17 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.replay.comparing import compare
 from app.console.replay.looking import panes
-from app.console.replay.moving import controls, strip
-from app.console.replay.playing import Pace, Player
-from app.console.replay.walk import IN_URL, OfExecution, OfFile, Walk
+from app.console.replay.moving import controls, step_timeline
+from app.console.replay.playing import PlaybackSpeed, Player
+from app.console.replay.walk import (
+    URL_PARAMETERS,
+    RecordedRunSource,
+    ReplayNavigator,
+    UploadedSessionSource,
+)
 from app.console.session import Console, show_error
 from app.console.widgets.layout import card, empty_state, header, unreachable
-from app.console.widgets.upload import show_faults
+from app.console.widgets.upload import show_file_problems
 from engine.core.errors import InvalidDocument
 
 PAGE = Page("Replay", ":material/slow_motion_video:", 22, "Operate", hidden=True)
@@ -25,7 +30,11 @@ PAGE = Page("Replay", ":material/slow_motion_video:", 22, "Operate", hidden=True
 
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
-    walk = Walk(console, identity, OfExecution(identity)) if identity else _of_file(console)
+    walk = (
+        ReplayNavigator(console, identity, RecordedRunSource(identity))
+        if identity
+        else _from_file(console)
+    )
     if walk is None:
         return
     facts = walk.facts()
@@ -38,7 +47,7 @@ def render(console: Console) -> None:
         compare(console, identity, facts)
 
 
-def _walk(player: Player, drawn: Pace | None) -> None:
+def _walk(player: Player, drawn: PlaybackSpeed | None) -> None:
     """Redraw the parts of the page that a step changes, without redrawing the rest."""
     if player.pace == drawn:
         player.tick()
@@ -48,18 +57,18 @@ def _walk(player: Player, drawn: Pace | None) -> None:
         position = player.look()
     except ApiError as error:
         show_error(error)
-        _offer_without(player.walk, error)
+        _offer_to_reset(player.walk, error)
     except Unreachable as error:
         unreachable(error)
     else:
-        _drawn(player, position)
-    player.walk.standing.drawn()
+        _draw_step(player, position)
+    player.walk.cursor_state.drawn()
 
 
-def _offer_without(walk: Walk, error: ApiError) -> None:
+def _offer_to_reset(walk: ReplayNavigator, error: ApiError) -> None:
     """Offer to continue without the URL's breakpoints or watches if they are invalid here."""
     fields = [str(detail.get("field", "")) for detail in error.details]
-    for setting in IN_URL:
+    for setting in URL_PARAMETERS:
         if any(field.startswith(setting) for field in fields):
             st.button(
                 f"Go on without its {setting}",
@@ -70,17 +79,17 @@ def _offer_without(walk: Walk, error: ApiError) -> None:
             )
 
 
-def _drawn(player: Player, position: Mapping[str, Any]) -> None:
+def _draw_step(player: Player, position: Mapping[str, Any]) -> None:
     walk, facts = player.walk, position["execution"]
-    of_file = isinstance(walk.source, OfFile)
+    of_file = isinstance(walk.source, UploadedSessionSource)
     origin = f"from a file · run {facts['id']}" if of_file else f"execution {facts['id']}"
     with header(f"Replay of {facts['job_name'] or facts['job_id'] or 'a run'}", origin):
         if not of_file:
-            _leave_and_take(walk, facts)
-    walk.show_refusal()
+            _header_actions(walk, facts)
+    walk.show_last_error()
     if position["total"]:
         controls(player, position)
-        strip(walk, position)
+        step_timeline(walk, position)
         panes(walk, position)
     else:
         empty_state(
@@ -90,7 +99,7 @@ def _drawn(player: Player, position: Mapping[str, Any]) -> None:
         )
 
 
-def _of_file(console: Console) -> Walk | None:
+def _from_file(console: Console) -> ReplayNavigator | None:
     """Let the user upload a replay session that was exported from any cluster."""
     with header("Replay", "step through the recorded steps of a run"):
         console.link("Executions", "executions")
@@ -100,13 +109,13 @@ def _of_file(console: Console) -> Walk | None:
         )
     if file is None:
         return None
-    walk = Walk(console, file.file_id, source := OfFile(file))
-    if source.is_new and not _opened(walk, source, file):
+    walk = ReplayNavigator(console, file.file_id, source := UploadedSessionSource(file))
+    if source.is_new and not _load_session(walk, source, file):
         return None
     return walk
 
 
-def _opened(walk: Walk, source: OfFile, file: UploadedFile) -> bool:
+def _load_session(walk: ReplayNavigator, source: UploadedSessionSource, file: UploadedFile) -> bool:
     """Have the node validate an uploaded session, and load its breakpoints and watches."""
     try:
         session = source.session()
@@ -116,14 +125,14 @@ def _opened(walk: Walk, source: OfFile, file: UploadedFile) -> bool:
         show_error(error)
         return False
     except InvalidDocument as error:
-        show_faults(error)
+        show_file_problems(error)
         return False
     for setting in ("breakpoints", "watches"):
         walk.keep(setting, session.get(setting, []))
     return True
 
 
-def _leave_and_take(walk: Walk, facts: Mapping[str, Any]) -> None:
+def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
     """Show the buttons that return to the run, rerun it and export the session."""
     console = walk.console
     if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
@@ -141,7 +150,7 @@ def _leave_and_take(walk: Walk, facts: Mapping[str, Any]) -> None:
     ):
         st.download_button(
             form.upper(),
-            _exported(walk, form, walk.standing.cursor),
+            _lazy_export(walk, form, walk.cursor_state.cursor),
             file_name=f"replay-{walk.name}.{form}",
             mime=mime,
             icon=icon,
@@ -151,7 +160,7 @@ def _leave_and_take(walk: Walk, facts: Mapping[str, Any]) -> None:
         )
 
 
-def _exported(walk: Walk, form: str, cursor: int) -> Callable[[], bytes]:
+def _lazy_export(walk: ReplayNavigator, form: str, cursor: int) -> Callable[[], bytes]:
     """Return a function that only requests the export file when it is downloaded."""
     breakpoints, watches = list(walk.kept("breakpoints")), list(walk.kept("watches"))
     return lambda: walk.console.client.export_replay(

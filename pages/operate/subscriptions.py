@@ -13,9 +13,9 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header
+from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Subscriptions",
@@ -63,7 +63,9 @@ def render(console: Console) -> None:
         ],
         "why": [status.get("fault", "") for status in statuses],
     }
-    chosen = chosen_of("subscription", columns, STATES, "subscriptions with events and targets")
+    chosen = select_from_state_table(
+        "subscription", columns, STATES, "subscriptions with events and targets"
+    )
     try:
         _undelivered(console, chosen)
     except ApiError as error:
@@ -124,4 +126,4 @@ def _resend(console: Console, name: str, status: Mapping[str, Any]) -> None:
         since = moment_field("All events since", console.zone, placeholder="1h ago", key="since")
         if since:
             effect = f"Every event since that time will be sent to {plain(name)} again."
-            confirmed("Send them again", "resend", effect, lambda: send(since))
+            confirm_button("Send them again", "resend", effect, lambda: send(since))

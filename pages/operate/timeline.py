@@ -14,7 +14,7 @@ from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
-from app.console.widgets.format import clock, counted, stretch
+from app.console.widgets.format import clock, counted, format_time_range
 from app.console.widgets.gantt import frame_of, gantt
 from app.console.widgets.layout import card, empty_state, header, unreachable
 
@@ -28,7 +28,7 @@ WINDOWS: Final = {
     "30d": timedelta(days=30),
 }
 STATUSES: Final = ["failed", "unknown", "running", "pending", "skipped", "success", "planned"]
-AHEAD: Final = 6
+LOOKAHEAD_DIVISOR: Final = 6
 """A window that follows the current time also shows a sixth of its length into the future."""
 SPAN_MIN: Final = timedelta(seconds=5)
 SPAN_MAX: Final = timedelta(days=366)
@@ -39,8 +39,8 @@ Window = tuple[datetime, datetime]
 
 
 def render(console: Console) -> None:
-    chosen = _chosen()
-    with header("Timeline", console.times_on_one_line()):
+    chosen = _window_from_url()
+    with header("Timeline", console.shared_axis_zone_caption()):
         name = st.segmented_control(
             "Window",
             list(WINDOWS),
@@ -57,7 +57,7 @@ def render(console: Console) -> None:
     draw(console, chosen, WINDOWS[name or "1h"], filters)
 
 
-def _chosen() -> Window | None:
+def _window_from_url() -> Window | None:
     """Return the time window in the URL, or None to follow the current time."""
     try:
         since, until = (moment(st.query_params.get(name)) for name in (FROM, TO))
@@ -74,7 +74,7 @@ def _follow_now() -> None:
             del st.query_params[name]
 
 
-def _look_at(since: datetime, until: datetime) -> None:
+def _show_window(since: datetime, until: datetime) -> None:
     """Switch to another time window, clamped to the minimum and maximum length."""
     middle, span = since + (until - since) / 2, min(max(until - since, SPAN_MIN), SPAN_MAX)
     for name, at in ((FROM, middle - span / 2), (TO, middle + span / 2)):
@@ -121,8 +121,8 @@ def _board(
     console: Console, chosen: Window | None, length: timedelta, filters: dict[str, Any]
 ) -> None:
     now = datetime.now(UTC)  # noqa: TID251  # the viewer's clock, only used to position the window
-    since, until = chosen or (now - length, now + length / AHEAD)
-    _moves(since, until, follow=chosen is None)
+    since, until = chosen or (now - length, now + length / LOOKAHEAD_DIVISOR)
+    _navigation(since, until, follow=chosen is None)
     try:
         board = console.client.timeline(since=since.isoformat(), until=until.isoformat(), **filters)
     except Unreachable as error:
@@ -137,7 +137,7 @@ def _board(
         return
     lanes, total = len(board["lanes"]), board["lanes_total"]
     lanes_note = f"{lanes} of {total} lanes, those with failures first" if total > lanes else ""
-    span = stretch(board["since"], board["until"], console.zone)
+    span = format_time_range(board["since"], board["until"], console.zone)
     with card(
         span,
         " · ".join(filter(None, [lanes_note, "click a bar to open it, drag to zoom in"])),
@@ -155,24 +155,24 @@ def _board(
             "planned fire time. A bar with several colours represents many runs: click "
             "it to zoom in."
         )
-    _follow(console, board, event["selection"])
+    _handle_selection(console, board, event["selection"])
     _table(console, board)
 
 
-def _moves(since: datetime, until: datetime, *, follow: bool) -> None:
+def _navigation(since: datetime, until: datetime, *, follow: bool) -> None:
     """Show the buttons, with keyboard shortcuts, that pan and zoom the timeline."""
     span = until - since
     with st.container(
         horizontal=True, vertical_alignment="center", gap="xsmall", key="filters_window"
     ):
         if st.button("Earlier", icon=":material/chevron_left:", shortcut="Left"):
-            _look_at(since - span / 2, until - span / 2)
+            _show_window(since - span / 2, until - span / 2)
         if st.button("Later", icon=":material/chevron_right:", shortcut="Right"):
-            _look_at(since + span / 2, until + span / 2)
+            _show_window(since + span / 2, until + span / 2)
         if st.button("Closer", icon=":material/zoom_in:", shortcut="Up"):
-            _look_at(since + span / 4, until - span / 4)
+            _show_window(since + span / 4, until - span / 4)
         if st.button("Wider", icon=":material/zoom_out:", shortcut="Down"):
-            _look_at(since - span / 2, until + span / 2)
+            _show_window(since - span / 2, until + span / 2)
         if st.button("Now", icon=":material/my_location:", shortcut="T", disabled=follow):
             _follow_now()
             st.rerun()  # rerun the whole page, or it would not resume following the current time
@@ -180,11 +180,11 @@ def _moves(since: datetime, until: datetime, *, follow: bool) -> None:
             st.caption("follows now")
 
 
-def _follow(console: Console, board: dict[str, Any], selection: Any) -> None:
+def _handle_selection(console: Console, board: dict[str, Any], selection: Any) -> None:
     """Open the run or job that was clicked, or zoom in on the range that was dragged."""
     frame = frame_of(board, console.zone)
     if stretch := (selection.get("zoom") or {}).get("begin"):
-        _look_at(frame.at(stretch[0]), frame.at(stretch[-1]))
+        _show_window(frame.at(stretch[0]), frame.at(stretch[-1]))
     picked = selection.get("chosen") or selection.get("coming")
     if not picked:
         return
@@ -196,7 +196,7 @@ def _follow(console: Console, board: dict[str, Any], selection: Any) -> None:
     else:
         begin, end = map(float, target.split(":"))
         margin = max(1000.0, (end - begin) / 10)
-        _look_at(frame.at(begin - margin), frame.at(end + margin))
+        _show_window(frame.at(begin - margin), frame.at(end + margin))
 
 
 def _table(console: Console, board: dict[str, Any]) -> None:

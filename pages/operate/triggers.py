@@ -12,11 +12,11 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.reading import read_messages
-from app.console.widgets.started_by import unwatched
+from app.console.widgets.reading import message_trigger_dialog
+from app.console.widgets.started_by import unwatched_folder_warning
 
 PAGE = Page(
     "Triggers",
@@ -47,7 +47,7 @@ def render(console: Console) -> None:
     with header("Triggers", f"start jobs when events arrive · {console.times}"):
         if console.may("trigger:create"):
             if st.button("Read messages", icon=":material/move_to_inbox:"):
-                st.dialog("Start a job by messages")(read_messages)(console)
+                st.dialog("Start a job by messages")(message_trigger_dialog)(console)
             console.link("New trigger", "resources", new="trigger")
     triggers = console.client.resources("triggers")
     if not triggers:
@@ -67,12 +67,12 @@ def render(console: Console) -> None:
             "job": [trigger["job"] for trigger in triggers],
             "events": [_source(trigger) for trigger in triggers],
             "filter": [trigger["filter"] for trigger in triggers],
-            "starts": [_gathers(trigger) for trigger in triggers],
+            "starts": [_start_condition(trigger) for trigger in triggers],
         }
     )
     st.dataframe(
         table,
-        **choosing(CHOSEN, names, "triggers_table"),
+        **url_row_selection(CHOSEN, names, "triggers_table"),
         hide_index=True,
         row_height=36,
         alt=f"{counted(len(triggers), 'trigger')} with their jobs and filters",
@@ -80,7 +80,7 @@ def render(console: Console) -> None:
     chosen = st.query_params.get(CHOSEN, names[0])
     for name, trigger in zip(names, triggers, strict=True):
         if name == chosen and trigger.get("unwatched"):
-            unwatched(trigger)
+            unwatched_folder_warning(trigger)
     try:
         _events(console, chosen)
     except ApiError as error:
@@ -127,7 +127,7 @@ def _source(trigger: dict[str, Any]) -> str:
     return ": ".join(filter(None, [source, types])) or "all"
 
 
-def _gathers(trigger: dict[str, Any]) -> str:
+def _start_condition(trigger: dict[str, Any]) -> str:
     """Briefly describe when a trigger starts its job."""
     if not trigger["enabled"]:
         return "never: it is off"

@@ -12,7 +12,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Backups",
@@ -49,11 +49,13 @@ def render(console: Console) -> None:
         "size": [f"{backup['size_bytes'] / 1e6:,.1f} MB" for backup in backups],
         "why": [backup["fault"] for backup in backups],
     }
-    chosen = chosen_of("backup", columns, STATES, "backups with the period that each covers")
-    _one(console, next(backup for backup in backups if backup["backup"] == chosen))
+    chosen = select_from_state_table(
+        "backup", columns, STATES, "backups with the period that each covers"
+    )
+    _backup_details(console, next(backup for backup in backups if backup["backup"] == chosen))
 
 
-def _one(console: Console, backup: Mapping[str, Any]) -> None:
+def _backup_details(console: Console, backup: Mapping[str, Any]) -> None:
     name = backup["backup"]
     with card(plain(name), "", key="backup"):
         if backup["fault"]:
@@ -62,7 +64,10 @@ def _one(console: Console, backup: Mapping[str, Any]) -> None:
             st.caption(
                 "To restore the cluster to any point in this period, run this on a new machine:"
             )
-            st.code(_command(console.client.resource("backups", name), backup["through"]), "bash")
+            st.code(
+                _restore_command(console.client.resource("backups", name), backup["through"]),
+                "bash",
+            )
         elif backup["state"] == "new":
             st.caption("The first backup is in progress.")
         if st.button("Back up now", icon=":material/backup:", key="backup_now"):
@@ -75,7 +80,7 @@ def _one(console: Console, backup: Mapping[str, Any]) -> None:
                 st.rerun()
 
 
-def _command(backup: Mapping[str, Any], at: str) -> str:
+def _restore_command(backup: Mapping[str, Any], at: str) -> str:
     """Return the shell command that restores a backup to the time `at`."""
     source = f"s3://{backup['place']}" if backup["connection"] else backup["place"]
     return f"chronos restore {shlex.quote(source)} --at {at} --data-dir /var/lib/chronos"

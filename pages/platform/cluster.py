@@ -17,10 +17,10 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, header, unreachable
 
 PAGE = Page("Cluster", ":material/hub:", 40, "Platform")
-MADE_UP_FOR = "Make up for them, as each job's policy says"
+CATCH_UP_OPTION = "Make up for them, as each job's policy says"
 MOST_CURRENT = "the most current node"
-HANDOVER_LOOKS = 12
-HANDOVER_LOOK_S = 0.25
+HANDOVER_POLLS = 12
+HANDOVER_POLL_S = 0.25
 
 
 def render(console: Console) -> None:
@@ -38,7 +38,7 @@ def release(console: Console) -> None:
     from_now = st.radio(
         "Runs that came due meanwhile",
         [True, False],
-        format_func=lambda skip: "Skip them, and cancel open runs" if skip else MADE_UP_FOR,
+        format_func=lambda skip: "Skip them, and cancel open runs" if skip else CATCH_UP_OPTION,
         key="release_from_now",
     )
     st.caption(
@@ -96,12 +96,12 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
 
 def _leader_after(console: Console, former: str) -> str:
     """Poll until the leader is no longer `former` and return it, or `former` on a timeout."""
-    for _ in range(HANDOVER_LOOKS):
+    for _ in range(HANDOVER_POLLS):
         with contextlib.suppress(Unreachable):
             leader = console.client.cluster_status()["leader"]
             if leader and leader != former:
                 return str(leader)
-        time.sleep(HANDOVER_LOOK_S)
+        time.sleep(HANDOVER_POLL_S)
     return former
 
 

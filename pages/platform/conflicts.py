@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Conflicts",
@@ -33,7 +33,7 @@ def render(console: Console) -> None:
     with header("Conflicts", f"concurrent edits in different regions · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
-    _faults(response["faults"])
+    _sync_errors(response["faults"])
     conflicts = response["conflicts"]
     if not conflicts:
         empty_state(
@@ -52,11 +52,15 @@ def render(console: Console) -> None:
             ", ".join(field["field"] for field in conflict["fields"]) for conflict in conflicts
         ],
     }
-    chosen = chosen_of("conflict", columns, STATES, "edits that were overwritten by another region")
-    _one(console, next(conflict for conflict in conflicts if conflict["conflict"] == chosen))
+    chosen = select_from_state_table(
+        "conflict", columns, STATES, "edits that were overwritten by another region"
+    )
+    _conflict_details(
+        console, next(conflict for conflict in conflicts if conflict["conflict"] == chosen)
+    )
 
 
-def _faults(errors: Mapping[str, str]) -> None:
+def _sync_errors(errors: Mapping[str, str]) -> None:
     if errors:
         with st.expander(f"{counted(len(errors), 'resource')} out of sync between regions"):
             st.dataframe(
@@ -66,14 +70,14 @@ def _faults(errors: Mapping[str, str]) -> None:
             )
 
 
-def _one(console: Console, conflict: Mapping[str, Any]) -> None:
+def _conflict_details(console: Console, conflict: Mapping[str, Any]) -> None:
     kind, namespace, name = conflict["thing"].split("/", 2)
     ref = f"{namespace}/{name}" if namespace else name
     edit = f"edit in {conflict['region']}"
     with card(plain(f"{kind} {ref}"), "", key="conflict"):
         if conflict["edit"] is None or conflict["present"] is None:
             st.markdown(
-                f"The {plain(edit)} {_fate(conflict['edit'])} it. Now it {_state(conflict)}."
+                f"The {plain(edit)} {_edit_verb(conflict['edit'])} it. Now it {_state(conflict)}."
             )
         elif not conflict["fields"]:
             st.markdown("Both versions are now identical.")
@@ -96,7 +100,7 @@ def _one(console: Console, conflict: Mapping[str, Any]) -> None:
             _button(console, conflict, f"Take the {edit}", "edit")
 
 
-def _fate(edit: Any) -> str:
+def _edit_verb(edit: Any) -> str:
     return "deleted" if edit is None else "kept"
 
 

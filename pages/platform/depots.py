@@ -10,7 +10,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Depots",
@@ -47,7 +47,7 @@ def render(console: Console) -> None:
         "size": [f"{depot['size_bytes'] / 1e6:,.1f} MB" for depot in depots],
         "why": [depot["fault"] for depot in depots],
     }
-    chosen = chosen_of(
+    chosen = select_from_state_table(
         "depot", columns, STATES, "cold storage locations with the days that each holds"
     )
     depot = next(depot for depot in depots if depot["depot"] == chosen)

@@ -11,9 +11,9 @@ from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirmed, empty_state, header, unreachable
-from app.console.widgets.states import chosen_of
-from app.console.widgets.trial_chart import in_words, trial_chart
+from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
+from app.console.widgets.states import select_from_state_table
+from app.console.widgets.trial_chart import describe_experiment_chart, experiment_chart
 from engine.model.faults import FAULTS
 
 PAGE = Page(
@@ -25,7 +25,7 @@ PAGE = Page(
     keywords="chaos fault injection game day resilience outage",
     kinds=("experiment",),
 )
-ON: Final = ("begins", "running")
+ACTIVE_STATES: Final = ("begins", "running")
 STATES: Final = {
     "held": "green",
     "new": "blue",
@@ -54,7 +54,9 @@ def render(console: Console) -> None:
     with header(
         "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
     ):
-        if any(status["state"] in ON for status in experiments) and console.may("experiment:run"):
+        if any(status["state"] in ACTIVE_STATES for status in experiments) and console.may(
+            "experiment:run"
+        ):
             _button(console, "", "Stop all", console.client.stop_experiment)
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -76,8 +78,13 @@ def render(console: Console) -> None:
         "skipped": [status["during"].get("skipped") for status in experiments],
         "last": [status["notes"][-1]["text"] if status["notes"] else "" for status in experiments],
     }
-    chosen = chosen_of("experiment", columns, STATES, "chaos experiments with their results")
-    runs = any(status["experiment"] == chosen and status["state"] in ON for status in experiments)
+    chosen = select_from_state_table(
+        "experiment", columns, STATES, "chaos experiments with their results"
+    )
+    runs = any(
+        status["experiment"] == chosen and status["state"] in ACTIVE_STATES
+        for status in experiments
+    )
     with card(plain(chosen), "", key="experiment"):
         st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
             console, chosen, runs
@@ -94,7 +101,7 @@ def _report(console: Console, name: str, runs: bool) -> None:
     except Unreachable as error:  # the experiment may be disrupting this very node
         unreachable(error)
         return
-    if runs and status["state"] not in ON:
+    if runs and status["state"] not in ACTIVE_STATES:
         st.rerun()
     if not status["notes"]:
         st.caption("The experiment is starting." if runs else "The experiment has not run yet.")
@@ -103,10 +110,10 @@ def _report(console: Console, name: str, runs: bool) -> None:
     st.markdown(f":{STATES[status['state']]}-badge[{status['state']}] {last}")
     if over_time["since"]:
         st.echarts_chart(
-            trial_chart(over_time, console.zone),
+            experiment_chart(over_time, console.zone),
             key="experiment_chart",
             height=240,
-            alt=in_words(over_time),
+            alt=describe_experiment_chart(over_time),
         )
     st.dataframe(
         pd.DataFrame([status["before"], status["during"]], index=["before", "during"]),
@@ -133,7 +140,7 @@ def _begin(console: Console, name: str) -> None:
     def begin() -> None:
         _carry_out(console, name, "Begin", console.client.run_experiment)
 
-    confirmed("Begin", "begin", f"For {spec['duration']}, {effect}.", begin)
+    confirm_button("Begin", "begin", f"For {spec['duration']}, {effect}.", begin)
 
 
 def _button(console: Console, name: str, label: str, act: Any) -> None:

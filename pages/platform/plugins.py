@@ -12,7 +12,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 from app.plugins.terms import HOOKS
 
 PAGE = Page(
@@ -75,18 +75,21 @@ def _plugins(console: Console, plugins: list[Json]) -> None:
         ],
         "calls": [f"{sum(stats['calls'] for stats in hook_stats):,}" for hook_stats in calls],
         "99 % within": [
-            _time(max((stats["p99_us"] for stats in hook_stats), default=0)) for hook_stats in calls
+            _format_micros(max((stats["p99_us"] for stats in hook_stats), default=0))
+            for hook_stats in calls
         ],
         "faults": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
     }
-    chosen = chosen_of("plugin", columns, STATES, "plugins with their calls and latency")
+    chosen = select_from_state_table(
+        "plugin", columns, STATES, "plugins with their calls and latency"
+    )
     plugin = next(plugin for plugin in plugins if plugin["name"] == chosen)
     size = f"{plugin['size'] / 1024:,.0f} KiB"
     with card(plain(chosen), f"version {plugin['version']} · {size}", key="plugin"):
-        _chosen(console, plugin)
+        _plugin_details(console, plugin)
 
 
-def _chosen(console: Console, plugin: Json) -> None:
+def _plugin_details(console: Console, plugin: Json) -> None:
     """Show a plugin's latency and custom metrics, and its on/off switch."""
     with st.container(horizontal=True, vertical_alignment="center"):
         if console.may("plugin:update"):
@@ -152,10 +155,10 @@ def _upload(console: Console, existing_name: str) -> None:
         console.go("plugins", plugin=name_of(saved))
 
 
-def _time(took_us: int) -> str:
+def _format_micros(took_us: int) -> str:
     """Format a short duration in microseconds or milliseconds.
 
-    >>> _time(0), _time(40), _time(2500)
+    >>> _format_micros(0), _format_micros(40), _format_micros(2500)
     ('', '40 us', '2.5 ms')
     """
     if not took_us:

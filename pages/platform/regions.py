@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header, unreachable
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 from app.console.widgets.world import world
 
 PAGE = Page(
@@ -123,17 +123,17 @@ def _notice(console: Console, region: Mapping[str, Any]) -> None:
     """Show what happened to a region, with a button that lists its jobs."""
     badge, name = f":{STATES[region['state']]}-badge[{region['state']}]", region["region"]
     with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
-        st.markdown(f"{badge} **{plain(name)}** {_story(console, region)}", width="content")
+        st.markdown(f"{badge} **{plain(name)}** {_status_text(console, region)}", width="content")
         if region["elsewhere"]:
-            st.button("Its jobs", key=f"jobs_of_{name}", on_click=_look_for, args=(name,))
+            st.button("Its jobs", key=f"jobs_of_{name}", on_click=_filter_by_owner, args=(name,))
 
 
-def _look_for(owner: str) -> None:
+def _filter_by_owner(owner: str) -> None:
     """Filter the job list to all jobs that belong to a region, wherever they run."""
     st.session_state.update(regions_q="", regions_in=None, regions_of=owner)
 
 
-def _story(console: Console, region: Mapping[str, Any]) -> str:
+def _status_text(console: Console, region: Mapping[str, Any]) -> str:
     """Describe what happened to a region and its jobs."""
     parts = []
     if region["state"] == "away":
@@ -224,7 +224,7 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
             del st.session_state[key]
             st.rerun()
         ids = [job["job"] for job in jobs]
-        table_to_open(
+        linked_table(
             console,
             table,
             "job",

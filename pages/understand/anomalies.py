@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore_runs
 from app.console.widgets.format import clock, counted, percent, plain
@@ -25,7 +25,7 @@ PAGE = Page(
 )
 STATES = ["open", "acknowledged", "muted", "resolved"]
 COLORS = ["red", "orange", "gray", "green"]
-SHOWN_AT_FIRST = ["open", "acknowledged"]
+DEFAULT_STATES = ["open", "acknowledged"]
 PACE_S = 5.0
 CHOSEN, DETECTOR = "anomalies_finding", "detector"
 ACTIONS = {
@@ -55,7 +55,7 @@ def render(console: Console) -> None:
     states = st.pills(
         "State",
         STATES,
-        default=SHOWN_AT_FIRST,
+        default=DEFAULT_STATES,
         selection_mode="multi",
         key="anomalies_state",
         bind="query-params",
@@ -66,12 +66,12 @@ def render(console: Console) -> None:
         _list(console, page["findings"], page["total"])
         latest = page["findings"][0]["id"]
     else:
-        _nothing(console, states)
+        _empty_list(console, states)
     if chosen := st.query_params.get(CHOSEN, latest):  # still shown after its state is filtered out
-        _look(console, chosen)
+        _show_anomaly(console, chosen)
 
 
-def _nothing(console: Console, states: list[str]) -> None:
+def _empty_list(console: Console, states: list[str]) -> None:
     """Show the empty state, mentioning any anomalies that the state filter hides."""
     hidden = console.client.findings(limit=1)["total"] if states else 0
     if not hidden:
@@ -120,7 +120,9 @@ def _list(console: Console, anomalies: list[dict[str, Any]], total: int) -> None
     with card("Findings", f"{total} · choose one to see its chart", key="findings"):
         st.dataframe(
             table,
-            **choosing(CHOSEN, identities, f"findings_{hash(''.join(identities))}", DETECTOR),
+            **url_row_selection(
+                CHOSEN, identities, f"findings_{hash(''.join(identities))}", DETECTOR
+            ),
             hide_index=True,
             row_height=36,
             alt=f"{len(anomalies):,} of {total:,} anomalies, the latest first",
@@ -135,10 +137,10 @@ def _linked(console: Console, identity: str) -> None:
     """Show the single anomaly whose id is in the page's URL."""
     if st.button("All findings", icon=":material/arrow_back:"):
         console.go("anomalies")
-    _look(console, identity)
+    _show_anomaly(console, identity)
 
 
-def _look(console: Console, identity: str) -> None:
+def _show_anomaly(console: Console, identity: str) -> None:
     """Show an anomaly, with a chart of the affected runs and its comments."""
     try:
         finding = console.client.finding(identity)
@@ -146,11 +148,11 @@ def _look(console: Console, identity: str) -> None:
         show_error(error)
         return
     _finding(console, finding)
-    _chart(console, finding["job_id"], _drawn_by(finding))
+    _chart(console, finding["job_id"], _chart_detector(finding))
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 
-def _drawn_by(finding: dict[str, Any]) -> str:
+def _chart_detector(finding: dict[str, Any]) -> str:
     """Return the detector whose chart shows an anomaly.
 
     An anomaly that several jobs share is charted for the first of them.
@@ -173,7 +175,7 @@ def _finding(console: Console, finding: dict[str, Any]) -> None:
                 if state != finding["state"] and st.button(
                     action.capitalize(), icon=icon, help=effect, key=f"{action}_{finding['id']}"
                 ):
-                    _judge(console, finding["id"], action, note)
+                    _change_state(console, finding["id"], action, note)
             if st.button("The run", icon=":material/receipt_long:", key="finding_run"):
                 console.go("execution", id=finding["execution_id"])
             if finding["imported"]:
@@ -184,7 +186,7 @@ def _finding(console: Console, finding: dict[str, Any]) -> None:
                 console.go("anomalies", finding=finding["id"])
 
 
-def _judge(console: Console, identity: str, action: str, note: str) -> None:
+def _change_state(console: Console, identity: str, action: str, note: str) -> None:
     act = partial(console.client.judge_finding, identity, action, note)
     done = console.carry_out(
         f"{action}_{identity}_{note}",
@@ -236,10 +238,10 @@ def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
         zone = console.zone_of(data)
         explore_runs(
             console,
-            figures.judged(data, zone),
+            figures.runs_with_expected_range(data, zone),
             partial(_runs, data, zone),
             key=f"judged_{job_id}_{data['detector']}",
-            alt=descriptions.judged(data, detector["title"], zone),
+            alt=descriptions.anomaly_chart(data, detector["title"], zone),
         )
         st.caption(
             "The grey band is the expected range, red marks runs outside it, and a dashed "

@@ -14,7 +14,7 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, header
-from app.console.widgets.states import chosen_of
+from app.console.widgets.states import select_from_state_table
 
 PAGE = Page(
     "Capacity",
@@ -26,7 +26,7 @@ PAGE = Page(
 )
 STATES: Final = {"told": "green", "asked": "blue", "failing": "red", "off": "gray"}
 NAMES_SHOWN: Final = 3
-PLAYED: Final = "capacity_played"
+BACKTEST_RESULT: Final = "capacity_played"
 
 
 def render(console: Console) -> None:
@@ -41,7 +41,7 @@ def render(console: Console) -> None:
     plan = console.client.capacity_plan(scaler=scaler)
     _plan(console, plan)
     _hours(console, plan["hours"])
-    _past(console, scaler)
+    _backtest(console, scaler)
 
 
 def _scaler(console: Console) -> str | None:
@@ -62,7 +62,7 @@ def _scaler(console: Console) -> str | None:
         "needed by open runs": [status["needed"] for status in autoscalers],
         "why": [status["fault"] for status in autoscalers],
     }
-    return chosen_of(
+    return select_from_state_table(
         "scaler", columns, STATES, "autoscalers with the worker counts that they request"
     )
 
@@ -112,13 +112,13 @@ def _names(jobs: list[dict[str, Any]]) -> str:
     )
 
 
-def _past(console: Console, scaler: str | None) -> None:
+def _backtest(console: Console, scaler: str | None) -> None:
     with card("Would it have paid?", "a simulation of the last seven days", key="capacity_past"):
         if st.button("Play them through", icon=":material/replay:", key="capacity_play"):
             with st.spinner("Simulating the runs of the last seven days"):
                 played = console.client.capacity_backtest(scaler=scaler)
-            st.session_state[PLAYED] = scaler, played
-        tested_scaler, backtest = st.session_state.get(PLAYED, (scaler, None))
+            st.session_state[BACKTEST_RESULT] = scaler, played
+        tested_scaler, backtest = st.session_state.get(BACKTEST_RESULT, (scaler, None))
         if backtest is None or tested_scaler != scaler:
             st.caption(
                 "Compare this plan with reactive scaling, which follows the number of "

@@ -60,7 +60,7 @@ def render(console: Console) -> None:
         _first_rate(console, summary)
         return
     _totals(summary)
-    _why(console, span, summary)
+    _change_reasons(console, span, summary)
     if summary["trend"]["days"]:
         _days(summary)
     _groups(console, span)
@@ -122,7 +122,7 @@ def _totals(summary: dict[str, Any]) -> None:
             st.metric("Machines without work", dollars(parts["idle"]), border=True)
 
 
-def _why(console: Console, span: dict[str, str], summary: dict[str, Any]) -> None:
+def _change_reasons(console: Console, span: dict[str, str], summary: dict[str, Any]) -> None:
     change, name = summary["trend"]["change"], span["period"]
     if not change:
         return
@@ -170,7 +170,7 @@ def _days(summary: dict[str, Any]) -> None:
         "tones": ["calm"],
     }
     with card("By day", "dollars", key="cost_days"):
-        explore(figures.reported(chart), key="cost_days", alt=descriptions.reported(chart))
+        explore(figures.report_chart(chart), key="cost_days", alt=descriptions.report_chart(chart))
 
 
 def _groups(console: Console, span: dict[str, str]) -> None:

@@ -15,7 +15,7 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, empty_state, header
@@ -105,21 +105,21 @@ def _load(console: Console) -> None:
         candidate for candidate in forecast["measures"] if candidate["kind"] == MEASURES[measure]
     )
     young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
-    caption = f"{counted(forecast['jobs'], 'job')}{young} · {console.times_on_one_line()}"
+    caption = f"{counted(forecast['jobs'], 'job')}{young} · {console.shared_axis_zone_caption()}"
     with card("Load of the coming hours", caption, key="load"):
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
 
 
 def _load_chart(measure: dict[str, Any], zone: str, key: str) -> None:
     if not measure["points"]:
-        _silence(measure["card"])
+        _no_forecast_notice(measure["card"])
     if measure["points"] or measure["history"]:
         explore(figures.load(measure, zone), key=key, alt=descriptions.load(measure, zone))
     if measure["points"]:
-        st.caption(_tested(measure["card"]))
+        st.caption(_accuracy_text(measure["card"]))
 
 
-def _silence(model_card: dict[str, Any] | None) -> None:
+def _no_forecast_notice(model_card: dict[str, Any] | None) -> None:
     """Explain why a model provides no forecast."""
     reason = (
         model_card["why"]
@@ -130,7 +130,7 @@ def _silence(model_card: dict[str, Any] | None) -> None:
     st.caption(f":material/hourglass_empty: No forecast yet: {plain(detail)}.")
 
 
-def _tested(model: dict[str, Any]) -> str:
+def _accuracy_text(model: dict[str, Any]) -> str:
     coverage = percent(model["metrics"]["coverage"])
     tested = int(model["metrics"]["tested"])
     text = f"{model['why']}. The 90% interval contained {coverage} of {tested} held-out values."
@@ -209,9 +209,9 @@ def _finish(console: Console, forecast: dict[str, Any]) -> None:
         st.metric(often, decider["job_name"] or decider["job_id"])
     if ends := forecast.get("ends"):  # nodes of earlier releases do not report this
         explore(
-            figures.night(ends, console.zone, forecast["by"]),
+            figures.batch_timeline(ends, console.zone, forecast["by"]),
             key="night",
-            alt=descriptions.night(ends, console.zone),
+            alt=descriptions.batch_chart(ends, console.zone),
         )
     runners_up = ", ".join(
         f"{job['job_name']} {percent(job['share'])}" for job in forecast["deciders"][1:]
@@ -237,7 +237,7 @@ def _risks(console: Console) -> None:
         names = [f"{risk['job_id']}:{risk['outcome']}" for risk in response["risks"]]
         st.dataframe(
             _risk_table(console, response["risks"]),
-            **choosing(RISK, names, f"risks_{hash(str(names))}"),
+            **url_row_selection(RISK, names, f"risks_{hash(str(names))}"),
             hide_index=True,
             row_height=34,
             height=min(38 + 34 * len(response["risks"]), 380),
@@ -307,13 +307,13 @@ def _job(console: Console, identity: str) -> None:
     with card("How long the coming runs take", f"48 hours · {times}", key="durations"):
         if forecast["runs"]:
             explore(
-                figures.coming(forecast["runs"], zone),
+                figures.duration_forecast(forecast["runs"], zone),
                 key="durations",
-                alt=descriptions.coming(forecast["runs"], zone),
+                alt=descriptions.upcoming_runs(forecast["runs"], zone),
             )
-            st.caption(_tested(forecast["duration_card"]))
+            st.caption(_accuracy_text(forecast["duration_card"]))
         else:
-            _silence(forecast["duration_card"])
+            _no_forecast_notice(forecast["duration_card"])
     with card("Load of the coming hours", f"busy seconds · {times}", key="job_load"):
         _load_chart(forecast["load"], zone, "job_load")
     for risk in console.client.job_risk(identity)["risks"]:
@@ -339,7 +339,7 @@ def _models(console: Console, models: list[dict[str, Any]]) -> None:
     with card("Models", caption, key="models"):
         table = pd.DataFrame(
             {
-                "verdict": [[_worded(model["verdict"])] for model in models],
+                "verdict": [[_verdict_label(model["verdict"])] for model in models],
                 "forecasts": [KINDS[model["kind"]] for model in models],
                 "job": [model["job_name"] or "all jobs" for model in models],
                 "version": [model["version"] for model in models],
@@ -350,7 +350,7 @@ def _models(console: Console, models: list[dict[str, Any]]) -> None:
         identities = [model["id"] for model in models]
         st.dataframe(
             table,
-            **choosing(MODEL, identities, f"models_{hash(''.join(identities))}"),
+            **url_row_selection(MODEL, identities, f"models_{hash(''.join(identities))}"),
             hide_index=True,
             row_height=34,
             height=min(38 + 34 * len(models), 380),
@@ -367,7 +367,7 @@ def _models(console: Console, models: list[dict[str, Any]]) -> None:
         _model(console, identity)
 
 
-def _worded(verdict: str) -> str:
+def _verdict_label(verdict: str) -> str:
     return verdict.replace("_", " ")
 
 
@@ -391,7 +391,7 @@ def _model(console: Console, identity: str) -> None:
                 "trained": [
                     clock(version["trained_at"], console.zone) for version in model["versions"]
                 ],
-                "verdict": [_worded(version["verdict"]) for version in model["versions"]],
+                "verdict": [_verdict_label(version["verdict"]) for version in model["versions"]],
                 **{
                     name: [version["metrics"].get(name) for version in model["versions"]]
                     for name in model["metrics"]

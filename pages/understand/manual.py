@@ -13,24 +13,24 @@ from app.console.session import Console
 from app.console.widgets.layout import header
 
 PAGE = Page("Manual", ":material/menu_book:", 99, "Understand", hidden=True)
-FIRST: Final = "tutorial/first-job"
+DEFAULT_TOPIC: Final = "tutorial/first-job"
 _PICTURE: Final = re.compile(r"^!\[[^\]]*\]\([^)]*\)$", re.MULTILINE)
 """Matches the manual's images, which are removed because they are not shipped."""
 _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 
 
 def render(console: Console) -> None:
-    name = st.query_params.get("topic", FIRST)
+    name = st.query_params.get("topic", DEFAULT_TOPIC)
     title, _, text = console.client.manual(name)["text"].partition("\n")
     with header(title.removeprefix("# "), ""):
         pass
-    st.markdown(linked(text, name))
+    st.markdown(rewrite_links(text, name))
 
 
-def linked(text: str, name: str) -> str:
+def rewrite_links(text: str, name: str) -> str:
     """Point a manual page's links at the console. Links that cannot work become plain text.
 
-    >>> linked("[there](../how-to/install.md#disk), [why](../adr/0001.md)", "tutorial/first-job")
+    >>> rewrite_links("[there](../how-to/install.md#disk), [why](../adr/0001.md)", "tutorial/first-job")
     '[there](manual?topic=how-to/install), why'
     """
 

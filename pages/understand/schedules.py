@@ -16,12 +16,12 @@ from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
-from app.console.widgets.layout import card, confirmed, empty_state, first_job, header
+from app.console.widgets.layout import card, confirm_button, empty_state, first_job, header
 
 PAGE = Page("Smart schedules", ":material/schedule:", 1, "Understand")
 VIEWS = ["One job", "Crowded minutes"]
 JOBS_MAX = 1000
-APPLIED = "advice: "
+ADVICE_COMMENT_PREFIX = "advice: "
 """The prefix of the comment on a job version that applied a recommendation."""
 
 
@@ -38,10 +38,10 @@ def render(console: Console) -> None:
     if not jobs:
         first_job(console)
         return
-    _one(console, _chosen(jobs))
+    _job_advice(console, _selected_job(jobs))
 
 
-def _chosen(jobs: list[dict[str, Any]]) -> str:
+def _selected_job(jobs: list[dict[str, Any]]) -> str:
     """Return the job from the URL or the selector. The node reports an unknown job."""
     linked = st.query_params.get("job", "")
     names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in jobs}
@@ -62,7 +62,7 @@ def _chosen(jobs: list[dict[str, Any]]) -> str:
     return picked
 
 
-def _one(console: Console, ref: str) -> None:
+def _job_advice(console: Console, ref: str) -> None:
     try:
         advice = console.client.recommendations(ref)
     except ApiError as error:
@@ -119,7 +119,7 @@ def _suggestion(console: Console, advice: dict[str, Any]) -> None:
             height=190,
             alt="The next fire times under the current schedule and under the suggested one",
         )
-        confirmed(
+        confirm_button(
             "Apply",
             f"{advice['job_id']}_schedule",
             f"This saves a new version of the job with the schedule `{suggested}`. You "
@@ -161,7 +161,7 @@ def _retries(console: Console, advice: dict[str, Any]) -> None:
             f"{policy['max_attempts']} attempts, with an initial retry delay of "
             f"{policy['initial_interval']}"
         )
-        confirmed(
+        confirm_button(
             "Apply",
             f"{advice['job_id']}_retry",
             f"A new version of the job will make up to {policy['max_attempts']} attempts.",
@@ -229,7 +229,7 @@ def _apply(console: Console, advice: dict[str, Any], part: str) -> None:
 def _undo(console: Console, job_id: str) -> None:
     """Offer to undo a recommendation while the job's newest version is the one that applied it."""
     versions = console.client.job_versions(job_id)["versions"]
-    if len(versions) < 2 or not versions[0]["comment"].startswith(APPLIED):
+    if len(versions) < 2 or not versions[0]["comment"].startswith(ADVICE_COMMENT_PREFIX):
         return
     newest, before = (version["version"] for version in versions[:2])
     with st.container(horizontal=True, vertical_alignment="center", key="schedules_undo"):
@@ -306,7 +306,7 @@ def _moves(console: Console, plan: dict[str, Any], switched_off: bool) -> None:
             f"{len(chosen)} jobs will get a new version. You can undo all of these changes "
             "together."
         )
-        confirmed(
+        confirm_button(
             f"Move {len(chosen)} jobs",
             "herd",
             effect,
@@ -322,7 +322,7 @@ def _move(console: Console, chosen: list[dict[str, Any]], switched_off: bool) ->
         ),
     )
     if done is not None:
-        _tell(console, done, "moved")
+        _flash_result(console, done, "moved")
 
 
 def _batches(console: Console, plan: dict[str, Any]) -> None:
@@ -334,19 +334,19 @@ def _batches(console: Console, plan: dict[str, Any]) -> None:
             )
             name = batch["batch"]
             if st.button("Undo", icon=":material/undo:", key=f"undo_{name}"):
-                _take_back(console, name)
+                _undo_batch(console, name)
 
 
-def _take_back(console: Console, batch: str) -> None:
+def _undo_batch(console: Console, batch: str) -> None:
     done = console.carry_out(
         f"balance_undo_{batch}",
         lambda key: console.client.undo_balance(batch, idempotency_key=key),
     )
     if done is not None:
-        _tell(console, done, "undone")
+        _flash_result(console, done, "undone")
 
 
-def _tell(console: Console, done: dict[str, Any], verb: str) -> None:
+def _flash_result(console: Console, done: dict[str, Any], verb: str) -> None:
     text = f"{len(done['changed'])} jobs {verb}"
     if done["skipped"]:
         first = done["skipped"][0]

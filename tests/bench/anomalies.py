@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import detectors, runs_of
+from analytics.models.detector import detectors, lookback_runs
 from analytics.models.runs import Runs
 from tests.bench import nab
 from tests.bench.table import Row
@@ -39,6 +39,6 @@ def _scores(name: str, runs: Runs) -> NDArray[np.float64]:
     judge, scores = detectors.get(name)().judge, np.full(len(runs), np.nan)
     for start in range(0, len(runs), STRIDE):
         end = min(len(runs), start + STRIDE)
-        seen = judge(runs.only(slice(max(0, end - runs_of(name)), end)))
+        seen = judge(runs.only(slice(max(0, end - lookback_runs(name)), end)))
         scores[start:end] = seen.score[start - end :]
     return scores

@@ -15,7 +15,7 @@ from msgspec import structs
 from engine.core.clock import SystemClock
 from engine.core.ids import execution_id
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.headers import named_identity
+from engine.dispatch.headers import identity_headers
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import Secret
 from engine.dispatch.worker import Worker
@@ -153,7 +153,7 @@ def _alone(broker: Broker, count: int) -> Iterator[Row]:
         for fire in range(ROUNDS + 1):
             ours = _cost(send, _of_another_fire(attempts, 2 * fire))
             assert all(one.outcome is AttemptOutcome.SUCCESS for one in results), results[0].error
-            headers = [named_identity(one) for one in _of_another_fire(attempts, 2 * fire + 1)]
+            headers = [identity_headers(one) for one in _of_another_fire(attempts, 2 * fire + 1)]
             rounds.append((ours, _cost(broker.publish, headers, AT_ONCE)))
     finally:
         worker.stop(0)

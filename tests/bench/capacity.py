@@ -15,10 +15,10 @@ from time import process_time
 
 import numpy as np
 
-from analytics.advice.capacity.backtest import backtest, summed
-from analytics.advice.capacity.habits import Past
+from analytics.advice.capacity.backtest import backtest, combine_simulations
+from analytics.advice.capacity.habits import PastRuns
 from analytics.advice.capacity.planning import Bounds, Strategy
-from analytics.advice.capacity.pool import Played
+from analytics.advice.capacity.pool import SimulationResult
 from tests.bench import nab
 from tests.bench.table import Row
 
@@ -44,13 +44,13 @@ def capacity() -> Iterator[Row]:
         yield Row(f"capacity, {name}: CPU time of the back-test", f"{took:.1f} s")
 
 
-def compared(past: Past) -> dict[Strategy, Played]:
+def compared(past: PastRuns) -> dict[Strategy, SimulationResult]:
     """What came of each strategy, all days together."""
     days = [*backtest(past, DAYS, dict.fromkeys(COMPARED, Bounds()), WAIT_S)]
-    return {one: summed([(day.runs, day.by[one]) for day in days]) for one in COMPARED}
+    return {one: combine_simulations([(day.runs, day.by[one]) for day in days]) for one in COMPARED}
 
 
-def traces() -> Iterator[tuple[str, Past]]:
+def traces() -> Iterator[tuple[str, PastRuns]]:
     """Recorded loads as jobs."""
     yield "Azure VM noise", azure_jobs()
     for series in nab.load():
@@ -59,7 +59,7 @@ def traces() -> Iterator[tuple[str, Past]]:
             yield name.removesuffix(".csv"), hourly_jobs(series)
 
 
-def azure_jobs() -> Past:
+def azure_jobs() -> PastRuns:
     """The benchmark jobs of 2024."""
     with gzip.open(nab.DATA / "traces" / "azure_vmnoise_Redis.csv.gz", "rt") as lines:
         runs = sorted(
@@ -69,17 +69,17 @@ def azure_jobs() -> Past:
     due = np.array([at.timestamp() for at, _ in runs if at.year == 2024])
     took = np.array([took for at, took in runs if at.year == 2024])
     nobody = np.zeros(len(due), dtype=np.int64)
-    return Past(job=nobody, due_s=due, took_s=took, is_known=nobody == 0)
+    return PastRuns(job=nobody, due_s=due, took_s=took, is_known=nobody == 0)
 
 
-def hourly_jobs(series: nab.Labelled) -> Past:
+def hourly_jobs(series: nab.Labelled) -> PastRuns:
     """Jobs that work off, at each full hour, what a series counted in the hour before."""
     hour = series.at_us // (HOUR_S * 1_000_000)
     first = int(hour.min())
     load = np.bincount(hour - first, np.maximum(0.0, series.value))
     took = np.clip(BUSIEST_S * load / max(np.quantile(load, 0.99), 1e-9), 1.0, HOUR_S)
     hours = len(load)
-    return Past(
+    return PastRuns(
         job=np.tile(np.arange(JOBS), hours),
         due_s=np.repeat((np.arange(hours) + first + 1.0) * HOUR_S, JOBS),
         took_s=np.repeat(took, JOBS),

@@ -14,13 +14,13 @@ from typing import Final
 
 import duckdb
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from app.backups.storage import Storage
 from app.depots.depot import Depot
 from engine.core.clock import SystemClock
 from engine.history import derived
 from engine.history.queries import Queries
-from engine.history.retention import DAY_US, Settled
+from engine.history.retention import DAY_US, ClockStability
 from engine.history.store import History
 from tests.bench.table import Row
 from tests.kit.certificates import Authority
@@ -104,14 +104,16 @@ def measured(data_dir: Path, folder: Path) -> Iterator[Row]:
         where = {"LocationConstraint": REGION}
         stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=where)
         url = f"http://127.0.0.1:{stack.port}"
-        place = Place(path="old/runs", endpoint=url, region=REGION, key=KEY, secret=SECRET)
+        place = StorageLocation(
+            path="old/runs", endpoint=url, region=REGION, key=KEY, secret=SECRET
+        )
         clock = SystemClock()
         depot = Depot(
             "old",
             history,
             leads=lambda: True,
             clock=clock,
-            settled=Settled(folder / "settled.json"),
+            settled=ClockStability(folder / "settled.json"),
             ended=threading.Event(),
         )
         depot.storage = Storage(place, folder)

@@ -12,7 +12,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import median, quantiles
 
-from app.observe.traces.spans import Batches
+from app.observe.traces.spans import SpanBatchBuilder
 from tests.bench.load import add, cpu_s, each_second
 from tests.bench.sink import Sink
 from tests.bench.table import Row
@@ -83,7 +83,10 @@ def exporting(rounds: int) -> Iterator[Row]:
 
 
 def _span_us() -> float:
-    batches, some = Batches({"service.name": "chronos"}), [ended(number) for number in range(250)]
+    batches, some = (
+        SpanBatchBuilder({"service.name": "chronos"}),
+        [ended(number) for number in range(250)],
+    )
     begun, made = time.process_time(), 0
     for _ in range(20):
         batch = batches.batch(some)

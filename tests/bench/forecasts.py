@@ -14,9 +14,9 @@ import numpy as np
 from statsmodels.datasets import co2, elnino, macrodata, nile, sunspots
 
 from analytics.demo.story import DAY_US, synthetic_history
-from analytics.models.failure_risk import Tested, model_of
+from analytics.models.failure_risk import ValidatedModel, train_and_validate
 from analytics.models.forecast.back_test import Series, forecast
-from analytics.models.risk_features import Outcome, known_of
+from analytics.models.risk_features import Outcome, features_of_runs
 from analytics.models.runs import Runs
 from engine.model.execution import Status
 from engine.model.finished import FinishedRun
@@ -35,8 +35,8 @@ def forecasts() -> Iterator[Row]:
     pooled = _Pooled()
     for name, runs in demo_runs().items():
         for outcome in Outcome:
-            known = known_of(runs, outcome)
-            tested = model_of(known.table, known.happened)
+            known = features_of_runs(runs, outcome)
+            tested = train_and_validate(known.table, known.happened)
             if tested is None:
                 continue
             pooled.add(tested)
@@ -88,7 +88,7 @@ class _Pooled:
 
     shown: list[tuple[float, float, int]] = field(default_factory=list)
 
-    def add(self, tested: Tested) -> None:
+    def add(self, tested: ValidatedModel) -> None:
         if tested.beats_base:
             self.shown += zip(tested.predicted, tested.observed, tested.counts, strict=True)
 

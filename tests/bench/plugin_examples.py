@@ -11,7 +11,7 @@ from typing import Final
 
 from app.cli.commands.plugins import EXAMPLES
 from app.plugins.kit import check
-from app.plugins.terms import Terms
+from app.plugins.terms import CallLimits
 from tests.bench.table import Row
 
 BUILDS: Final = {
@@ -38,7 +38,7 @@ def plugin_examples() -> Iterator[Row]:
             if done.returncode:
                 yield Row(f"plugin in {language}", f"not compiled: {done.stderr.decode()[-80:]!r}")
                 continue
-            found, tried = check((Path(out) / "plugin.wasm").read_bytes(), Terms(), SETTINGS)
+            found, tried = check((Path(out) / "plugin.wasm").read_bytes(), CallLimits(), SETTINGS)
         assert not found.problems, found.problems
         assert not any(one.fault for one in tried), tried
         (one,) = tried

@@ -20,10 +20,10 @@ import wasmtime
 
 from app.plugins.compiling import compile_into
 from app.plugins.files import ModuleFiles
-from app.plugins.lane import Lane
+from app.plugins.lane import PluginProcess
 from app.plugins.running import load_from
 from app.plugins.sandbox import Sandbox
-from app.plugins.terms import Call, Done
+from app.plugins.terms import PluginCall, PluginCallResult
 from tests.bench.table import Row
 from tests.kit.modules import plugin
 
@@ -59,12 +59,12 @@ def plugins(modules: int, calls: int) -> Iterator[Row]:
     with tempfile.TemporaryDirectory() as folder:
         files = ModuleFiles(Path(folder))
         digest = _kept(files, plugin(ECHO, hook="request"))
-        call = Call(digest=digest, hook="request", given=GIVEN)
+        call = PluginCall(digest=digest, hook="request", given=GIVEN)
         sandbox = Sandbox(load_from(files))
         yield Row("a call in its process, p50 / p99", _figure(lambda: sandbox.call(call), calls))
         if python := os.environ.get("CHRONOS_EXTISM"):
             yield Row("the same by Extism's Python SDK", _extism(python, calls))
-        lane = Lane(files.folder, "bench")
+        lane = PluginProcess(files.folder, "bench")
         asked = _figure(lambda: _answer(lane, call), calls // 4)
         yield Row("a call from the node and back, p50 / p99", asked)
         lane.stop()
@@ -82,7 +82,7 @@ def _thousand(files: ModuleFiles, sandbox: Sandbox, modules: int) -> Iterator[Ro
     ]
     before, begun = _memory(), time.perf_counter()
     for digest in found:
-        assert not sandbox.call(Call(digest=digest, hook="request", given=GIVEN)).fault
+        assert not sandbox.call(PluginCall(digest=digest, hook="request", given=GIVEN)).fault
     took, used = time.perf_counter() - begun, _memory() - before
     yield Row(f"{modules:,} modules called once: memory / time", f"{used:.0f} MiB / {took:.1f} s")
 
@@ -92,15 +92,15 @@ def _kept(files: ModuleFiles, data: bytes) -> str:
     return compile_into(files, data).digest
 
 
-def _answer(lane: Lane, call: Call) -> Done:
-    found: list[Done] = []
+def _answer(lane: PluginProcess, call: PluginCall) -> PluginCallResult:
+    found: list[PluginCallResult] = []
     done = threading.Event()
     lane.ask(call, lambda answer: (found.append(answer), done.set()))  # type: ignore[func-returns-value]  # both happen
     done.wait()
     return found[0]
 
 
-def _figure(call: Callable[[], Done], calls: int) -> str:
+def _figure(call: Callable[[], PluginCallResult], calls: int) -> str:
     assert call().answer == GIVEN
     times = []
     for _ in range(calls):

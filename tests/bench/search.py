@@ -15,8 +15,8 @@ import numpy as np
 from msgspec.structs import replace
 
 from app.operate.embedder import Embedder
-from app.workbench.search.meanings import Meanings
-from app.workbench.search.words import score, words_of
+from app.workbench.search.meanings import EmbeddingStore
+from app.workbench.search.words import query_words, score
 from engine.state.state import State
 from tests.bench.table import Row
 from tests.kit.questions import Asked, questions, state
@@ -43,8 +43,8 @@ def search(jobs: int) -> Iterator[Row]:
         Thread(target=asyncio.run, args=(embedder.run(),), daemon=True).start()
         _wait(embedder.ready.is_set)
         yield Row(f"and by meaning, {MODEL}", _found(lambda question: {*few.names(question)}))
-        unremembered = Meanings(embedder.ask)
-        for name, meanings in (("words", Meanings()), ("words and meaning", unremembered)):
+        unremembered = EmbeddingStore(embedder.ask)
+        for name, meanings in (("words", EmbeddingStore()), ("words and meaning", unremembered)):
             yield Row(
                 f"{jobs:,} jobs, by {name}: processor time of a question, p50 / p95",
                 _times(jobs, meanings),
@@ -56,7 +56,7 @@ def _all_words(cluster: Asked) -> Callable[[str], set[str]]:
     known = cluster.seen.view.jobs()
 
     def names(question: str) -> set[str]:
-        words = words_of(question)
+        words = query_words(question)
         values = [(score(words, one.name, _more(one.spec)), one.name) for one in known]
         return {name for value, name in sorted(values, reverse=True)[:5] if value}
 
@@ -80,7 +80,7 @@ def _wait(is_so: Callable[[], bool]) -> None:
         time.sleep(0.1)
 
 
-def _times(jobs: int, meanings: Meanings) -> str:
+def _times(jobs: int, meanings: EmbeddingStore) -> str:
     cluster = Asked(meanings, _many(jobs))
     cluster.finder.refresh()
     drawn = np.random.default_rng(1)

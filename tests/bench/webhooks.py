@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from statistics import quantiles
 
-from app.studio.capture import Capture, identity_of
+from app.studio.capture import Capture, parse_capture_id
 from app.studio.store import CaptureStore
 from app.studio.studio import FOLDER
 from engine.core.clock import SystemClock
@@ -73,7 +73,7 @@ async def _send(address: str, path: str, number: int) -> tuple[dict[str, int], l
 
 
 def _read(store: CaptureStore, identity: str) -> Capture | None:
-    place = identity_of(identity)
+    place = parse_capture_id(identity)
     return store.one("default/burst", place[0]) if place else None
 
 

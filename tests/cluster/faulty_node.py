@@ -40,5 +40,5 @@ FAULTS = {"loses": lose_the_first, "hangs": hang_at_the_first}
 
 if __name__ == "__main__":
     FAULTS[sys.argv.pop(1)]()
-    watchdog.LOOK_S = pulse.LOOK_S = LOOK_S
+    watchdog.CHECK_INTERVAL_S = pulse.CHECK_INTERVAL_S = LOOK_S
     serve.main()

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from app.backups.restoring import restore
 from app.backups.storage import Storage
 from app.cli.serve import app as chronos
@@ -40,7 +40,7 @@ class LostCluster:
     survivor: Node
     killed: Node
     folder: Path
-    bucket: Place
+    bucket: StorageLocation
     before_mistake_us: int
     sink: Target
 
@@ -80,7 +80,7 @@ def lost(tmp_path_factory):
         stack.callback(s3.stop)
         url, region = f"http://127.0.0.1:{s3.port}", {"LocationConstraint": REGION}
         s3.client("s3").create_bucket(Bucket=BUCKET, CreateBucketConfiguration=region)
-        bucket = Place(
+        bucket = StorageLocation(
             path=f"{BUCKET}/{FOLDER}", endpoint=url, region=REGION, key=KEY, secret=SECRET
         )
         sink = stack.enter_context(target())

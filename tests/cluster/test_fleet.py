@@ -14,8 +14,8 @@ import httpx
 import pytest
 
 from app.fleet import keeper, observer
-from app.fleet.keeper import Keeper
-from app.fleet.observer import Observer
+from app.fleet.keeper import BaselineEnforcer
+from app.fleet.observer import FleetMonitor
 from app.fleet.states import GRACE_US
 from tests.kit.access import ADMIN, guarded
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
@@ -50,10 +50,10 @@ class Control:
     def __init__(self, door: Door, client: httpx.AsyncClient):
         self.door, self.client = door, client
 
-    def observer(self) -> Observer:
+    def observer(self) -> FleetMonitor:
         door, known = self.door, self.door.services
-        keeper = Keeper(known.view, door.gate, known.fleet, door.clock)
-        return Observer("chronos-1", door.store, known.fleet, known.dialer, keeper)
+        keeper = BaselineEnforcer(known.view, door.gate, known.fleet, door.clock)
+        return FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, keeper)
 
     async def join(self, urls: dict[str, str], **said: Any) -> None:
         """Have it look after these clusters."""
@@ -96,10 +96,10 @@ async def looking(folder: Path) -> AsyncIterator[Control]:
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(observer, "PACE_S", 0.2)
-    monkeypatch.setattr(observer, "AGAIN_S", 0.2)
-    monkeypatch.setattr(observer, "TEND_S", 0.05)
-    monkeypatch.setattr(keeper, "AGAIN_US", 0)
+    monkeypatch.setattr(observer, "POLL_INTERVAL_S", 0.2)
+    monkeypatch.setattr(observer, "RETRY_DELAY_S", 0.2)
+    monkeypatch.setattr(observer, "CONFIG_POLL_S", 0.05)
+    monkeypatch.setattr(keeper, "CHECK_INTERVAL_US", 0)
 
 
 async def test_a_member_that_dies_is_shown_with_since_when_and_why(
@@ -164,7 +164,9 @@ async def test_slow_and_dead_members_delay_no_other(tmp_path: Path, node: Node) 
             found = await control.until(
                 lambda fleet: sum(one["state"] == "healthy" for one in fleet.values()) == 90
             )
-            assert time.monotonic() - begun < observer.LOOK_S, "nobody waited for the slow ones"
+            assert time.monotonic() - begun < observer.POLL_TIMEOUT_S, (
+                "nobody waited for the slow ones"
+            )
             assert {found[name]["state"] for name in slow} == {"new"}
 
 

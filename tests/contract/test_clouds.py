@@ -13,7 +13,7 @@ import pytest
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
 from engine.model.execution import AttemptOutcome
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from tests.contract.targets import target_of
 from tests.contract.test_dispatchers import Bench
 from tests.integration.test_http_dispatch import speaking
@@ -76,7 +76,7 @@ def test_a_proxy_looks_up_the_name_of_what_it_calls(cloud) -> None:
     with speaking(answer("200 OK", body=b"{}")) as (proxy, heard):
         own = {"lambda": partial(LambdaDispatcher, settings=HttpSettings(proxy=proxy))}
         bench = Bench(SimpleNamespace(own=own))
-        bench.worker._resolver._reach_of = lambda _: Reach("default", denied=("10.0.0.0/8",))
+        bench.worker._resolver._reach_of = lambda _: EgressPolicy("default", denied=("10.0.0.0/8",))
         try:
             result = bench.one(cloud.job("good", url=f"http:{KEYED}functions.test"))
         finally:

@@ -11,9 +11,9 @@ import pytest
 from analytics.cost.focus import COLUMNS, focus_rows
 from analytics.cost.ledger import ledger
 from analytics.cost.money import DOLLAR
-from analytics.cost.periods import period_of, spans
+from analytics.cost.periods import day_spans, period_of
 from analytics.cost.prices import Rate
-from app.workbench.price_books import services
+from app.workbench.price_books import cloud_services
 from engine.model.kinds.rate import RateSpec
 from tests.kit.focus import faults
 from tests.kit.paid_runs import PaidRuns, Run
@@ -38,9 +38,9 @@ def test_the_public_validator_accepts_an_export(tmp_path: Path) -> None:
         ]
     )
     rows, whole = [], 0
-    for _, begin, end in spans(ZONE, october.since, october.since + 3 * 86_400_000_000):
-        day = ledger(past, begin, end, ZONE, RATES, services())
-        rows += focus_rows(day, october, "Chronos", services())
+    for _, begin, end in day_spans(ZONE, october.since, october.since + 3 * 86_400_000_000):
+        day = ledger(past, begin, end, ZONE, RATES, cloud_services())
+        rows += focus_rows(day, october, "Chronos", cloud_services())
         whole += day.total
     assert sum(Decimal(row["BilledCost"]) for row in rows) * DOLLAR == whole
     file = tmp_path / "costs.csv"

@@ -35,7 +35,7 @@ async def test_a_branch_is_proposed_once(name: str) -> None:
             assert not old.is_open
             pull = await forge.propose("new", "main", "title", "text")
             assert (pull.number, pull.url, pull.is_open) == (7, "http://forge/7", True)
-            await forge.revise(pull, "more")
+            await forge.update_description(pull, "more")
             await forge.close(pull)
 
 

@@ -10,7 +10,7 @@ import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 from engine.core.clock import SystemClock
-from engine.dispatch.checking import try_server
+from engine.dispatch.checking import check_server_connection
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
 from engine.model.step_output import unavailable_reason
@@ -150,10 +150,12 @@ def test_reflection_and_the_connection_test_send_the_credentials(bench, tmp_path
         options = {"connection": "jobs", "method": "jobs.Jobs/Run"}
         job = {"webhook": None, "dispatch": {"type": "grpc", "grpc": options}}
         assert bench.one(job).error == ""
-        tried = try_server(bench.connection, WorkerLimits(), SystemClock())
+        tried = check_server_connection(bench.connection, WorkerLimits(), SystemClock())
         assert (tried.fault, tried.warning) == ("", "")
         wrong = bench.connection._replace(password="expired")
-        assert "UNAUTHENTICATED" in try_server(wrong, WorkerLimits(), SystemClock()).fault
+        assert (
+            "UNAUTHENTICATED" in check_server_connection(wrong, WorkerLimits(), SystemClock()).fault
+        )
     finally:
         server.stop()
 
@@ -161,7 +163,9 @@ def test_reflection_and_the_connection_test_send_the_credentials(bench, tmp_path
 @pytest.mark.parametrize("scheme", ["grpc", "http"])
 def test_the_connection_test_warns_if_it_cannot_check_the_login(server, scheme):
     url = f"{scheme}://127.0.0.1:{server.server.port}"
-    tried = try_server(Connection(url, password="expired"), WorkerLimits(), SystemClock())
+    tried = check_server_connection(
+        Connection(url, password="expired"), WorkerLimits(), SystemClock()
+    )
     assert tried.fault == ""
     assert tried.warning.startswith("the login was not checked")
-    assert try_server(Connection(url), WorkerLimits(), SystemClock()).warning == ""
+    assert check_server_connection(Connection(url), WorkerLimits(), SystemClock()).warning == ""

@@ -12,10 +12,10 @@ from typing import Any
 import httpx
 import pytest
 
-from app.importers.files import BYTES_MAX, File
+from app.importers.files import BYTES_MAX, ImportFile
 from app.importers.importer import Options, importers
-from app.importers.places import Place
-from app.importers.report import Present, report_of, things_of
+from app.importers.places import JobPlacement
+from app.importers.report import ExistingJobs, plan_import, read_source_jobs
 from engine.core.errors import InvalidDocument
 from tests.kit.door import Door, open_door
 
@@ -141,12 +141,16 @@ async def test_what_is_no_export_is_refused_in_words(
 def test_one_thing_that_is_written_otherwise_holds_up_no_other(name: str) -> None:
     importer, text = importers.get(name), (DATA / sample_of(name).SAMPLE).read_text("utf-8")
     values = sorted(set(re.findall(r"(?<=[:=] )[^\s{}\[\],]+|(?<=\":)[^\s{}\[\],]+", text)))
-    options = Options(place=Place(connection="x"))
+    options = Options(place=JobPlacement(connection="x"))
     for value in values[:: len(values) // VALUES + 1]:
         for other in ("null", "7", "[1]", '{"a": []}'):
             data = text.replace(value, other, 1).encode()
             try:
-                found = things_of(importer, [File(sample_of(name).SAMPLE, data)], options)
+                found = read_source_jobs(
+                    importer, [ImportFile(sample_of(name).SAMPLE, data)], options
+                )
             except InvalidDocument:
                 continue
-            report_of(name, found, namespace="default", enabled=False, present=Present(), now=NOW)
+            plan_import(
+                name, found, namespace="default", enabled=False, present=ExistingJobs(), now=NOW
+            )

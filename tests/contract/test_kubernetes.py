@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 from app.scaling.deciding import Decision
-from app.scaling.telling import request_of
-from engine.dispatch.guards.guard import fault_of
+from app.scaling.telling import scale_request
+from engine.dispatch.guards.guard import target_error_of
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.kinds.scaler import ScalerSpec
 from engine.model.resource import Resource
@@ -82,7 +82,7 @@ def test_a_job_that_is_given_up_is_deleted(
         wait_for(lambda: bench.results)
         assert bench.results[0].outcome is AttemptOutcome.TIMEOUT
         assert bench.results[0].response == "begun\n"
-        assert not fault_of(bench.results[0]), "others may use the cluster"
+        assert not target_error_of(bench.results[0]), "others may use the cluster"
     wait_for(lambda: not server.cluster.jobs())
 
 
@@ -122,7 +122,7 @@ def test_a_scaler_has_the_workers_be_there(bench: Bench, server: KubernetesTarge
     def scale(workers: int) -> AttemptResult:
         bench.results.clear()
         spec = ScalerSpec.model_validate(scaler.body)
-        bench.worker.submit([request_of(scaler, spec, Decision(1, workers, workers, 0), 1)])
+        bench.worker.submit([scale_request(scaler, spec, Decision(1, workers, workers, 0), 1)])
         wait_for(lambda: bench.results)
         return bench.results[0]
 

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from app.importers.oncalendar import NoEvent, read_event
+from app.importers.oncalendar import CalendarEventError, parse_calendar_event
 from engine.core.clock import SECOND_US, from_datetime, to_datetime
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing, schedule_of
@@ -69,7 +69,7 @@ EVENTS = [*WRITTEN, *map(drawn, range(250))]
 def test_each_event_elapses_when_systemd_says() -> None:
     start = from_datetime(BASE)
     expected = judged(EVENTS)
-    read = [read_event(event).after(start, COUNT, "UTC") for event in EVENTS]
+    read = [parse_calendar_event(event).after(start, COUNT, "UTC") for event in EVENTS]
     differing = [
         (event, [*map(to_datetime, ours)], [*map(to_datetime, theirs)])
         for event, ours, theirs in zip(EVENTS, read, expected, strict=True)
@@ -80,8 +80,8 @@ def test_each_event_elapses_when_systemd_says() -> None:
 
 @pytest.mark.parametrize("event", REFUSED)
 def test_what_systemd_refuses_is_refused(event: str) -> None:
-    with pytest.raises(NoEvent):
-        read_event(event)
+    with pytest.raises(CalendarEventError):
+        parse_calendar_event(event)
     with pytest.raises(subprocess.CalledProcessError):
         judged([event])
 
@@ -89,10 +89,10 @@ def test_what_systemd_refuses_is_refused(event: str) -> None:
 def test_the_same_as_cron_fires_at_the_same_times() -> None:
     start, said = from_datetime(BASE), 0
     for text in EVENTS:
-        event = read_event(text)
+        event = parse_calendar_event(text)
         try:
             cron = event.cron()
-        except NoEvent:
+        except CalendarEventError:
             continue
         said += 1
         zone = event.timezone or "UTC"

@@ -10,11 +10,11 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from app.operate.courier import Courier, Letters
+from app.operate.courier import EventRequestBuilder, EventSender
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.resolver import Resolver
-from engine.dispatch.source import Came, Source, Wanted, event_in, sources
+from engine.dispatch.source import Came, Source, Wanted, event_from_message, sources
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection, connection_of
 from engine.model.execution import AttemptOutcome, AttemptResult
@@ -107,7 +107,7 @@ def loop() -> Iterator[Loop]:
 def test_the_next_reader_goes_on_behind_what_was_acknowledged(
     peer: Peer, loop: Loop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("engine.dispatch.sources.s3.LOOK_US", 0)
+    monkeypatch.setattr("engine.dispatch.sources.s3.POLL_INTERVAL_US", 0)
     peer.put("old")
     since_us = CLOCK.now_us() + 1_100_000  # buckets know whole seconds
     wait_for(lambda: CLOCK.now_us() > since_us)
@@ -175,7 +175,7 @@ def test_what_a_subscription_sends_is_read_as_the_same_event(peer: Peer, loop: L
     )
     to = {"event_types": ["order.*"], "connection": "p", "topic": peer.topic}
     wants = Resource(kind="subscription", namespace="default", name="s", body=to)
-    letters = Letters(wants, {known.key: known}.get)
+    letters = EventRequestBuilder(wants, {known.key: known}.get)
     about = {"id": "e1", "source": "/s", "type": "order.paid", "time": "2027-01-01T00:00:00Z"}
     event = {"specversion": "1.0", **about, "data": {"n": 1}}
     limits = WorkerLimits(connect_us_max=20_000_000)
@@ -184,14 +184,14 @@ def test_what_a_subscription_sends_is_read_as_the_same_event(peer: Peer, loop: L
     result = loop.run(_sent(peer.server, letters.request(event, "exe_1", "k", 1, CLOCK.now_us())))
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
     found = wait_for(lambda: loop.run(_read(source)))
-    assert event_in(found[-1], peer.protocol, peer.topic, "") == event
+    assert event_from_message(found[-1], peer.protocol, peer.topic, "") == event
     loop.run(source.settle())
     loop.run(source.close())
 
 
 async def _sent(server: Connection, request: Request) -> AttemptResult:
     """What came of an event that a courier sends."""
-    courier = Courier(
+    courier = EventSender(
         lambda on_results: Worker(
             limits=WorkerLimits(),
             clock=CLOCK,

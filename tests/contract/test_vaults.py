@@ -13,7 +13,7 @@ from structlog.testing import capture_logs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError
-from engine.dispatch.secrets import Awaited
+from engine.dispatch.secrets import SecretPending
 from engine.dispatch.vaults.provider import providers
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.vault import Vault
@@ -90,7 +90,7 @@ class Bench:
         name = f"v/{path or self.peer.path}#{field}"
         try:
             return self.vaults.open(name).value
-        except Awaited as awaited:
+        except SecretPending as awaited:
             told: queue.SimpleQueue[str] = queue.SimpleQueue()
             awaited.then(told.put)
             if fault := told.get(timeout=30):

@@ -9,7 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.notify.sending import carrier_of
+from app.notify.sending import backend_for
 from tests.kit.cluster import HTTP, free_ports, wait_for
 from tests.kit.programs import require_program
 from tests.unit.app.notify.test_channels import NOTE, OVER
@@ -45,12 +45,12 @@ def test_an_incident_is_an_alert_until_it_is_over(tmp_path: Path) -> None:
     try:
         wait_for(is_ready, what="Alertmanager answers")
         address = f"alertmanager+{url}"
-        carrier_of(address)(address, NOTE)
+        backend_for(address)(address, NOTE)
         (alert,) = alerts()
         assert alert["status"]["state"] == "active"
         assert alert["labels"]["alertname"] == "Chronos_failed"
         assert alert["annotations"]["summary"] == NOTE.title
-        carrier_of(address)(address, OVER)
+        backend_for(address)(address, OVER)
         assert alerts() == []
     finally:
         process.terminate()

@@ -49,7 +49,7 @@ def port(requests: Requests) -> Iterator[int]:
         await send({"type": "http.response.start", "status": 200, "headers": []})
         await send({"type": "http.response.body", "body": b"ok"})
 
-    protocol = connections.bounded(4)
+    protocol = connections.connection_limited_protocol(4)
     config = uvicorn.Config(app, port=port, log_config=None, lifespan="off", http=protocol)
     server = connections.Server(config)
     thread = threading.Thread(target=lambda: asyncio.run(server.serve()), daemon=True)

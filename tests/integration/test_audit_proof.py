@@ -13,12 +13,12 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from engine.core.clock import SystemClock
-from engine.history.audit_export import number_of, proof_lines
+from engine.history.audit_export import proof_lines, record_number
 from engine.history.audit_leaves import HASHED, RECORD
-from engine.history.audit_scan import Scan
-from engine.history.audit_tree import AuditTree, Place
+from engine.history.audit_scan import AuditScan
+from engine.history.audit_tree import AuditPosition, AuditTree
 from engine.history.store import History
-from engine.proof.check import Checker, Remembered, check
+from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import is_consistent, is_included, root_of
 from engine.proof.record import BLOCK, AuditRecord, leaf_of
@@ -63,14 +63,14 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
     rest = exported(history, tree, now, after=3 * BLOCK)
     again = check(rest, Checker(checker.remembered, [fingerprint(now.key)]))
     assert (again.faults, again.signed) == ([], SIZE + 300)
-    other = Remembered(size=3 * BLOCK, parts=("00" * 32, "11" * 32))
+    other = VerifiedPrefix(size=3 * BLOCK, parts=("00" * 32, "11" * 32))
     assert "signature does not match" in check(rest, Checker(other)).faults[0]
     assert "not one of the given keys" in check(rest, Checker(checker.remembered, ["x"])).faults[0]
     # A whole export must still have what was checked before.
     whole = exported(history, tree, now)
     assert check(whole, Checker(earlier=checker.remembered)).faults == []
     assert "not those verified before" in check(whole, Checker(earlier=other)).faults[0]
-    longer = Remembered(size=99 * BLOCK, parts=other.parts)
+    longer = VerifiedPrefix(size=99 * BLOCK, parts=other.parts)
     assert "some are missing" in check(whole, Checker(earlier=longer)).faults[0]
 
 
@@ -135,7 +135,7 @@ def test_what_was_done_to_the_records_is_found(
     faults = check(exported(history, tree, head), Checker()).faults
     assert len(faults) == len(told)
     assert all(map(str.startswith, faults, told)), faults
-    scan = Scan(history)
+    scan = AuditScan(history)
     assert scan.step(tree.now())
     assert (scan.count, scan.named) == (len(faults), faults[:3]), "the node finds the same"
 
@@ -175,14 +175,14 @@ def test_proofs_hold_for_single_records_and_earlier_trees(history: History) -> N
     root = grown.root(SIZE)
     assert root == root_of(grown.leaf(number) for number in range(SIZE))
     for number in (0, 255, 256, 700, SIZE - 1):
-        assert number_of(history, grown, Place(number + 1, 0)) == number
+        assert record_number(history, grown, AuditPosition(number + 1, 0)) == number
         path = grown.inclusion(number, SIZE)
         assert is_included(grown.leaf(number), number, SIZE, path, root)
     for before in (1, 256, 300, SIZE):
         path = grown.consistency(before, SIZE)
         assert is_consistent(before, SIZE, path, grown.root(before), root)
-    assert number_of(history, grown, Place(SIZE + 5, 0)) is None
-    assert number_of(history, grown, Place(3, 1)) is None
+    assert record_number(history, grown, AuditPosition(SIZE + 5, 0)) is None
+    assert record_number(history, grown, AuditPosition(3, 1)) is None
 
 
 TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=12)

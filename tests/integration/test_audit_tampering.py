@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import astuple
 
 from engine.history.audit_leaves import WHAT, WHO
-from engine.history.erasure import plan
+from engine.history.erasure import plan_erasure
 from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
 from tests.kit.audited_nodes import AuditedNodes
 from tests.kit.tampering import KINDS, tampering
@@ -249,7 +249,7 @@ async def test_copies_that_were_made_before_another_erasure_are_refused(tmp_path
         (node,) = nodes.nodes
         nodes.record("ops", 1, target="user//ann")
         node.catch_up()
-        outdated = plan(node.history, "ann")
+        outdated = plan_erasure(node.history, "ann")
         nodes.erase("bob")
         assert nodes.apply(ErasePerson(name="ann", **outdated._asdict())).code == "CONFLICT"
 

@@ -18,7 +18,7 @@ from app.datadir import (
     DataDirTaken,
     back_up,
     check_restore_finished,
-    held,
+    lock_data_dir,
     restore,
 )
 from engine.core.errors import CorruptData
@@ -160,7 +160,7 @@ def test_what_is_there_is_replaced_only_when_that_is_said(data: Path, tmp_path: 
 def test_a_directory_in_use_is_neither_read_nor_written(data: Path, tmp_path: Path) -> None:
     archive = tmp_path / "b.tar.gz"
     back_up(data, archive, "0")
-    with held(data):
+    with lock_data_dir(data):
         with pytest.raises(DataDirBusy):
             back_up(data, tmp_path / "c.tar.gz", "0")
         with pytest.raises(DataDirBusy):

@@ -11,9 +11,9 @@ from typing import Any
 import httpx
 import pytest
 
-from app.backups.asked import Place
-from app.backups.keeping import Backups
-from app.backups.pieces import NotThere
+from app.backups.asked import StorageLocation
+from app.backups.keeping import BackupWriter
+from app.backups.pieces import NotInBackup
 from app.backups.restoring import Restored, restore
 from app.backups.storage import Storage
 from app.observe.backups import STALLED_US, backup_alarms
@@ -35,7 +35,7 @@ class Copying:
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
-        self.backups = Backups(
+        self.backups = BackupWriter(
             "chronos-1",
             door.store,
             door.history,
@@ -91,7 +91,7 @@ async def copying(tmp_path: Path, **spec: Any) -> AsyncIterator[Copying]:
 def jobs_of(data_dir: Path) -> set[str]:
     """The jobs of a data directory that was restored."""
     replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None)
-    with snapshots.opened(data_dir / "raft" / "raft.snapshot") as (_, last, state):
+    with snapshots.open_snapshot(data_dir / "raft" / "raft.snapshot") as (_, last, state):
         replica.restore(state, last[1])
     return {job.name for job in replica.view.jobs()}
 
@@ -127,7 +127,7 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
         assert node.door.history.wait_for(upto, 60)
         wanted = node.door.history.content_hash(upto)
 
-    storage = Storage(Place(path=str(place)), tmp_path)
+    storage = Storage(StorageLocation(path=str(place)), tmp_path)
 
     def put_back(name: str, until_us: int | None = None) -> Restored:
         return restore(storage, tmp_path / name, until_us)
@@ -140,7 +140,7 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
     assert jobs_of(tmp_path / "between") == {"first", "second"}
     assert ModuleFiles(tmp_path / "latest" / "plugins").read(digest) == plugin()
     assert not (tmp_path / "between" / "plugins").exists()
-    with pytest.raises(NotThere, match="does not cover 1970"):
+    with pytest.raises(NotInBackup, match="does not cover 1970"):
         put_back("never", 1)
     rows = min(place.glob("*/rows-*"))
     rows.write_bytes(rows.read_bytes()[:-1])
@@ -159,10 +159,14 @@ async def test_a_cluster_that_was_put_back_begins_a_chain_of_its_own(tmp_path: P
         await node.look()
         await node.now()
         assert len(chains(place)) == 1
-    storage = Storage(Place(path=str(place)), tmp_path)
+    storage = Storage(StorageLocation(path=str(place)), tmp_path)
     restored = await asyncio.to_thread(restore, storage, tmp_path / "again")
     async with open_door(tmp_path / "again") as (door, client):
-        with snapshots.opened(tmp_path / "again" / "raft" / "raft.snapshot") as (_, _, state):
+        with snapshots.open_snapshot(tmp_path / "again" / "raft" / "raft.snapshot") as (
+            _,
+            _,
+            state,
+        ):
             door.replica.restore(state, restored.entry)
         door.store.index = restored.entry
         node = Copying(door, client, tmp_path / "under-way")
@@ -204,7 +208,7 @@ async def test_a_symlink_loop_shows_in_the_status(tmp_path):
 
 
 async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.backups.keeping._make_empty", lambda _: 1 / 0)
+    monkeypatch.setattr("app.backups.keeping._recreate_directory", lambda _: 1 / 0)
     async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
         status = await node.look()
     assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")

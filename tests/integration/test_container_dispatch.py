@@ -16,7 +16,7 @@ from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.container import ContainerDispatcher
 from engine.dispatch.protocols.container.engine import Engine
-from engine.dispatch.protocols.container.run import tidy
+from engine.dispatch.protocols.container.run import remove_finished_containers
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import Secret
 from engine.dispatch.worker import Worker
@@ -210,8 +210,8 @@ def test_ended_containers_are_removed_after_a_while(
 
     async def removed(kept: timedelta) -> int:
         engine = Engine(Connection(f"unix:///{socket}"), None)
-        await engine.greet()
-        await tidy(engine, kept)
+        await engine.negotiate_version()
+        await remove_finished_containers(engine, kept)
         await engine.close()
         return 1 - len(podman.containers())
 

@@ -12,12 +12,12 @@ import duckdb
 import httpx
 import pytest
 
-from app.depots.keeping import Depots
+from app.depots.keeping import ColdStorageManager
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
-from engine.guard.places import Places
-from engine.guard.sight import ALL, Sight
-from engine.history.export import progress
+from engine.guard.places import NamespaceSet
+from engine.guard.sight import FULL_VISIBILITY, Visibility
+from engine.history.export import export_progress
 from engine.history.retention import Retention, Rule
 from engine.history.sandbox import SqlSandbox
 from engine.state.messages.executions import TriggerJob
@@ -49,7 +49,7 @@ class Node:
         self.clock = Later()
         history = door.history
         self.sandbox = SqlSandbox(history.export_dir, history.elsewhere, seconds_max=60.0)
-        self.depots = Depots(
+        self.depots = ColdStorageManager(
             "chronos-1",
             door.store.view,
             door.history,
@@ -80,13 +80,15 @@ class Node:
         assert answer.is_success, answer.text
         return answer.json()["data"]
 
-    async def ask(self, sql: str, sight: Sight = ALL) -> list[list[Any]] | None:
+    async def ask(self, sql: str, sight: Visibility = FULL_VISIBILITY) -> list[list[Any]] | None:
         return (await asyncio.to_thread(self.sandbox.query, sql, 100, sight=sight)).rows
 
     async def exported(self) -> None:
         """Wait until people's SQL sees all of it."""
         folder, index = self.door.history.export_dir, self.door.store.index
-        await asyncio.to_thread(wait_for, lambda: progress(folder)[0] >= index, what="the export")
+        await asyncio.to_thread(
+            wait_for, lambda: export_progress(folder)[0] >= index, what="the export"
+        )
 
     async def without_files(self) -> None:
         """Wait until the node has exported files of no attempts."""
@@ -128,7 +130,10 @@ async def test_what_moved_is_read_as_before(tmp_path: Path) -> None:
         assert found == [[identity, "success"]]
         found = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
         assert found == [["request"], ["complete"]]
-        own, other = (ALL._replace(runs=Places(frozenset({name}))) for name in ("default", "other"))
+        own, other = (
+            FULL_VISIBILITY._replace(runs=NamespaceSet(frozenset({name})))
+            for name in ("default", "other")
+        )
         assert await node.ask("SELECT kind FROM steps", own) == found
         assert await node.ask("SELECT kind FROM steps", other) == []
         assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other) == []

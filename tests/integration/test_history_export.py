@@ -9,10 +9,10 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.history import reader
-from engine.history.export import MERGE_AT, Exporter, progress
+from engine.history.export import MERGE_AT, Exporter, export_progress
 from engine.history.reader import SegmentReader
 from engine.history.schema import STORED
-from engine.history.segments import days, live_paths
+from engine.history.segments import day_folders, live_paths
 from engine.history.store import History
 from tests.unit.engine.history.events import NOON, CurrentJobs, begun, committed, ended, story
 
@@ -92,7 +92,7 @@ def test_rows_lie_in_the_folder_of_their_day(history: History) -> None:
         history.project(committed(index, "RecordExecutions", *ended(index)))
     assert history.wait_for(DAY + 1, 120)
     Exporter(history, clock=Still()).run_once()
-    folders = days(history.export_dir, "executions")
+    folders = day_folders(history.export_dir, "executions")
     assert [folder.name for folder in folders] == ["d=2026-11-25", "d=2026-11-26"]
     assert read(history, "executions") == stored(history, "executions")
 
@@ -133,7 +133,7 @@ def test_what_a_crash_left_beyond_the_progress_is_written_again(history: History
     again = Exporter(history, clock=Still())
     again.start()
     again.stop()
-    assert progress(history.export_dir)[0] == 21
+    assert export_progress(history.export_dir)[0] == 21
     for table in STORED:
         assert read(history, table.name) == stored(history, table.name)
     assert not list(history.export_dir.glob("**/*.tmp"))
@@ -185,7 +185,7 @@ def test_a_history_exports_by_itself(tmp_path: Path) -> None:
     for entry in story():
         history.project(entry)
     history.stop()  # writes and exports what is left
-    assert progress(history.export_dir)[0] == 12
+    assert export_progress(history.export_dir)[0] == 12
     assert len(read(history, "executions")) == 5
     assert (history.export_dir / "jobs" / "jobs.parquet").exists()
 

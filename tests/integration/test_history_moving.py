@@ -13,12 +13,12 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData, NotReady
-from engine.history.elsewhere import Day, TooMuch
-from engine.history.moving import due, let_go, moved, write_day
+from engine.history.elsewhere import ColdCacheLimitExceeded, Day
+from engine.history.moving import archived_days, days_to_archive, delete_archived_day, write_day
 from engine.history.queries import Queries
-from engine.history.retention import DAY_US, NOTHING_HELD, Held, Retention, Rule
+from engine.history.retention import DAY_US, NOTHING_HELD, LegalHoldScope, Retention, Rule
 from engine.history.store import History
-from engine.history.thinning import FOREVER_US, judged, thin
+from engine.history.thinning import FOREVER_US, apply_retention_to_day, retention_digest
 from engine.state.messages.jobs import JobCreated
 from tests.unit.engine.history.events import NOON, committed, ended, make_job
 
@@ -57,7 +57,7 @@ def nodes(tmp_path: Path) -> Iterator[Make]:
 def written(history: History, folder: Path) -> list[Day]:
     """All days but the last one, as this node writes them."""
     with history.cursor() as db:
-        days = due(db, NOON + (DAYS - 1) * DAY_US - DAY_US // 2)
+        days = days_to_archive(db, NOON + (DAYS - 1) * DAY_US - DAY_US // 2)
         found = [write_day(db, history.export_dir / "going", day, "old") for day in days]
     shutil.copytree(history.export_dir / "going", folder, dirs_exist_ok=True)
     return found
@@ -66,7 +66,7 @@ def written(history: History, folder: Path) -> list[Day]:
 def learn(history: History, days: Sequence[Day]) -> list[bool]:
     for day in days:
         history.elsewhere.learn(day)
-    return [let_go(history, day) for day in days]
+    return [delete_archived_day(history, day) for day in days]
 
 
 def attempts(history: History) -> int:
@@ -90,8 +90,8 @@ def test_every_node_reads_what_one_has_written(nodes: Make, tmp_path: Path) -> N
         assert attempts(node) == before // DAYS
         assert [detail(node, index) for index in everything] == [1] * len(everything)
         with node.cursor() as db:
-            assert moved(db) == {day.day for day in days}
-            assert due(db, NOON + DAY_US) == []
+            assert archived_days(db) == {day.day for day in days}
+            assert days_to_archive(db, NOON + DAY_US) == []
 
 
 def test_a_node_that_was_away_has_less_and_one_with_more_keeps_it(
@@ -111,13 +111,16 @@ def test_what_outlived_its_time_goes_but_not_what_is_held(nodes: Make, tmp_path:
     node.retention = Retention(days=1, rules=(Rule(days=None, namespace="nowhere"),))
     now = NOON + 5 * DAY_US
     going = node.export_dir / "going"
-    assert judged(node.retention, NOTHING_HELD, NOON, day) == ""
-    held = Held(namespaces=frozenset({JOBS[1].namespace}))
-    thinner = thin(node, day, held, now, going)
+    assert retention_digest(node.retention, NOTHING_HELD, NOON, day) == ""
+    held = LegalHoldScope(namespaces=frozenset({JOBS[1].namespace}))
+    thinner = apply_retention_to_day(node, day, held, now, going)
     assert [piece.rows for piece in thinner.pieces] == [1, 1]
-    assert (thinner.edition, thinner.judged) == (2, judged(node.retention, held, now, day))
+    assert (thinner.edition, thinner.judged) == (
+        2,
+        retention_digest(node.retention, held, now, day),
+    )
     assert not {piece.name for piece in thinner.pieces} & {piece.name for piece in day.pieces}
-    assert thin(node, day, NOTHING_HELD, now, going).pieces == ()
+    assert apply_retention_to_day(node, day, NOTHING_HELD, now, going).pieces == ()
 
 
 def test_copies_stay_within_their_room(nodes: Make, tmp_path: Path) -> None:
@@ -126,10 +129,13 @@ def test_copies_stay_within_their_room(nodes: Make, tmp_path: Path) -> None:
     sizes = [piece.size for day in days for piece in day.of("attempts")]
     node.elsewhere.bytes_max = max(sizes)
     for day in days:
-        with node.elsewhere.at_hand([day], 0, FOREVER_US) as paths:
+        with node.elsewhere.local_copies([day], 0, FOREVER_US) as paths:
             assert [path.exists() for path in paths] == [True]
     assert len([*node.elsewhere.folder.glob("attempts/*/*.parquet")]) == 1
-    with pytest.raises(TooMuch, match="reads"), node.elsewhere.at_hand(days, 0, FOREVER_US):
+    with (
+        pytest.raises(ColdCacheLimitExceeded, match="reads"),
+        node.elsewhere.local_copies(days, 0, FOREVER_US),
+    ):
         pass
 
 
@@ -149,7 +155,7 @@ def test_nobody_waits_long_for_a_depot_that_hangs(nodes: Make, tmp_path: Path) -
     days = written(node, tmp_path / "depot")
     goes_on = threading.Event()
     node.elsewhere.fetch = lambda *_: goes_on.wait(60)
-    at_hand = node.elsewhere.at_hand(days, 0, FOREVER_US, patience_s=0.1)
+    at_hand = node.elsewhere.local_copies(days, 0, FOREVER_US, patience_s=0.1)
     with pytest.raises(NotReady, match="try again"), at_hand:
         pass
     goes_on.set()

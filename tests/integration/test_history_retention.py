@@ -15,7 +15,7 @@ from engine.core.clock import SystemClock
 from engine.history.expiry import EXEMPT
 from engine.history.export import Exporter
 from engine.history.queries import Queries
-from engine.history.retention import DAY_US, Held, Retention, Rule, Settled
+from engine.history.retention import DAY_US, ClockStability, LegalHoldScope, Retention, Rule
 from engine.history.schema import STORED
 from engine.history.store import History
 from engine.model.execution import Part
@@ -157,14 +157,14 @@ def test_what_a_crash_left_half_done_is_done_by_the_next_round(
 def test_a_time_that_is_new_removes_nothing(tmp_path: Path) -> None:
     hour = DAY_US // 24
     path = tmp_path / "retention.json"
-    looks = [Settled(path).look(NOON + n * hour) for n in range(26)]
+    looks = [ClockStability(path).look(NOON + n * hour) for n in range(26)]
     assert looks == [False] * 24 + [True] * 2
     leapt = NOON + 3650 * DAY_US
-    assert not Settled(path).look(leapt)
-    assert not Settled(path).look(leapt + hour)
-    assert not Settled(path).look(NOON + 27 * hour), "and back"
+    assert not ClockStability(path).look(leapt)
+    assert not ClockStability(path).look(leapt + hour)
+    assert not ClockStability(path).look(NOON + 27 * hour), "and back"
     path.write_bytes(b"torn")
-    assert not Settled(path).look(NOON)
+    assert not ClockStability(path).look(NOON)
 
 
 def test_a_namespace_beyond_its_bytes_loses_its_oldest_days(stores: Any) -> None:
@@ -244,7 +244,7 @@ def test_every_table_is_emptied_or_exempt_for_a_stated_reason(project, tmp_path)
 
 def test_a_hold_on_their_namespaces_protects_the_rows_of_every_table(project):
     history, exporter = project(resolving_story())
-    history.held = lambda: Held(namespaces=frozenset({"ops", "shop"}))
+    history.held = lambda: LegalHoldScope(namespaces=frozenset({"ops", "shop"}))
     assert exporter.prune() == 0
 
 
@@ -282,15 +282,15 @@ def workflow_run():
 @pytest.mark.parametrize("job", ["ops/backup-1", "job_1"])
 def test_a_hold_on_a_workflow_protects_its_steps_at_any_depth(project, job):
     history, exporter = project(workflow_run())
-    history.held = lambda: Held(jobs=frozenset({job}))
+    history.held = lambda: LegalHoldScope(jobs=frozenset({job}))
     assert exporter.prune() == 0
-    history.held = lambda: Held(jobs=frozenset({"ops/other"}))
+    history.held = lambda: LegalHoldScope(jobs=frozenset({"ops/other"}))
     assert exporter.prune() == 4 + 4 + 3
 
 
 def test_a_held_run_keeps_the_step_that_started_it(project):
     history, exporter = project(workflow_run())
-    history.held = lambda: Held(jobs=frozenset({"job_2"}))
+    history.held = lambda: LegalHoldScope(jobs=frozenset({"job_2"}))
     exporter.prune()
     steps = column(history, "SELECT execution_id FROM workflow_steps ORDER BY ALL")
     assert steps == ["inner", "inner-step"]
@@ -298,7 +298,7 @@ def test_a_held_run_keeps_the_step_that_started_it(project):
 
 def test_a_hold_that_is_set_while_rows_are_archived_protects_them(project):
     history, exporter = project(workflow_run())
-    history.held = iter([Held(), Held(jobs=frozenset({"job_1"}))]).__next__
+    history.held = iter([LegalHoldScope(), LegalHoldScope(jobs=frozenset({"job_1"}))]).__next__
     assert exporter.prune() == 0
     assert len(read(history.export_dir, "executions")) == 4
 
@@ -310,13 +310,13 @@ def test_events_and_anomalies_about_a_held_run_stay(project):
     finding = make_finding(job_id="job_2", execution_id="inner", state=FindingState.RESOLVED)
     about = (undelivered, published, FindingChanged(finding=finding, job=JOBS[1]))
     history, exporter = project([*workflow_run(), committed(6, "RecordExecutions", *about)])
-    history.held = lambda: Held(jobs=frozenset({"job_1"}))
+    history.held = lambda: LegalHoldScope(jobs=frozenset({"job_1"}))
     assert exporter.prune() == 0
 
 
 def test_a_workflow_run_in_progress_keeps_its_steps(project):
     history, exporter = project(workflow_run()[:-1])
-    history.held = lambda: Held(open_runs=frozenset({"outer"}))
+    history.held = lambda: LegalHoldScope(open_runs=frozenset({"outer"}))
     assert exporter.prune() == 0
 
 

@@ -16,8 +16,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.history import calendar as calendar_module
 from engine.history import lanes as lanes_module
-from engine.history.calendar import Year
-from engine.history.lanes import Window, cells_of
+from engine.history.calendar import CalendarScope
+from engine.history.lanes import TimelineWindow, mark_durations
 from engine.history.queries import Queries
 from engine.history.sqlfiles import sql
 from engine.history.store import History
@@ -65,8 +65,8 @@ def write(history: History, *events: Event) -> None:
     assert history.wait_for(index, 120)
 
 
-def window(**fields: object) -> Window:
-    return Window(**{"since_us": NOON, "until_us": NOON + HOUR, **fields})  # type: ignore[arg-type]
+def window(**fields: object) -> TimelineWindow:
+    return TimelineWindow(**{"since_us": NOON, "until_us": NOON + HOUR, **fields})  # type: ignore[arg-type]
 
 
 def lanes(queries: Queries, marks_max: int = 100, **fields: object) -> list[Document]:
@@ -114,7 +114,7 @@ def test_a_busy_lane_is_merged_and_a_quiet_one_is_not(history: History, queries:
 
 @pytest.mark.parametrize("lanes_of", [[1], [3, 500, 2], [500] * 40, [1] * 40, [20_000, 7, 9]])
 def test_marks_are_never_more_than_their_bound(lanes_of: list[int]) -> None:
-    cells = cells_of(lanes_of, 400, HOUR)
+    cells = mark_durations(lanes_of, 400, HOUR)
     marks = [
         runs if cell == 0 else -(-HOUR // cell) for runs, cell in zip(lanes_of, cells, strict=True)
     ]
@@ -195,27 +195,27 @@ def test_a_day_and_an_hour_are_those_of_the_wall_clock(history: History, queries
         run(make_job(), at(2026, 3, 29, 22, 30), Status.FAILED),  # Monday 00:30, summer time
         run(make_job(), at(2026, 12, 31, 23, 30)),  # next year there
     )
-    berlin = queries.calendar(Year(year=2026, zone="Europe/Berlin"))
+    berlin = queries.calendar(CalendarScope(year=2026, zone="Europe/Berlin"))
     assert [(day["date"], day["runs"], day["failed"]) for day in berlin["days"]] == [
         ("2026-03-29", 1, 0),
         ("2026-03-30", 1, 1),
     ]
     assert [(hour["weekday"], hour["hour"]) for hour in berlin["hours"]] == [(0, 0), (6, 0)]
-    one = queries.calendar(Year(year=2026, zone="Europe/Berlin", job_id=make_job().id))
+    one = queries.calendar(CalendarScope(year=2026, zone="Europe/Berlin", job_id=make_job().id))
     assert one["hours"][0]["duration_p95_ms"] == 1000
     assert one["hours"][0]["lateness_p95_ms"] == 500
     assert berlin["hours"][0]["duration_p95_ms"] == pytest.approx(1000, rel=0.1)
     assert berlin["hours"][0]["lateness_p95_ms"] == pytest.approx(500, rel=0.1)
     assert (berlin["runs"], berlin["failed"]) == (2, 1)
-    utc = queries.calendar(Year(year=2026))
+    utc = queries.calendar(CalendarScope(year=2026))
     assert [day["date"] for day in utc["days"]] == ["2026-03-28", "2026-03-29", "2026-12-31"]
 
 
 def test_a_calendar_can_be_of_one_job_or_namespace(history: History, queries: Queries) -> None:
     write(history, run(make_job(1), NOON), run(make_job(2), NOON), run(make_job(3), NOON))
-    assert queries.calendar(Year(year=2026, job_id="job_2"))["runs"] == 1
-    assert queries.calendar(Year(year=2026, namespace="ops"))["runs"] == 2
-    assert queries.calendar(Year(year=2025)) == {
+    assert queries.calendar(CalendarScope(year=2026, job_id="job_2"))["runs"] == 1
+    assert queries.calendar(CalendarScope(year=2026, namespace="ops"))["runs"] == 2
+    assert queries.calendar(CalendarScope(year=2025)) == {
         "days": [],
         "hours": [],
         "runs": 0,
@@ -229,13 +229,13 @@ def test_skipped_fires_are_no_load(history: History, queries: Queries) -> None:
         id="exe_s", job=make_job(), first_us=NOON, last_us=NOON, fires=4, next_us=None, reason=""
     )
     write(history, skip)
-    (day,) = queries.calendar(Year(year=2026))["days"]
+    (day,) = queries.calendar(CalendarScope(year=2026))["days"]
     assert (day["runs"], day["skipped"]) == (0, 4)
 
 
 def test_an_unknown_zone_is_refused(queries: Queries) -> None:
     with pytest.raises(InvalidDocument):
-        queries.calendar(Year(year=2026, zone="Mars/Base"))
+        queries.calendar(CalendarScope(year=2026, zone="Mars/Base"))
 
 
 def test_the_examples_in_the_docstrings_are_true() -> None:
@@ -261,7 +261,7 @@ def test_a_year_of_all_jobs_is_the_same_from_sums_as_from_its_rows(
         if part < 2:  # the last ones come from the rows themselves
             history.deriving.run_once()
     for zone in ("UTC", "America/New_York", "Asia/Kolkata"):
-        year = Year(year=2026, zone=zone)
+        year = CalendarScope(year=2026, zone=zone)
         summed, counted = queries.calendar(year), by_rows(history, year)
         names = ("runs", "failed", "skipped")
         for summed_cells, counted_cells, keys in (
@@ -271,18 +271,18 @@ def test_a_year_of_all_jobs_is_the_same_from_sums_as_from_its_rows(
             assert [[cell[name] for name in (*keys, *names)] for cell in summed_cells] == [
                 [cell[name] for name in (*keys, *names)] for cell in counted_cells
             ]
-    whole = [cell["duration_p95_ms"] for cell in queries.calendar(Year(year=2026))["days"]]
-    exact = [cell["duration_p95_ms"] for cell in by_rows(history, Year(year=2026))["days"]]
+    whole = [cell["duration_p95_ms"] for cell in queries.calendar(CalendarScope(year=2026))["days"]]
+    exact = [cell["duration_p95_ms"] for cell in by_rows(history, CalendarScope(year=2026))["days"]]
     off = [abs(one - other) / other for one, other in zip(whole, exact, strict=True)]
     assert sum(off) / len(off) < 0.15  # three runs a day: their quantiles lie between the runs
 
 
-def by_rows(history: History, year: Year) -> Document:
+def by_rows(history: History, year: CalendarScope) -> Document:
     """The calendar as of one namespace is counted, of all namespaces."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
             calendar_module,
-            "_of_all",
+            "_all_jobs_rows",
             lambda db, wall, _: db.execute(
                 sql("calendar"), {**wall, "namespace": None, "job_id": None}
             ).fetchall(),

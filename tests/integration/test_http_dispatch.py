@@ -24,7 +24,7 @@ from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import OpenConnection, OpenSecret, no_connections, no_secrets
 from engine.dispatch.worker import Worker
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND, known, spec
 
@@ -98,7 +98,7 @@ class Bench:
         own: Mapping[str, MakeDispatcher] = MappingProxyType({}),
         open_secret: OpenSecret = no_secrets,
         open_connection: OpenConnection = no_connections,
-        reach: Reach | None = None,
+        reach: EgressPolicy | None = None,
         **limits: int,
     ) -> None:
         self.results: list[AttemptResult] = []
@@ -374,7 +374,7 @@ def test_a_target_that_never_accepts_is_named(bench: Bench) -> None:
     with contextlib.ExitStack() as sockets:
         server = sockets.enter_context(socket.socket())
         server.bind(("127.0.0.1", 0))
-        server.listen(0)
+        server.check_silence(0)
         for _ in range(6):
             caller = sockets.enter_context(socket.socket())
             caller.setblocking(False)

@@ -12,7 +12,7 @@ import pytest
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.execution import AttemptOutcome
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from tests.integration.test_http_dispatch import Bench, request, speaking, way
 from tests.integration.test_http_targets import GOOD, answer, serving
 from tests.kit.cluster import wait_for
@@ -24,7 +24,7 @@ SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
 
 
 @contextlib.contextmanager
-def working(reach: Reach, **settings: Any) -> Iterator[Bench]:
+def working(reach: EgressPolicy, **settings: Any) -> Iterator[Bench]:
     http = partial(HttpDispatcher, settings=HttpSettings(**settings))
     bench = Bench(own={"http": http}, reach=reach)
     yield bench
@@ -34,13 +34,13 @@ def working(reach: Reach, **settings: Any) -> Iterator[Bench]:
 @pytest.mark.parametrize(
     ("reach", "reason"),
     [
-        (Reach("etl", denied=("127.0.0.0/8", "::1")), "by 127.0.0.0/8"),
-        (Reach("etl", denied=("localhost",)), "by localhost"),
-        (Reach("etl", allowed=("example.com",)), "is not among the hosts"),
-        (Reach("etl", allowed=("10.0.0.0/8",)), "is not among the hosts"),
+        (EgressPolicy("etl", denied=("127.0.0.0/8", "::1")), "by 127.0.0.0/8"),
+        (EgressPolicy("etl", denied=("localhost",)), "by localhost"),
+        (EgressPolicy("etl", allowed=("example.com",)), "is not among the hosts"),
+        (EgressPolicy("etl", allowed=("10.0.0.0/8",)), "is not among the hosts"),
     ],
 )
-def test_a_name_is_refused_by_what_it_leads_to(reach: Reach, reason: str) -> None:
+def test_a_name_is_refused_by_what_it_leads_to(reach: EgressPolicy, reason: str) -> None:
     with serving(GOOD) as (url, heard), working(reach) as bench:
         result = bench.one(webhook={"url": url.replace("127.0.0.1", "localhost")})
         assert heard == []
@@ -49,7 +49,7 @@ def test_a_name_is_refused_by_what_it_leads_to(reach: Reach, reason: str) -> Non
 
 
 def test_what_is_allowed_is_called_also_again() -> None:
-    reach = Reach("etl", allowed=("localhost",), denied=("10.0.0.0/8",))
+    reach = EgressPolicy("etl", allowed=("localhost",), denied=("10.0.0.0/8",))
     with serving(GOOD) as (url, heard), working(reach) as bench:
         for k in range(3):
             webhook = {"url": url.replace("127.0.0.1", "localhost")}
@@ -64,7 +64,7 @@ def test_no_redirect_leads_out() -> None:
         away = f"Location: {other.replace('127.0.0.1', 'localhost')}/b"
         with (
             speaking(answer("302 Found", away)) as (url, _),
-            working(Reach("etl", denied=("localhost",)), follows_redirects=True) as bench,
+            working(EgressPolicy("etl", denied=("localhost",)), follows_redirects=True) as bench,
         ):
             result = bench.one(webhook={"url": url})
         assert heard == []
@@ -74,11 +74,13 @@ def test_no_redirect_leads_out() -> None:
 
 def test_a_connection_that_others_opened_is_asked_about() -> None:
     """Kept connections are shared; what one namespace may call, another may not."""
-    with serving(GOOD) as (url, heard), working(Reach("etl", denied=("::1",))) as bench:
+    with serving(GOOD) as (url, heard), working(EgressPolicy("etl", denied=("::1",))) as bench:
         named = url.replace("127.0.0.1", "localhost")
         bench.worker.submit([request("exe_1", webhook={"url": named})])
         wait_for(lambda: len(bench.results) == 1)
-        bench.worker._resolver._reach_of = lambda _: Reach("other", denied=("127.0.0.0/8", "::1"))
+        bench.worker._resolver._reach_of = lambda _: EgressPolicy(
+            "other", denied=("127.0.0.0/8", "::1")
+        )
         bench.worker.submit([request("exe_2", webhook={"url": named})])
         wait_for(lambda: len(bench.results) == 2)
     assert [one.outcome for one in bench.results] == [SUCCESS, FAILED], bench.results
@@ -88,7 +90,7 @@ def test_a_connection_that_others_opened_is_asked_about() -> None:
 
 @pytest.mark.parametrize("way", ["plain"], indirect=True)
 def test_through_a_proxy_a_name_is_judged_and_its_address_is_the_proxy_s_matter() -> None:
-    reach = Reach("etl", allowed=("far.example",), denied=("127.0.0.0/8",))
+    reach = EgressPolicy("etl", allowed=("far.example",), denied=("127.0.0.0/8",))
     with serving(GOOD) as (proxy, asked), working(reach, proxy=proxy) as bench:
         for k, url in enumerate(("http://far.example/", "http://near.example/")):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])

@@ -28,13 +28,13 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 from msgspec import structs
 
-from engine.core.authorities import DIRECTORIES, FILES
+from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
 from engine.core.clock import SystemClock, to_datetime
 from engine.dispatch import transfer
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.execution import AttemptOutcome
-from engine.model.written import noted
+from engine.model.written import explicit_field_markers
 from tests.integration.test_http_dispatch import OK, Bench, request, speaking, way
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND
@@ -151,7 +151,9 @@ def test_what_an_answer_says_of_another_try(
     with speaking(answer(status, *headers)) as (url, _):
         document = {"webhook": {"url": url}, "retry_policy": policy}
         attempt = request("exe_1", **document)
-        spec = structs.replace(attempt.job.spec, written=noted(document, attempt.job.spec))
+        spec = structs.replace(
+            attempt.job.spec, written=explicit_field_markers(document, attempt.job.spec)
+        )
         bench.worker.submit([structs.replace(attempt, job=structs.replace(attempt.job, spec=spec))])
         (result,) = wait_for(lambda: bench.results)
     assert (result.outcome, result.retry_after_us) == (FAILED, wait_us)
@@ -361,7 +363,7 @@ def two_addresses(
         for address in addresses:
             server = sockets.enter_context(socket.socket())
             server.bind((address, port))
-            server.listen(0)
+            server.check_silence(0)
             servers.append(server)
         good = servers[0] if first_answers else servers[1]
         for server in servers if first_answers else servers[:1]:
@@ -415,7 +417,7 @@ def clean(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
     for name in ("http", "https", "all", "no"):
         monkeypatch.delenv(f"{name}_proxy", raising=False)
         monkeypatch.delenv(f"{name}_PROXY".upper(), raising=False)
-    for name in (*FILES, DIRECTORIES):
+    for name in (*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE):
         monkeypatch.delenv(name, raising=False)
     return monkeypatch
 
@@ -492,15 +494,15 @@ def secured(chain: Path) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("way", ["libcurl"], indirect=True)  # TLS is always its work
-@pytest.mark.parametrize("name", [*FILES, DIRECTORIES, "a setting", "nothing"])
+@pytest.mark.parametrize("name", [*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE, "a setting", "nothing"])
 def test_an_authority_of_ones_own_is_trusted_where_it_is_named(
     clean: pytest.MonkeyPatch, tmp_path: Path, name: str
 ) -> None:
     ca_file, chain = certificates(tmp_path)
     (tmp_path / "hashed").mkdir()
     (tmp_path / "hashed" / "9d66eef0.0").write_bytes(ca_file.read_bytes())
-    if name in (*FILES, DIRECTORIES):
-        clean.setenv(name, str(tmp_path / "hashed" if name == DIRECTORIES else ca_file))
+    if name in (*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE):
+        clean.setenv(name, str(tmp_path / "hashed" if name == CA_DIR_VARIABLE else ca_file))
     settings = {"ca_file": ca_file} if name == "a setting" else {}
     with secured(chain) as url, working(**settings) as bench:
         result = bench.one(webhook={"url": url})

@@ -8,10 +8,10 @@ import pytest
 
 from engine.core.containment import ItemFailures, item_failures
 from engine.core.errors import NotReady
-from engine.guard.access import FULL
+from engine.guard.access import FULL_ACCESS
 from engine.guard.caller import Caller
 from engine.history.export import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
-from engine.history.retention import DAY_US, Retention, Settled, prune
+from engine.history.retention import DAY_US, ClockStability, Retention, prune
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.integration.test_depots import Later, attempts_in, node_with_depot
 from tests.kit.access import ADMIN, bearer, guarded
@@ -194,7 +194,7 @@ async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(clust
     await cluster.run(await cluster.job("shop/export"))
     history, clock = cluster.door.history, Later()
     history.retention = Retention(days=1)
-    Settled(history.data_dir / "retention.json").look(clock.now_us() - DAY_US)
+    ClockStability(history.data_dir / "retention.json").look(clock.now_us() - DAY_US)
     exporter, failures = Exporter(history, clock=clock), ItemFailures("history-export")
     assert cluster.column("SELECT job_name FROM executions") == ["export"]
     exporter.run_once()
@@ -240,6 +240,8 @@ async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
     await cluster.call("POST", "workflows", {"name": "flow", "nodes": nodes})
     flow = cluster.door.store.view.job("default/flow")
     ownerships = cluster.door.gate.ownerships
-    await ownerships.transfer([flow.id], "bob", actor=Caller("ann", FULL), request_id="transfer")
+    await ownerships.transfer(
+        [flow.id], "bob", actor=Caller("ann", FULL_ACCESS), request_id="transfer"
+    )
     await cluster.hold(people=["ann"])
     await cluster.call("POST", "audit/erase", {"person": "bob"}, status=409)

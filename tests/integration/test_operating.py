@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from app.datadir import OTHERS, back_up, held, restore
+from app.datadir import GROUP_AND_OTHER_BITS, back_up, lock_data_dir, restore
 from app.observe import logs
 from engine.core.errors import CorruptData
 from tests.kit.cluster import Node, free_ports, wait_for
@@ -41,7 +41,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
 
 def open_to_others(folder: Path) -> list[str]:
     paths = (folder, *folder.rglob("*"))
-    return [str(path) for path in paths if path.exists() and path.stat().st_mode & OTHERS]
+    return [
+        str(path) for path in paths if path.exists() and path.stat().st_mode & GROUP_AND_OTHER_BITS
+    ]
 
 
 def test_nobody_else_reads_a_nodes_files(node: Node) -> None:
@@ -79,7 +81,7 @@ def test_files_of_others_in_the_same_folder_stay_as_they_are(tmp_path: Path) -> 
     (tmp_path / "raft").mkdir(mode=0o755)
     (tmp_path / "letters").mkdir(mode=0o755)
     tmp_path.chmod(0o755)
-    with held(tmp_path):
+    with lock_data_dir(tmp_path):
         modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in tmp_path.iterdir()}
     assert modes["raft"] == 0o700
     assert modes["letters"] == 0o755
@@ -91,7 +93,7 @@ def test_a_log_has_one_mode_from_its_first_line_on(tmp_path: Path, folder: str, 
     log = tmp_path / folder / "chronos.log"
     logs._handler(str(log), tmp_path / "data").close()
     assert stat.S_IMODE(log.stat().st_mode) == mode
-    with held(tmp_path / "data"):
+    with lock_data_dir(tmp_path / "data"):
         assert stat.S_IMODE(log.stat().st_mode) == mode
 
 

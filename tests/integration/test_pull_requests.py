@@ -11,7 +11,7 @@ import pytest
 
 from app.gitops.drift import Drift
 from app.gitops.fetcher import Fetcher
-from app.gitops.offers import Offers
+from app.gitops.offers import DriftProposer
 from app.gitops.pulls import Forges, PullPlans
 from engine.model.document import Defaults
 from tests.kit.cluster import wait_for
@@ -41,7 +41,7 @@ class Project(WorkTree):
         self.git("remote", "add", "origin", url)
         door = keeper.door
         view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
-        offers = Offers(view, Drift(view, door.history), Defaults(), fetcher)
+        offers = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
         forges = Forges(door.opener.egress, fetcher)
         how = (door.planner, forges, offers, "http://console")
         self.plans = PullPlans(view, door.clock, *how)

@@ -9,7 +9,7 @@ import yaml
 
 from app.files.document import write_yaml
 from app.notify import notifier
-from engine.model.synced import Held
+from engine.model.synced import SyncedResource
 from engine.state.messages.repositories import NoteSync
 from tests.integration.test_repositories import keeping
 from tests.integration.test_supervision import create, running_node, until, webhook  # noqa: F401
@@ -127,8 +127,8 @@ async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
 
 
 async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.gitops.syncing.AT_ONCE", 1)
-    monkeypatch.setattr("app.gitops.syncing.CREATED_AT_ONCE", 1)
+    monkeypatch.setattr("app.gitops.syncing.MAX_CONCURRENT_UPDATES", 1)
+    monkeypatch.setattr("app.gitops.syncing.CREATE_BATCH_SIZE", 1)
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a", dependencies="[b]") + "---\n" + job("b")})
         assert (await keeper.look())["state"] == "synced"
@@ -167,7 +167,7 @@ async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_pat
         commit = forge.commit({f"{name}.yaml": job(name, enabled="true") for name in "ab"})
         await keeper.look()
         short = {
-            key: Held(held.version, ".".join(held.digest.split(".")[:2]))
+            key: SyncedResource(held.version, ".".join(held.digest.split(".")[:2]))
             for key, held in store.view.synced("ops").things.items()
         }
         store.apply(NoteSync(epoch=store.view.epoch, repository="ops", commit=commit, kept=short))
@@ -179,7 +179,7 @@ async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_pat
 
 
 async def test_a_failing_sync_opens_an_incident(tmp_path, monkeypatch, webhook, request):  # noqa: F811  # the fixture
-    monkeypatch.setattr(notifier, "LOOK_US", 0)
+    monkeypatch.setattr(notifier, "EVALUATION_INTERVAL_US", 0)
     request.addfinalizer(gc.unfreeze)
     with git_server(tmp_path / "forge") as forge:
         async with running_node(tmp_path, "n1", *free_ports(1)) as (_, client):

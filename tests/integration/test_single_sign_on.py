@@ -17,7 +17,7 @@ from typer.testing import CliRunner
 from app.cli import sso
 from app.cli.main import app
 from app.client.client import Client
-from app.console.cookie import name_of
+from app.console.cookie import session_cookie_name
 from app.console.sso import BEGIN, END, ROUTES
 from tests.kit.provider import agree, node_with_provider
 
@@ -97,7 +97,7 @@ async def test_the_console_gets_a_session_in_a_cookie(
         assert back.startswith(f"http://localhost:8501{END}?code=")
         home = await browser.get(back)
         assert home.headers["location"] == "/jobs?status=failed"
-        with closing(Client(node, browser.cookies[name_of(node)].strip('"'))) as ann:
+        with closing(Client(node, browser.cookies[session_cookie_name(node)].strip('"'))) as ann:
             assert ann.jobs()["total"] == 0
         for address in (back, f"{END}?error=nonsense", END):
             assert (await browser.get(address)).headers["location"] == "../?sso=stale"

@@ -17,7 +17,7 @@ from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.middleware.patience import Patience
+from app.api.middleware.patience import TimeoutMiddleware
 from app.api.problems import install_handlers
 from tests.kit.cluster import free_ports, wait_for
 
@@ -55,7 +55,7 @@ def port() -> Iterator[int]:
     async def read(request: Request) -> Response:
         return Response(str(len(await request.body())))
 
-    app.add_middleware(Patience, read_us=300_000, write_us=300_000)
+    app.add_middleware(TimeoutMiddleware, read_us=300_000, write_us=300_000)
     with served(app) as at:
         yield at
 
@@ -83,7 +83,7 @@ def test_an_answer_that_nobody_takes_is_dropped(tmp_path: Path) -> None:
         ended.append(1)
 
     with (
-        served(Patience(endless, read_us=300_000, write_us=300_000)) as port,
+        served(TimeoutMiddleware(endless, read_us=300_000, write_us=300_000)) as port,
         socket.create_connection(("127.0.0.1", port)) as caller,
     ):
         caller.sendall(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -101,7 +101,7 @@ def test_a_request_that_a_stop_cuts_off_is_answered(caplog: pytest.LogCaptureFix
         await asyncio.sleep(60)
 
     answers: list[httpx.Response] = []
-    with served(Patience(waits, read_us=1_000_000, write_us=1_000_000), grace_s=1) as port:
+    with served(TimeoutMiddleware(waits, read_us=1_000_000, write_us=1_000_000), grace_s=1) as port:
         url = f"http://127.0.0.1:{port}/"
         asking = threading.Thread(target=lambda: answers.append(httpx.get(url, timeout=30)))
         asking.start()

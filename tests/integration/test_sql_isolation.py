@@ -10,8 +10,8 @@ import pytest
 
 from app.visible.sandbox import VisibleSandbox
 from engine.core.errors import InvalidDocument
-from engine.guard.places import Places
-from engine.guard.sight import Sight
+from engine.guard.places import NamespaceSet
+from engine.guard.sight import Visibility
 from engine.history.published import PublishedTables
 from engine.history.sandbox import SqlSandbox
 from engine.history.schema import JOBS, STEPS, STORED
@@ -52,8 +52,8 @@ SUCCEEDING = [
 
 
 def only(namespace):
-    places = Places(frozenset({namespace}))
-    return Sight(places, places, places, (("secret", places), ("", places)))
+    places = NamespaceSet(frozenset({namespace}))
+    return Visibility(places, places, places, (("secret", places), ("", places)))
 
 
 def make_row(table, namespace, number):

@@ -21,7 +21,7 @@ from app.node import Node
 from app.notify import fallback, notifier
 from app.observe import pulse
 from app.operate import task_monitor
-from app.operate.spent_jobs import SpentJobs
+from app.operate.spent_jobs import FinishedJobCleaner
 from engine.core import supervisor
 from engine.core.clock import SystemClock
 from engine.core.containment import contained
@@ -81,13 +81,13 @@ def quick_alarms(monkeypatch):
     """Alarms are sent without delay, and last until the test lets the tasks recover."""
     monkeypatch.setattr(supervisor, "STABLE_S", 3600)
     monkeypatch.setattr(supervisor, "RECURRENCE_S", 0)
-    monkeypatch.setattr(notifier, "LOOK_US", 0)
+    monkeypatch.setattr(notifier, "EVALUATION_INTERVAL_US", 0)
     monkeypatch.setattr(fallback, "GRACE_US", 3600_000_000)
-    monkeypatch.setattr(fallback, "PACE_S", 0.2)
+    monkeypatch.setattr(fallback, "POLL_INTERVAL_S", 0.2)
     monkeypatch.setattr(task_monitor, "POLL_S", 0.3)
     monkeypatch.setattr(derived, "pause_s", lambda *_: 1.0)
-    monkeypatch.setattr(pulse, "LOOK_S", 0.5)
-    monkeypatch.setattr(pulse, "LOOKS_MAX", 10_000)  # it would end the test process
+    monkeypatch.setattr(pulse, "CHECK_INTERVAL_S", 0.5)
+    monkeypatch.setattr(pulse, "STALLED_CHECKS_MAX", 10_000)  # it would end the test process
     yield
     gc.unfreeze()
 
@@ -263,7 +263,7 @@ async def test_alarms_of_a_follower_and_of_the_notifier_are_sent(tmp_path, monke
 
         follower.supervisor.activate()
         broken = supervisor.spawn("broken", fail_always)
-        monkeypatch.setattr(SpentJobs, "look", fail_one_item)
+        monkeypatch.setattr(FinishedJobCleaner, "look", fail_one_item)
         item_title = f"background task finished-jobs cannot process some items on {leader.id}"
         titles = {title("broken", follower.id), item_title}
         await until(lambda: titles <= {*webhook.titles("opened")}, lambda: webhook.messages)

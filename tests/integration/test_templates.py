@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from msgspec import structs
 
-from app.workbench.marketplace import built_in, job_from
+from app.workbench.marketplace import built_in, job_from_template
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
@@ -18,7 +18,7 @@ from engine.model.document import parse_job
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.job import Job
 from engine.model.template import Template, VariableType
-from engine.model.template_document import checked_values, stand_ins
+from engine.model.template_document import sample_values, validate_template_values
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known
 from tests.kit.services import SERVICES, Peer, peer
@@ -51,7 +51,7 @@ def results() -> Iterator[tuple[Worker, list[AttemptResult]]]:
 
 def samples(template: Template, text: str = "") -> dict[str, Any]:
     """Values as a person would give them; with `text` in each gap that takes any."""
-    values = stand_ins(template)
+    values = sample_values(template)
     for variable in template.variables:
         free = variable.type is VariableType.STRING and not variable.pattern and not variable.most
         if text and free:
@@ -62,7 +62,7 @@ def samples(template: Template, text: str = "") -> dict[str, Any]:
 
 
 def made(template: Template, values: dict[str, Any]) -> Job:
-    spec, _ = parse_job(job_from(template, checked_values(template, values)))
+    spec, _ = parse_job(job_from_template(template, validate_template_values(template, values)))
     return known(f"job_{next(NUMBERS)}", spec)
 
 

@@ -19,10 +19,16 @@ from app.client.reaching import reaching
 from app.config import load_config
 from app.keyring import Keyring
 from app.limits.buckets import Limit
-from app.limits.lending import Lending
+from app.limits.lending import TokenBorrower
 from app.peers import Peers
 from app.server import ApiServer
-from engine.core.certificates import Files, knowing, listening, refusal, shown_by
+from engine.core.certificates import (
+    TlsFiles,
+    handshake_error,
+    leaf_certificate,
+    listener_context,
+    pinned_client_context,
+)
 from engine.core.errors import InvalidDocument
 from engine.core.rates import Rate
 from engine.state.messages.cluster import NodeRegistered
@@ -142,7 +148,7 @@ def test_a_crowd_is_refused_before_its_connections_are_encrypted(
 ) -> None:
     with client(node) as caller:
         with monkeypatch.context() as crowded:
-            crowded.setattr(secured, "GREETED_MAX", -200)
+            crowded.setattr(secured, "HANDSHAKES_MAX", -200)
             with pytest.raises(httpx.ConnectError):
                 caller.get("/live")
         assert caller.get("/live").is_success
@@ -161,7 +167,7 @@ def test_a_trusted_proxy_says_who_calls(node: Node) -> None:
 async def test_nodes_know_each_other_by_the_address_book(node: Node, tmp_path: Path) -> None:
     await node.door.keyring.ready()
     address = node.url.removeprefix("https://")
-    other = shown_by(Files(*node.authority.issue("other")))
+    other = leaf_certificate(TlsFiles(*node.authority.issue("other")))
 
     async def fetched(certificate: str) -> bytes:
         one = NodeRegistered(
@@ -171,15 +177,15 @@ async def test_nodes_know_each_other_by_the_address_book(node: Node, tmp_path: P
         ring = Keyring(tmp_path / "keys", peers=peers.urls, tokens=("peer-token",))
         await ring.fetch()
         limit = Limit("address", Rate(100, 3600), clock_us=lambda: 1)
-        lending = Lending(peers.urls, tokens=("old", "peer-token"), others=lambda: 1)
+        lending = TokenBorrower(peers.urls, tokens=("old", "peer-token"), others=lambda: 1)
         assert bool(await lending.ask(peers.urls()[0], limit, "a", 7.0) == (0.0, 0.0)) is not bool(
-            ring.wrapped()
+            ring.export_keys()
         )
-        return ring.wrapped()
+        return ring.export_keys()
 
     assert not await fetched(other)
     assert not await fetched(""), "it speaks no plain HTTP"
-    assert await fetched(shown_by(Files(*node.files)))
+    assert await fetched(leaf_certificate(TlsFiles(*node.files)))
 
 
 def test_the_command_line_trusts_and_shows_what_the_environment_names(
@@ -206,12 +212,12 @@ def test_the_command_line_trusts_and_shows_what_the_environment_names(
 
 
 def test_who_must_show_a_certificate_is_refused_without(node: Node) -> None:
-    files = Files(*node.files, node.authority.file, ssl.CERT_REQUIRED)
-    server, shown = listening(files), shown_by(files)
-    assert "certificate" in refusal(server, knowing(shown)).lower()
-    assert refusal(server, knowing(shown, files)) == ""
+    files = TlsFiles(*node.files, node.authority.file, ssl.CERT_REQUIRED)
+    server, shown = listener_context(files), leaf_certificate(files)
+    assert "certificate" in handshake_error(server, pinned_client_context(shown)).lower()
+    assert handshake_error(server, pinned_client_context(shown, files)) == ""
     stranger = Authority(node.authority.folder, "stranger").issue("node-of-others")
-    assert refusal(server, knowing(shown, Files(*stranger)))
+    assert handshake_error(server, pinned_client_context(shown, TlsFiles(*stranger)))
     assert server.minimum_version is ssl.TLSVersion.TLSv1_2
 
 

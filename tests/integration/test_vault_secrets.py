@@ -14,12 +14,12 @@ import pytest
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import from_vaults
+from engine.dispatch.secrets import resolve_vault_credentials
 from engine.dispatch.vaults.vaults import Vaults
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
 from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.vault import Access, Vault
+from engine.model.vault import Vault, VaultAccess
 from tests.integration.test_http_dispatch import request
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
@@ -79,7 +79,7 @@ class Bench:
     def __init__(self) -> None:
         self.clouds, self.target, self.clock = Clouds(), Target(), Clock()
         self.clouds.secrets["default/db"] = {"password": OLD}
-        access = Access("kubernetes", self.clouds.url, password=self.clouds.token())
+        access = VaultAccess("kubernetes", self.clouds.url, password=self.clouds.token())
         self.vault = Vault("v", access, refresh_us=300 * SECOND)
         self.vaults = Vaults(lambda _: self.vault, str, self.clock)
         written = Connection(self.target.url, password=PASSWORD, auth="bearer")
@@ -91,7 +91,9 @@ class Bench:
             on_results=self.results.extend,
             resolver=Resolver(
                 open_secret=self.vaults.open,
-                open_connection=lambda name: from_vaults(written, name, self.vaults.open),
+                open_connection=lambda name: resolve_vault_credentials(
+                    written, name, self.vaults.open
+                ),
                 doubt=self.vaults.doubt,
             ),
         )

@@ -89,7 +89,7 @@ def test_merged_parts_equal_a_recount_from_history(
     batches: list[list[Run]], data: st.DataObject
 ) -> None:
     with TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(derived, "UNITE_EVERY", 8)  # so that parts are united, too
+        patch.setattr(derived, "MERGE_EVERY", 8)  # so that parts are united, too
         history = opened(Path(folder))
         try:
             for batch in batches:

@@ -14,7 +14,7 @@ import pytest
 
 from app.client.client import Client
 from app.client.errors import ApiError
-from app.workbench.query_shelf import built_in
+from app.workbench.query_shelf import built_in_queries
 from tests.kit.cluster import Cluster, Node, wait_for
 
 pytestmark = pytest.mark.slow
@@ -58,7 +58,7 @@ def client(node: Node) -> Iterator[Client]:
         yield client
 
 
-@pytest.mark.parametrize("name", sorted(built_in()))
+@pytest.mark.parametrize("name", sorted(built_in_queries()))
 def test_a_built_in_query_gives_rows_on_the_demos_history(client: Client, name: str) -> None:
     days = {"hours": 2160} if name == "failures-last-night" else {}
 

@@ -10,9 +10,9 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.ids import execution_id
-from engine.history.export import progress
+from engine.history.export import export_progress
 from engine.history.queries import Queries
-from engine.history.ran_ahead import Past
+from engine.history.ran_ahead import TimeResetHistory
 from engine.history.store import History
 from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
@@ -90,7 +90,7 @@ def test_what_was_skipped_by_a_wrong_time_is_open_again(tmp_path: Path, ahead: i
         for entry in story[:3]:
             history.project(entry)
         assert history.wait_for(3, 60)
-        past = Past(history)
+        past = TimeResetHistory(history)
         assert past.stamps_around(NOON + 20 * SECOND) == (NOON, NOON + ahead + 10 * SECOND)
         history.project(story[3])
         assert history.wait_for(4, 60)
@@ -174,7 +174,7 @@ def test_peers_and_exports_have_the_rows_as_they_are_now(tmp_path: Path) -> None
             ("2026-11-25", "skipped", 0),
             ("2026-11-25", "success", 1),
         ]
-        assert progress(tmp_path / name / "export")[0] == 4
+        assert export_progress(tmp_path / name / "export")[0] == 4
 
 
 def test_what_ran_within_a_skip_that_is_taken_back_is_known(tmp_path: Path) -> None:
@@ -189,7 +189,7 @@ def test_what_ran_within_a_skip_that_is_taken_back_is_known(tmp_path: Path) -> N
             _set_back(3, NOON + HOUR, NOON + 600 * SECOND),
         ):
             history.project(entry)
-        known = Past(history).ran_ahead(3, NOON + 600 * SECOND, 3)
+        known = TimeResetHistory(history).ran_ahead(3, NOON + 600 * SECOND, 3)
         assert known is not None
         assert known[JOB.id].ran == ((ran, ran + 1),)
     finally:

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import duckdb
 
-from app.audit.keeper import SIGNED_US, AuditKeeper
+from app.audit.keeper import SIGN_INTERVAL_US, AuditVerifier
 from app.keyring import Keyring
 from engine.core.clock import SystemClock
 from engine.core.ids import new_salt
 from engine.history.audit_export import proof_lines
 from engine.history.audit_tree import AuditTree
-from engine.history.erasure import plan
+from engine.history.erasure import plan_erasure
 from engine.history.store import History
 from engine.proof.check import Checker, check
 from engine.raft.replica import Replica
@@ -53,7 +53,7 @@ class AuditedNode:
         for index, raw in enumerate(group.log, 1):
             self.replica.apply(index, raw)
         self.tree = AuditTree(self.history)
-        self.keeper = AuditKeeper(
+        self.keeper = AuditVerifier(
             self.name,
             self,  # type: ignore[arg-type]  # the part of a store that the keeper uses
             group.clock,
@@ -132,14 +132,14 @@ class AuditedNodes:
     def erase(self, name: str) -> str:
         """Erase a person, and return the pseudonym."""
         self.nodes[0].catch_up()
-        found = plan(self.nodes[0].history, name)._asdict() if self.level >= 4 else {}
+        found = plan_erasure(self.nodes[0].history, name)._asdict() if self.level >= 4 else {}
         previous = next(reversed([*self.nodes[0].view.erased()]), "")
         result = self.apply(ErasePerson(name=name, previous=previous, **found))
         return str(result.value)  # type: ignore[union-attr]  # accepted
 
     async def look(self) -> None:
         """Let every node check its log, the leader last, at a time when a signature is due."""
-        self.clock.ahead_us += SIGNED_US
+        self.clock.ahead_us += SIGN_INTERVAL_US
         for node in sorted(self.nodes, key=lambda node: node.view.leader_node == node.name):
             node.catch_up()
             await node.keeper.look()

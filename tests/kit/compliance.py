@@ -17,8 +17,8 @@ from app.auth.keys import digest
 from app.config import load_config
 from app.visible.services import Visible
 from engine.core.clock import to_datetime
-from engine.model.archived import Archived
-from engine.model.incident import AlertKind, Incident, Message, News
+from engine.model.archived import BackupProgress
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.kinds.attestation import Deed
 from engine.model.kinds.user import Identity
 from engine.state.messages.backups import NoteBackup
@@ -92,7 +92,11 @@ class Cluster:
         now = self.door.clock.now_us()
         result = {"error": error} if error else {"delivered_us": now}
         message = Message(
-            id="m", channel="channel/default/ops", news=News.OPENED, made_us=now, **result
+            id="m",
+            channel="channel/default/ops",
+            news=NotificationReason.OPENED,
+            made_us=now,
+            **result,
         )
         incident = Incident(
             id=f"inc_{now}",
@@ -109,7 +113,7 @@ class Cluster:
 
     def back_up(self, **state: Any) -> None:
         self.save("backup", "nightly", place="/mnt/backups")
-        epoch, archived = self.door.store.view.epoch, Archived(**state)
+        epoch, archived = self.door.store.view.epoch, BackupProgress(**state)
         self.door.store.apply(NoteBackup(epoch=epoch, backup="nightly", archived=archived))
 
     async def sign_audit(self) -> None:

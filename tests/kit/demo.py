@@ -6,7 +6,7 @@ from functools import cache
 
 import numpy as np
 
-from analytics.advice.balance import Planned
+from analytics.advice.balance import BalancedJob
 from analytics.demo import facts
 from analytics.demo.story import synthetic_history
 from analytics.models.runs import Runs
@@ -44,9 +44,9 @@ def demo_runs(name: str, end_us: Instant, upto_us: Instant | None = None) -> Run
     )
 
 
-def planned(job: facts.DemoJob, window: str | None = None) -> Planned:
+def planned(job: facts.DemoJob, window: str | None = None) -> BalancedJob:
     """A job of the demo as the balancer plans it, with another window if one is given."""
-    return Planned(
+    return BalancedJob(
         id=job.name,
         name=job.name,
         version=1,

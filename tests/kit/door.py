@@ -13,45 +13,45 @@ from typing import Any
 import httpx
 
 from app.api.main import create_app
-from app.audit.attempts import Attempts, on_forbidden
+from app.audit.attempts import AccessAuditor, on_forbidden
 from app.audit.holds import LegalHolds
-from app.audit.keeper import AuditKeeper
+from app.audit.keeper import AuditVerifier
 from app.auth.accounts import Accounts
 from app.auth.callers import Callers
 from app.auth.owners import Owners
 from app.auth.sessions import Sessions
 from app.config import Config, load_config
 from app.datadir import KEYS
-from app.fleet.calls import Dialer
+from app.fleet.calls import ClusterConnector
 from app.fleet.states import FleetStates
 from app.gate.gate import Gate
 from app.gitops.fetcher import Fetcher
 from app.gitops.planning import Planner
 from app.gitops.promoting import Promoter
 from app.gitops.pulls import Forges
-from app.health import Ailment
+from app.health import HealthProblem
 from app.keyring import Keyring
-from app.leases.desk import WorkerDesk
+from app.leases.desk import WorkerService
 from app.leases.reports import TargetReports
 from app.live import LiveHub
 from app.notify.sending import Sender
 from app.observe.runs import RunMetrics
 from app.observe.sources import SourceStates
-from app.operate.opener import Opener
+from app.operate.opener import CredentialResolver
 from app.operate.reporter import Reporter
 from app.operate.task_monitor import TaskMonitor
 from app.plugins.calling import Plugins
-from app.plugins.gathering import Gathering
-from app.plugins.spreading import Spreading
+from app.plugins.gathering import PluginStatusCollector
+from app.plugins.spreading import ModuleDistributor
 from app.regions.room import Regions
 from app.room_settings import http_settings
-from app.scaling.deciding import Decider
+from app.scaling.deciding import ScaleDecider
 from app.services import Services
 from app.studio.sending import CaptureSender
 from app.studio.studio import Studio
 from app.together.rooms import FOLDER, Rooms
 from app.workbench.search.finder import Finder
-from app.workbench.search.meanings import Meanings
+from app.workbench.search.meanings import EmbeddingStore
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
@@ -62,14 +62,14 @@ from engine.dispatch.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.history.audit_tree import AuditTree
 from engine.history.database import open_database
-from engine.history.events import taken_before
+from engine.history.events import runs_of_accepted_events
 from engine.history.queries import Queries
 from engine.history.sandbox import SqlSandbox
 from engine.history.store import History
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
 from engine.raft.replica import Replica, Sink
-from engine.scheduler.regions import RegionTurns
+from engine.scheduler.regions import RegionRouter
 from engine.state.entry import Entry, encode
 from engine.state.messages import Accepted, Command, Result
 from engine.state.messages.cluster import ClaimLeadership
@@ -153,10 +153,10 @@ class Door:
         self.transferred: list[str | None] = []
         self.is_held = False
         self.keyring = Keyring(data_dir / KEYS)
-        self.attempts = Attempts("chronos-1", self.store, self.clock, lambda: LEVEL)
+        self.attempts = AccessAuditor("chronos-1", self.store, self.clock, lambda: LEVEL)
         self.keyring.on_open = self.attempts.use
         self.audit_tree = AuditTree(self.history)
-        self.audit_keeper = AuditKeeper(
+        self.audit_keeper = AuditVerifier(
             "chronos-1",
             self.store,
             self.clock,
@@ -169,7 +169,7 @@ class Door:
         self.plugins = Plugins(
             self.replica.view, data_dir / "plugins", self.clock, lambda: self.replica.view.epoch
         )
-        self.modules = Spreading(
+        self.modules = ModuleDistributor(
             self.plugins.files,
             set,
             peers=list,
@@ -185,7 +185,7 @@ class Door:
             find_version=self.queries.version,
             find_execution=self.queries.execution,
             found_upto=self.history.written_upto,
-            find_taken=partial(taken_before, self.history),
+            find_taken=partial(runs_of_accepted_events, self.history),
             find_imported=self.queries.known,
             is_held=lambda: self.is_held,
             keyring=self.keyring,
@@ -195,7 +195,7 @@ class Door:
             check_holds=self.holds.problems,
         )
         view = self.store.view
-        self.opener = opener = Opener(
+        self.opener = opener = CredentialResolver(
             view,
             self.keyring,
             self.clock,
@@ -203,7 +203,7 @@ class Door:
             http_settings(self.config),
         )
         self.vaults = opener.vaults
-        self.desk = WorkerDesk(self.gate.proposer, view, self.clock, opener.secret)
+        self.desk = WorkerService(self.gate.proposer, view, self.clock, opener.secret)
         self.replica.subscribe(self.desk.take)
         sessions = Sessions(self.keyring, self.clock)
         callers = Callers(self.config.auth, self.store, self.clock, sessions)
@@ -226,11 +226,11 @@ class Door:
             run_metrics=self.run_metrics,
             sources=SourceStates(self.clock),
             fleet=FleetStates(self.clock),
-            dialer=(dialer := Dialer(opener.egress)),
+            dialer=(dialer := ClusterConnector(opener.egress)),
             regions=Regions(
                 "chronos-1",
                 self.store,
-                RegionTurns(view, self.clock, lambda: None),
+                RegionRouter(view, self.clock, lambda: None),
                 dialer,
                 SimpleNamespace(is_here=True),
                 leads=lambda: True,
@@ -254,14 +254,14 @@ class Door:
             audit_tree=self.audit_tree,
             audit_keeper=self.audit_keeper,
             holds=self.holds,
-            decider=Decider(view, self.history),
+            decider=ScaleDecider(view, self.history),
             planner=self.planner,
             promoter=Promoter(self.planner, Forges(opener.egress, plans), plans),
-            finder=Finder(view, Meanings()),
+            finder=Finder(view, EmbeddingStore()),
             studio=self.studio,
             capture_sender=CaptureSender(self._make_worker, self.clock),
             modules=self.modules,
-            gathering=Gathering("chronos-1", self.plugins, list, ()),
+            gathering=PluginStatusCollector("chronos-1", self.plugins, list, ()),
             rooms=Rooms(data_dir / FOLDER),
         )
         self.app = create_app(self.services)
@@ -346,10 +346,10 @@ class Door:
             },
         }
 
-    def ailment(self) -> Ailment | None:
+    def ailment(self) -> HealthProblem | None:
         if self.store.is_ready:
             return None
-        return Ailment("NO_LEADER", "chronos-1 knows no leader", "wait for a majority")
+        return HealthProblem("NO_LEADER", "chronos-1 knows no leader", "wait for a majority")
 
     def leader(self) -> str | None:
         return "chronos-1" if self.store.is_ready else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import closing
 
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.disturbing import Disturber, Fault
+from engine.dispatch.disturbing import Fault, FaultInjector
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.messages.executions import RecordExecutions
@@ -37,7 +37,7 @@ def report(view: View, run: Execution, what: str | int, now: int) -> RecordExecu
     clock.wall = now
     request = Request(execution=run, job=view.sent_by(run))
     with closing(Reactor(clock)) as reactor:
-        disturber = Disturber(reactor, clock, results.append)
+        disturber = FaultInjector(reactor, clock, results.append)
         disturber.obey([Fault(EXPERIMENT, what, "default", ("*",), 100, 503, 1)])
         if not disturber.takes(request) and disturber.delays(request, real):
             disturber.obey([])

@@ -10,9 +10,9 @@ from typing import Any
 
 import httpx
 
-from app.fleet.calls import Unread
-from app.regions.before import Before
-from app.regions.syncing import Syncing
+from app.fleet.calls import ClusterRequestError
+from app.regions.before import PreviousVersionFinder
+from app.regions.syncing import RegionReplicator
 from engine.model.resource import Resource
 from tests.kit.cluster import PATIENCE_S
 from tests.kit.door import Door, open_door
@@ -32,13 +32,13 @@ class Line:
 
     async def ask(self, method: str, path: str, document: Any = None, **how: Any) -> Any:
         if self._region.is_cut:
-            raise Unread("nobody answers")
+            raise ClusterRequestError("nobody answers")
         params = how.get("params")
         asking = self._region.client.request(method, path, json=document, params=params)
         # Who asks may be cancelled, and the region that answers is not, which would say so instead.
         answer = await asyncio.shield(asyncio.ensure_future(asking))
         if not answer.is_success:
-            raise Unread(answer.text)
+            raise ClusterRequestError(answer.text)
         return answer.json()["data"]
 
 
@@ -48,19 +48,19 @@ class Region:
     def __init__(self, name: str, door: Door, client: httpx.AsyncClient, known: dict[str, Region]):
         self.name, self.door, self.client, self._known = name, door, client, known
         self.is_cut = False
-        self.syncing = Syncing(
+        self.syncing = RegionReplicator(
             name,
             door.store,
             door.gate,
             self,
             epoch=lambda: door.store.view.epoch,
             clock=door.clock,
-            find_before=Before(door.history, door.queries),
+            find_before=PreviousVersionFinder(door.history, door.queries),
         )
 
     async def calls(self, region: Resource) -> Line:
         if self.is_cut:
-            raise Unread("no line")
+            raise ClusterRequestError("no line")
         return Line(self._known[region.name])
 
     async def write(self, method: str, path: str, document: Any = None) -> dict[str, Any]:

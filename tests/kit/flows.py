@@ -10,7 +10,7 @@ from engine.core.ids import ExecutionId
 from engine.model.document import parse_job
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.workflow_document import as_job
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (
     Begin,
@@ -35,7 +35,7 @@ class Flows(Log):
         super().__init__()
         self.now = SECOND
         self.view = View(self.state, nullcontext())
-        self.due = StepsDue(self.view)
+        self.due = DueWorkflowRuns(self.view)
         self.answer = answer
         self.sent: list[tuple[str, str]] = []
         self.take_over()
@@ -66,7 +66,9 @@ class Flows(Log):
 
     def _start_waiting(self) -> None:
         due = [
-            one for one in self.state.executions.values() if one.is_timed and one.due_us <= self.now
+            one
+            for one in self.state.executions.values()
+            if one.starts_at_due_time and one.due_us <= self.now
         ]
         due += self.view.next_in_line(1_000)
         if due:

@@ -12,7 +12,7 @@ from typing import Final, get_args
 from msgspec.structs import replace
 
 from engine.federation.members import ACTIVE, AWAY, RETURNED, Member
-from engine.federation.placing import Placing, choose
+from engine.federation.placing import EffectivePlacement, choose_regions
 from engine.model.kinds.placement import PlacementSpec
 
 REGIONS: Final = (
@@ -20,7 +20,7 @@ REGIONS: Final = (
     Member(name="fr", latitude=48.9, longitude=2.4),
     Member(name="jp", latitude=35.7, longitude=139.7),
 )
-IN_PARIS: Final = Placing(
+IN_PARIS: Final = EffectivePlacement(
     routing="nearest", regions=("de", "fr", "jp"), latitude=48.9, longitude=2.4
 )
 JOB: Final = "default/report"
@@ -48,10 +48,10 @@ def rows() -> Iterator[tuple[str, ...]]:
     for mode in _choices("mode"):
         for runs in _choices("runs"):
             placing = replace(IN_PARIS, mode=mode, runs=runs)
-            usual = choose(placing, JOB, REGIONS)
+            usual = choose_regions(placing, JOB, REGIONS)
             first = usual.owner if runs == "all_clusters" else usual.regions[0]
             found = [
-                choose(placing, JOB, [_after(one, first, fault) for one in REGIONS]).regions
+                choose_regions(placing, JOB, [_after(one, first, fault) for one in REGIONS]).regions
                 for fault in FAULTS
             ]
             edits = (EDITS[one].format(owner=usual.owner) for one in _choices("conflicts"))

@@ -8,9 +8,9 @@ from threading import RLock
 from types import SimpleNamespace
 
 from app.workbench.search.finder import Finder
-from app.workbench.search.meanings import Meanings
-from app.workbench.search.results import Found, Seen
-from engine.guard.access import FULL
+from app.workbench.search.meanings import EmbeddingStore
+from app.workbench.search.results import SearchResult, SearchScope
+from engine.guard.access import FULL_ACCESS
 from engine.model.execution import Status
 from engine.model.job import Job, JobSpec, Webhook
 from engine.state.state import LastRun, State
@@ -65,13 +65,13 @@ def state() -> State:
 class Asked:
     """A finder over those jobs, or others; nothing is in the history."""
 
-    def __init__(self, meanings: Meanings | None = None, known: State | None = None):
+    def __init__(self, meanings: EmbeddingStore | None = None, known: State | None = None):
         view = View(known or state(), RLock())
         queries = SimpleNamespace(executions=lambda **_: ([], None, 0))
-        self.finder = Finder(view, meanings or Meanings())
-        self.seen = Seen(view, queries, FULL)
+        self.finder = Finder(view, meanings or EmbeddingStore())
+        self.seen = SearchScope(view, queries, FULL_ACCESS)
 
-    def results(self, question: str, limit: int = 5) -> list[Found]:
+    def results(self, question: str, limit: int = 5) -> list[SearchResult]:
         return self.finder.find(question, self.seen, limit).results
 
     def names(self, question: str) -> Iterator[str]:

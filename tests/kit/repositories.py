@@ -7,7 +7,7 @@ from typing import Any
 
 import httpx
 
-from app.gitops.syncing import Repositories
+from app.gitops.syncing import GitOpsController
 from engine.model.resource import Resource
 from tests.kit.door import Door
 
@@ -22,7 +22,7 @@ class Keeper:
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
-        self.syncing = Repositories(
+        self.syncing = GitOpsController(
             "chronos-1",
             door.store,
             door.gate,

@@ -11,12 +11,12 @@ import msgspec
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.resolver import Resolver
 from engine.dispatch.secrets import Secret
-from engine.dispatch.waiting import Taken
-from engine.model.change import changed
+from engine.dispatch.waiting import QueuedAttempt
+from engine.model.change import job_with_change
 from engine.model.connection import Connection
 from engine.model.document import parse_job
 from engine.model.execution import Execution, Status, Trigger
-from engine.model.inputs import with_values
+from engine.model.inputs import evaluate_request
 from engine.model.job import Job
 from tests.kit.jobs import known
 
@@ -32,12 +32,12 @@ def job_with(protocol: str, options: Mapping[str, Any]) -> Job:
 def resolve(job: Job, execution: Execution) -> Request:
     """The request that a node passes to the protocol, after the run was read from the log."""
     execution = msgspec.json.decode(msgspec.json.encode(execution), type=Execution)
-    request = Request(execution=execution, job=changed(job, execution.change))
+    request = Request(execution=execution, job=job_with_change(job, execution.change))
     resolver = Resolver(
         open_secret=lambda _: Secret(SECRET), open_connection=lambda _: Connection("https://h")
     )
     no_queue: Any = None
-    taken = Taken(0, 0, 0, request, no_queue, no_queue)
+    taken = QueuedAttempt(0, 0, 0, request, no_queue, no_queue)
     resolver.resolve(taken)
     return taken.request
 
@@ -51,7 +51,7 @@ def request_with(job: Job, **inputs: Any) -> Request:
         trigger=Trigger.MANUAL,
         scheduled_us=0,
         status=Status.RUNNING,
-        change=with_values(job.spec, {"inputs": inputs}) if inputs else None,
+        change=evaluate_request(job.spec, {"inputs": inputs}) if inputs else None,
     )
     return resolve(job, execution)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import uvicorn
 from starlette.types import ASGIApp
 
-from app.api.connections import bounded
+from app.api.connections import connection_limited_protocol
 from app.config import Config
 from tests.kit.door import Door
 
@@ -35,7 +35,7 @@ class Served:
             log_config=None,
             lifespan="off",
             ws="websockets-sansio" if websockets else "none",
-            http=bounded(2_000),
+            http=connection_limited_protocol(2_000),
         )
         self.server = uvicorn.Server(config)
         self.thread = threading.Thread(target=self.server.run, args=([self.socket],), daemon=True)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from engine.dispatch.dispatcher import Request
-from engine.guard.policy.book import Book
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.runs import RunPolicies
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, StartExecutions
 
 HTTP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
@@ -36,12 +36,12 @@ async def create_nightly(client):
 def advance(door):
     """Do the leader's work until only targets are awaited; return their requests by job name."""
     store, view = door.store, door.store.view
-    book = Book(view.resources, lambda: view.resource_changes)
+    book = PolicyCache(view.resources, lambda: view.resource_changes)
     policies = RunPolicies(book, suspensions=view.suspensions)
     while True:
-        due = StepsDue(view)
+        due = DueWorkflowRuns(view)
         due.rebuild()
-        if waiting := [run for run in view.open_executions() if run.is_timed]:
+        if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
             begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         elif command := due.plan(store.now_us(), epoch=view.epoch, policies=policies or None):

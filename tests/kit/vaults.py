@@ -18,7 +18,7 @@ from typing import Any
 import boto3
 import httpx
 
-from engine.model.vault import Access
+from engine.model.vault import VaultAccess
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.servers.clouds import CLIENT, SECRET, Clouds
 from tests.kit.servers.vault import VaultServer
@@ -33,7 +33,7 @@ class Peer(ABC):
         self.port = port
 
     @abstractmethod
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         """Of somebody who may read."""
 
     @abstractmethod
@@ -61,10 +61,10 @@ class KeyValue(Peer):
         server.ask("POST", "sys/auth/approle", type="approle", fails=True)
         server.ask("POST", "auth/approle/role/jobs", token_policies="jobs", token_ttl="1h")
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         role = self.server.ask("GET", "auth/approle/role/jobs/role-id").json()["data"]["role_id"]
         made = self.server.ask("POST", "auth/approle/role/jobs/secret-id").json()["data"]
-        return Access("vault", url, "approle", role, made["secret_id"])
+        return VaultAccess("vault", url, "approle", role, made["secret_id"])
 
     def put(self, value: str) -> None:
         path = self.path.replace("secret/", "secret/data/")
@@ -83,14 +83,14 @@ class FirstKeyValue(KeyValue):
 
     path = "plain/db"
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         ask = self.server.ask
         ask("POST", "sys/auth/kubernetes", type="kubernetes", fails=True)
         how = {"kubernetes_host": self.clouds.url, "disable_local_ca_jwt": True}
         ask("POST", "auth/kubernetes/config", token_reviewer_jwt="t", **how)
         names = {"bound_service_account_names": "*", "bound_service_account_namespaces": "*"}
         ask("POST", "auth/kubernetes/role/jobs", token_policies="jobs", **names)
-        return Access("vault", url, "kubernetes", "jobs", self.clouds.service_account())
+        return VaultAccess("vault", url, "kubernetes", "jobs", self.clouds.service_account())
 
     def put(self, value: str) -> None:
         self.server.ask("POST", self.path, user="ann", password=value)
@@ -99,9 +99,9 @@ class FirstKeyValue(KeyValue):
 class Token(KeyValue):
     """By a token that somebody made."""
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         made = self.server.ask("POST", "auth/token/create", policies=["jobs"], ttl="1h")
-        return Access("vault", url, password=made.json()["auth"]["client_token"])
+        return VaultAccess("vault", url, password=made.json()["auth"]["client_token"])
 
 
 class Aws(Peer):
@@ -138,9 +138,11 @@ class Aws(Peer):
         url = f"http://127.0.0.1:{self.port}/moto-api/reset-auth"
         httpx.post(url, content=str(calls).encode()).raise_for_status()
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         self.trust(0)
-        return Access("aws", url, username=self.key[0], password=self.key[1], region="eu-west-1")
+        return VaultAccess(
+            "aws", url, username=self.key[0], password=self.key[1], region="eu-west-1"
+        )
 
     def put(self, value: str) -> None:
         text = json.dumps({"user": "ann", "password": value})
@@ -157,10 +159,10 @@ class AwsRole(Aws):
     def __init__(self, aws: Aws, clouds: Clouds):
         self.port, self.role, self.secrets, self.clouds = aws.port, aws.role, aws.secrets, clouds
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         self.trust(1_000_000)
         token = self.clouds.service_account()
-        return Access("aws", url, "kubernetes", self.role, token, region="eu-west-1")
+        return VaultAccess("aws", url, "kubernetes", self.role, token, region="eu-west-1")
 
 
 class Google(Peer):
@@ -171,8 +173,8 @@ class Google(Peer):
         self.clouds = clouds
         self.url = f"http://127.0.0.1:{port}/v1/projects/p1/secrets"
 
-    def access(self, url: str) -> Access:
-        return Access("google", url, password=self.clouds.account(), project="p1")
+    def access(self, url: str) -> VaultAccess:
+        return VaultAccess("google", url, password=self.clouds.account(), project="p1")
 
     def put(self, value: str) -> None:
         made = {"replication": {"automatic": {}}}
@@ -187,8 +189,8 @@ class Azure(Peer):
         super().__init__(clouds.port)
         self.clouds = clouds
 
-    def access(self, url: str) -> Access:
-        return Access("azure", url, username=CLIENT, password=SECRET)
+    def access(self, url: str) -> VaultAccess:
+        return VaultAccess("azure", url, username=CLIENT, password=SECRET)
 
     def put(self, value: str) -> None:
         self.clouds.secrets[self.path] = {"user": "ann", "password": value}
@@ -200,9 +202,9 @@ class Azure(Peer):
 class Kubernetes(Azure):
     path = "default/db"
 
-    def access(self, url: str) -> Access:
+    def access(self, url: str) -> VaultAccess:
         self.token = self.clouds.token()
-        return Access("kubernetes", url, password="${file:/run/token}")
+        return VaultAccess("kubernetes", url, password="${file:/run/token}")
 
     def expire(self) -> None:
         """The mounted token is another one then."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from analytics.advice.balance import Planned, balance
+from analytics.advice.balance import BalancedJob, balance
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import DAY_US, MINUTE_US
 from tests.kit.past import START
@@ -20,9 +20,9 @@ ZONES = st.sampled_from(["UTC", "Europe/Berlin", "America/New_York", "Australia/
 
 
 @st.composite
-def herds(draw: st.DrawFn) -> list[Planned]:
+def herds(draw: st.DrawFn) -> list[BalancedJob]:
     return [
-        Planned(
+        BalancedJob(
             id=f"job_{number}",
             name=f"job-{number}",
             version=1,
@@ -36,7 +36,7 @@ def herds(draw: st.DrawFn) -> list[Planned]:
 
 @settings(max_examples=25, deadline=None)
 @given(herds(), st.integers(0, 364))
-def test_no_window_is_broken_and_no_peak_rises(herd: list[Planned], day: int) -> None:
+def test_no_window_is_broken_and_no_peak_rises(herd: list[BalancedJob], day: int) -> None:
     start = START + day * DAY_US
     found = balance(herd, start)
     assert found.peak_after <= found.peak_before

@@ -8,9 +8,9 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from analytics.advice.capacity.demand import Coming, demand
-from analytics.advice.capacity.planning import Bounds, Strategy, planned
-from analytics.advice.capacity.pool import Asking, looked_back, moments_of
+from analytics.advice.capacity.demand import UpcomingRuns, demand
+from analytics.advice.capacity.planning import Bounds, Strategy, plan_workers
+from analytics.advice.capacity.pool import WorkerCountPolicy, cooldown_steps, lookback_steps
 
 MINUTES = 90
 fires = st.lists(st.tuples(st.integers(-60, MINUTES), st.integers(0, 3)), max_size=40)
@@ -29,14 +29,14 @@ def test_a_plan_does_not_oscillate(
     size: int,
     most: int,
 ) -> None:
-    runs = Coming(
+    runs = UpcomingRuns(
         due_s=np.array([60.0 * minute for minute, _ in due]),
         habit=np.array([habit for _, habit in due], dtype=np.int64),
         took_s=np.array(took_s),
     )
     bounds = Bounds(runs_per_worker=size, most=most, startup_min=startup, cooldown_min=cooldown)
     needs = demand(runs, MINUTES, 60)
-    workers = planned(needs, bounds).workers.tolist()
+    workers = plan_workers(needs, bounds).workers.tolist()
     assert len(workers) == MINUTES
     assert min(workers) >= 0
     assert max(workers) <= most
@@ -66,22 +66,22 @@ def test_nor_do_the_workers_that_are_asked_for(
     """Where runs take no longer than they ever did, and all are of schedules."""
     longest = [int(max(row)) // 60 + 1 for row in took_s]  # and the minute that is added below
     minutes = [min(one, most) for one, most in zip(minutes, longest, strict=True)]
-    runs = Coming(
+    runs = UpcomingRuns(
         due_s=np.array([60.0 * minute for minute, _ in due]),
         habit=np.array([habit for _, habit in due], dtype=np.int64),
         took_s=np.array(took_s) + 60,  # so that each needs a whole place
     )
     bounds = Bounds(startup_min=startup, cooldown_min=cooldown)
-    plan = planned(demand(runs, MINUTES + cooldown, 60), bounds)
-    count, steps = looked_back(bounds), MINUTES * 4
+    plan = plan_workers(demand(runs, MINUTES + cooldown, 60), bounds)
+    count, steps = lookback_steps(bounds), MINUTES * 4
     opened = [
         float(sum(4 * at <= step < 4 * (at + minutes[habit]) for at, habit in due))
         for step in range(steps)
     ]
-    always = Asking(Strategy.PREDICTIVE, bounds, plan)
+    always = WorkerCountPolicy(Strategy.PREDICTIVE, bounds, plan)
     asked = [always.at(step, one, 0.0) for step, one in enumerate(opened)]
     assert all(have >= need for have, need in zip(asked, opened, strict=True))
-    check(asked, moments_of(bounds))
-    late = Asking(Strategy.PREDICTIVE, bounds, plan)
+    check(asked, cooldown_steps(bounds))
+    late = WorkerCountPolicy(Strategy.PREDICTIVE, bounds, plan)
     since = [late.at(step, opened[step], 0.0) for step in range(steps - count, steps)]
     assert since[-1] == asked[-1], "a new leader says the same"

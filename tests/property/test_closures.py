@@ -10,9 +10,9 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from engine.timing.closures import ClosedRule, Closures, Observing, closed_at
+from engine.timing.closures import CalendarSchedule, ClosedRule, Closures, closed_at
 from engine.timing.parse import parse_schedule
-from engine.timing.schedule import Once, Schedule, Span, Within
+from engine.timing.schedule import BoundedSchedule, Once, Schedule, Span
 from engine.timing.zones import find_zone
 
 SECOND_US = 1_000_000
@@ -71,19 +71,19 @@ def closures_near(draw: st.DrawFn, now: int) -> Closures:
 @st.composite
 def observed(
     draw: st.DrawFn, rules: st.SearchStrategy[ClosedRule] = RULES
-) -> tuple[Observing, int]:
+) -> tuple[CalendarSchedule, int]:
     name, now = draw(places())
     zone = find_zone(name)
     schedule: Schedule = parse_schedule(draw(TEXTS), name, "job_1")
     if draw(st.integers(0, 9)) == 0:
-        schedule = Within(schedule, ((now - 3 * DAY_US, now + 2 * DAY_US),))
-    return Observing(schedule, draw(closures_near(now)), draw(rules), zone), now
+        schedule = BoundedSchedule(schedule, ((now - 3 * DAY_US, now + 2 * DAY_US),))
+    return CalendarSchedule(schedule, draw(closures_near(now)), draw(rules), zone), now
 
 
 class Walk:
     """The rules once more: one fire and one day at a time, told by `zoneinfo`."""
 
-    def __init__(self, observing: Observing):
+    def __init__(self, observing: CalendarSchedule):
         self.closures = observing.closures
         self.rule = observing.rule
         self.info = ZoneInfo(observing.zone.name)
@@ -135,7 +135,7 @@ class Walk:
         raise AssertionError("is never free")
 
 
-def walked(observing: Observing, start: int, end: int) -> list[int]:
+def walked(observing: CalendarSchedule, start: int, end: int) -> list[int]:
     """The fires of start < t <= end, of all that the schedule has within some weeks around."""
     walk = Walk(observing)
     inner = observing.schedule.between(start - AROUND_US, end + AROUND_US)
@@ -146,7 +146,9 @@ def walked(observing: Observing, start: int, end: int) -> list[int]:
 @pytest.mark.slow
 @given(observed(), st.integers(0, 3 * DAY_US))
 @settings(max_examples=600)
-def test_a_walk_fire_by_fire_finds_the_same(placed: tuple[Observing, int], length: int) -> None:
+def test_a_walk_fire_by_fire_finds_the_same(
+    placed: tuple[CalendarSchedule, int], length: int
+) -> None:
     observing, start = placed
     end = start + length
     assume(observing.schedule.count(start - AROUND_US, end + AROUND_US) < 8_000)
@@ -161,7 +163,7 @@ def test_a_walk_fire_by_fire_finds_the_same(placed: tuple[Observing, int], lengt
 
 @given(observed())
 @settings(max_examples=300)
-def test_previous_is_the_inverse_of_next(placed: tuple[Observing, int]) -> None:
+def test_previous_is_the_inverse_of_next(placed: tuple[CalendarSchedule, int]) -> None:
     observing, now = placed
     fire = observing.next_after(now)
     before = observing.last_before(now + 1)
@@ -179,7 +181,7 @@ def test_previous_is_the_inverse_of_next(placed: tuple[Observing, int]) -> None:
 @given(observed(), st.integers(0, 40 * DAY_US))
 @settings(max_examples=200)
 def test_a_count_is_the_number_of_fires_and_none_is_closed(
-    placed: tuple[Observing, int], length: int
+    placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
     observing, start = placed
     fires = observing.between(start, start + length, 2_000)
@@ -191,7 +193,9 @@ def test_a_count_is_the_number_of_fires_and_none_is_closed(
 
 @given(observed(st.just(ClosedRule.SKIP)), st.integers(0, 20 * DAY_US))
 @settings(max_examples=200)
-def test_skip_leaves_exactly_the_fires_outside(placed: tuple[Observing, int], length: int) -> None:
+def test_skip_leaves_exactly_the_fires_outside(
+    placed: tuple[CalendarSchedule, int], length: int
+) -> None:
     observing, start = placed
     inner = observing.schedule.between(start, start + length, 5_000)
     end = inner[-1] if len(inner) == 5_000 else start + length
@@ -203,7 +207,9 @@ def test_skip_leaves_exactly_the_fires_outside(placed: tuple[Observing, int], le
 
 @given(observed(MOVED), st.integers(0, 5 * DAY_US))
 @settings(max_examples=200)
-def test_fires_outside_stay_where_they_are(placed: tuple[Observing, int], length: int) -> None:
+def test_fires_outside_stay_where_they_are(
+    placed: tuple[CalendarSchedule, int], length: int
+) -> None:
     observing, start = placed
     fires = observing.between(start, start + length, 3_000)
     end = fires[-1] if len(fires) == 3_000 else start + length
@@ -217,7 +223,7 @@ def test_a_moment_is_closed_as_the_walk_says(placed: tuple[str, int], data: st.D
     name, now = placed
     closures = data.draw(closures_near(now))
     at = now + data.draw(st.integers(-5 * DAY_US, 5 * DAY_US))
-    walk = Walk(Observing(Once(now), closures, ClosedRule.SKIP, find_zone(name)))
+    walk = Walk(CalendarSchedule(Once(now), closures, ClosedRule.SKIP, find_zone(name)))
     assert closed_at(closures, find_zone(name), at) == (walk.moved(at) is None)
 
 

@@ -6,10 +6,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from analytics.cost.ledger import Ledger, ledger
-from analytics.cost.money import CENT, FINE, in_dollars, rounded
-from analytics.cost.periods import starts
+from analytics.cost.money import CENT, MICRODOLLAR, in_dollars, round_preserving_sum
+from analytics.cost.periods import day_start
 from analytics.cost.prices import Rate
-from app.workbench.price_books import services
+from app.workbench.price_books import cloud_services
 from engine.model.kinds.rate import RateSpec
 from engine.timing.local_days import day_at
 from engine.timing.zones import find_zone
@@ -17,9 +17,9 @@ from tests.kit.paid_runs import PaidRuns, Run, run
 
 ZONE = "Europe/Berlin"
 HOUR_US = 3_600_000_000
-FIRST = starts(ZONE, day_at(find_zone(ZONE), 1_792_800_000_000_000))  # 24 October 2026
+FIRST = day_start(ZONE, day_at(find_zone(ZONE), 1_792_800_000_000_000))  # 24 October 2026
 """The clocks go back in the following night."""
-LAST = starts(ZONE, day_at(find_zone(ZONE), FIRST) + 3)
+LAST = day_start(ZONE, day_at(find_zone(ZONE), FIRST) + 3)
 
 runs = st.builds(
     run,
@@ -38,7 +38,7 @@ rates = [
 
 
 def paid(past: PaidRuns, since: int, until: int) -> Ledger:
-    return ledger(past, since, until, ZONE, rates, services())
+    return ledger(past, since, until, ZONE, rates, cloud_services())
 
 
 @settings(max_examples=25, deadline=None)
@@ -61,16 +61,16 @@ def test_parts_sum_to_their_whole(found: list[Run], gone: bool) -> None:
 def test_days_sum_to_what_they_cost_together(found: list[Run]) -> None:
     past = PaidRuns(found)
     today = day_at(find_zone(ZONE), FIRST)
-    edges = [starts(ZONE, today + number) for number in range(4)]
+    edges = [day_start(ZONE, today + number) for number in range(4)]
     days = [paid(past, *edges[place : place + 2]).total for place in range(3)]
     assert sum(days) == paid(past, FIRST, LAST).total
 
 
-@given(st.lists(st.integers(-(10**20), 10**20)), st.sampled_from([CENT, FINE]))
+@given(st.lists(st.integers(-(10**20), 10**20)), st.sampled_from([CENT, MICRODOLLAR]))
 def test_what_people_see_sums_to_the_cent(parts: list[int], unit: int) -> None:
-    units = rounded(parts, unit)
+    units = round_preserving_sum(parts, unit)
     assert sum(units) == (2 * sum(parts) + unit) // (2 * unit)
     assert all(abs(one * unit - part) < unit for one, part in zip(units, parts, strict=True))
-    again = rounded(parts, unit, sum(units))
+    again = round_preserving_sum(parts, unit, sum(units))
     assert again == units
     assert len(in_dollars(parts, unit)) == len(parts)

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from engine.core.ids import event_mark, started_execution_id
 from engine.model.event_batch import EventBatch, Intake
-from engine.scheduler.events import DueBatches, ready
+from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.events import EventsTaken, StartBatches, TakeEvents, TakenEvent
 from engine.state.messages.executions import ExecutionAdded
@@ -75,7 +75,7 @@ class Cluster:
         view = View(self.log.state, threading.Lock())
         due = DueBatches(view)
         due.rebuild()
-        found = ready(view, due.take(self.log.now), self.log.now)
+        found = prepare_batches(view, due.take(self.log.now), self.log.now)
         self.log.ok(StartBatches(epoch=self.log.state.epoch, batches=found))
 
     def restart(self) -> None:

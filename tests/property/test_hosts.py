@@ -13,7 +13,13 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from engine.model.hosts import Bound, Place, place_of, read_host, withheld
+from engine.model.hosts import (
+    HostPort,
+    SecretHostRestriction,
+    host_port_of,
+    host_restriction_error,
+    read_host,
+)
 from engine.model.urls import sendable_url
 
 HOST, PORT, WITH_PORT, AS_SENT = 5, 6, 1, (1 << 3) | (1 << 9)
@@ -31,7 +37,7 @@ def library() -> ctypes.CDLL:
 CURL = library()
 
 
-def as_sent(url: str) -> Place | None:
+def as_sent(url: str) -> HostPort | None:
     """Where libcurl would connect to; None where it refuses."""
     handle = ctypes.c_void_p(CURL.curl_url())
     try:
@@ -43,7 +49,7 @@ def as_sent(url: str) -> Place | None:
             assert not CURL.curl_url_get(handle, part, ctypes.byref(text), WITH_PORT)
             found.append((text.value or b"").decode())
             CURL.curl_free(text)
-        return Place(found[0], int(found[1]))
+        return HostPort(found[0], int(found[1]))
     finally:
         CURL.curl_url_cleanup(handle)
 
@@ -82,7 +88,7 @@ urls = st.builds(
 @example("https://other.test?@api.example.com/")
 @example("https://api.example.com%2F@other.test/")
 def test_what_has_a_place_goes_there(url: str) -> None:
-    place = place_of(url)
+    place = host_port_of(url)
     if place is not None and (sent := as_sent(sendable_url(url))) is not None:
         assert (plain(sent.host), sent.port) == (plain(place.host), place.port)
 
@@ -109,7 +115,9 @@ def test_what_has_a_place_goes_there(url: str) -> None:
     ],
 )
 def test_a_secret_goes_to_its_hosts_only(hosts: list[str], url: str, is_sent: bool) -> None:
-    assert (withheld([Bound("default/a", tuple(hosts))], url) == "") is is_sent
+    assert (
+        host_restriction_error([SecretHostRestriction("default/a", tuple(hosts))], url) == ""
+    ) is is_sent
 
 
 @pytest.mark.parametrize(

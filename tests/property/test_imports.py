@@ -74,7 +74,7 @@ def test_two_nodes_write_equal_rows_one_of_them_from_a_snapshot(
     ]
     cut = data.draw(st.integers(0, len(raws)))
     whole, rest = (Replica(watermark=lambda: 0, on_gap=lambda *_: None) for _ in range(2))
-    mine, theirs = rowing.empty(), rowing.empty()
+    mine, theirs = rowing.empty_rows(), rowing.empty_rows()
     whole.subscribe(lambda committed: rowing.project(committed, mine) and None)
     rest.subscribe(lambda committed: rowing.project(committed, theirs) and None)
     for index, raw in enumerate(raws[:cut], 1):

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from analytics.workflows.path import PlannedStep, plan, quicker, steps_of
+from analytics.workflows.path import PlannedStep, plan, required_speedup, steps_of
 from engine.model.targets.workflow import WorkflowSteps
 from tests.kit.graphs import graph
 
@@ -41,7 +41,7 @@ def test_a_step_has_exactly_its_spare_time(seed: int) -> None:
 def test_what_is_quickened_as_told_is_done_in_time(seed: int) -> None:
     steps = _steps(seed)
     within = int(plan(steps).ends * Random(seed).uniform(0.2, 1.1))
-    told = quicker(steps, within)
+    told = required_speedup(steps, within)
     assert told.excess == max(0, plan(steps).ends - within)
     for name, takes in told.alone.items():
         assert takes < steps[name].takes

@@ -9,7 +9,7 @@ from urllib.parse import unquote, urlsplit
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from engine.dispatch.notes import asked_wait_us, notes_of, text_of
+from engine.dispatch.notes import parse_response_metadata, response_text, retry_after_wait_us
 from engine.model.urls import sendable_url
 
 CHARSETS = sorted({*encodings.aliases.aliases, *encodings.aliases.aliases.values(), "undefined"})
@@ -46,9 +46,9 @@ def test_a_host_can_be_sent_or_is_refused(host: str) -> None:
 @example({"Content-Type": "text/plain; charset=unicode_escape"}, b"\\ud800")
 @example({"Content-Encoding": "\x00"}, b"\x00")
 def test_every_answer_can_be_written_down(given_headers: dict[str, str], body: bytes) -> None:
-    notes = notes_of(given_headers)
-    text = text_of(body, notes, 100)
+    notes = parse_response_metadata(given_headers)
+    text = response_text(body, notes, 100)
     assert "\x00" not in text
     text.encode()
     assert notes.location.isascii()
-    assert asked_wait_us(notes, 0) >= 0
+    assert retry_after_wait_us(notes, 0) >= 0

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from app.workbench.upgrade import merge
 from engine.core.errors import InvalidDocument
-from engine.model.filling import fill, recover
+from engine.model.filling import recover_values, render_template
 from engine.model.template import Template
-from engine.model.template_document import checked_values, parse_template
+from engine.model.template_document import parse_template, validate_template_values
 
 leaves = st.one_of(st.none(), st.booleans(), st.integers(0, 3), st.sampled_from(["", "a", "b"]))
 keys = st.sampled_from(["name", "url", "tags", "X-Team"])
@@ -118,7 +118,7 @@ values = st.fixed_dictionaries(
 
 @given(values)
 def test_each_value_arrives_as_it_was_given(given_values: dict[str, Any]) -> None:
-    webhook = fill(TEMPLATE, checked_values(TEMPLATE, given_values))["webhook"]
+    webhook = render_template(TEMPLATE, validate_template_values(TEMPLATE, given_values))["webhook"]
     query = dict(parse_qsl(urlsplit(webhook["url"]).query))
     assert query == {"w": given_values["word"], "s": given_values["secret"]}
     assert json.loads(webhook["body"]) == {
@@ -131,8 +131,8 @@ def test_each_value_arrives_as_it_was_given(given_values: dict[str, Any]) -> Non
 
 @given(values)
 def test_what_was_filled_can_be_read_back(given_values: dict[str, Any]) -> None:
-    document = fill(TEMPLATE, checked_values(TEMPLATE, given_values))
-    told = recover(TEMPLATE, document)
+    document = render_template(TEMPLATE, validate_template_values(TEMPLATE, given_values))
+    told = recover_values(TEMPLATE, document)
     assert told["secret"] == given_values["secret"]
     assert told["word"] == given_values["word"]
     assert int(told["number"]) == given_values["number"]

@@ -10,7 +10,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from engine.dispatch.commands import order_of
-from engine.model.expression import Faulty
+from engine.model.expression import ExpressionError
 from engine.model.references import escape, malformed_in, unescape
 from engine.model.targets.container import arguments_of
 from tests.kit.sent_values import SECRET, expanded, job_with, request_with
@@ -58,7 +58,7 @@ def test_a_value_stays_in_its_part_of_a_url(a: str, b: str) -> None:
     url = "http://h/x/${{ inputs.a }}${{ inputs.b }}/y?q=${{ inputs.a }}&k=" + REFERENCE
     try:
         request = request_with(job_with("http", {"url": url}), a=a, b=b)
-    except Faulty:
+    except ExpressionError:
         assert a + b in (".", "..")
         return
     assert a + b not in (".", "..")

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from app.gate.refused import Refused
-from app.leases.exchange import Claim, Ended, Register, Report, Taken
-from app.worker.link import Denied, NoNode
+from app.leases.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
+from app.worker.link import Denied, NoNodeAvailable
 from app.worker.program import Settings, WorkerProgram
 from engine.core.errors import ChronosError
 from engine.dispatch.commands import OnOutput, Order, Ran
@@ -34,18 +34,18 @@ class Disk:
     """In the place of `Journal`: it outlives the process."""
 
     def __init__(self) -> None:
-        self._kept: dict[tuple[str, int], Ended] = {}
+        self._kept: dict[tuple[str, int], FinishedCommand] = {}
 
     def __len__(self) -> int:
         return len(self._kept)
 
-    def undelivered(self, most: int) -> list[Ended]:
+    def undelivered(self, most: int) -> list[FinishedCommand]:
         return list(self._kept.values())[:most]
 
-    def add(self, ended: Ended) -> None:
+    def add(self, ended: FinishedCommand) -> None:
         self._kept[ended.execution_id, ended.attempt] = ended
 
-    def delivered(self, results: list[Ended]) -> None:
+    def delivered(self, results: list[FinishedCommand]) -> None:
         for one in results:
             self._kept.pop((one.execution_id, one.attempt), None)
 
@@ -63,7 +63,7 @@ class Way:
         up = world.group.up()
         if not up or self._is_lost():
             await asyncio.sleep(0.1)
-            raise NoNode("nobody answers")
+            raise NoNodeAvailable("nobody answers")
         node = world.random.choice(up)
         # Through JSON, as in life.
         sent = msgspec.json.encode(body)
@@ -71,13 +71,13 @@ class Way:
         done, _ = await asyncio.wait({task}, timeout=ANSWER_S + patience_s)
         if not done or task.cancelled() or self._is_lost():
             task.cancel()
-            raise NoNode("no answer came")
+            raise NoNodeAvailable("no answer came")
         fault = task.exception()
         if isinstance(fault, Refused):
             field = fault.problems[0].field if fault.problems else ""
             raise Denied(fault.code, fault.message, field)
         if fault is not None:
-            raise NoNode(str(fault))
+            raise NoNodeAvailable(str(fault))
         return msgspec.json.decode(msgspec.json.encode(task.result()), type=answer)
 
     def _is_lost(self) -> bool:
@@ -103,7 +103,7 @@ class Way:
         if path.endswith("claim"):
             return await node.desk.claim(name, msgspec.json.decode(sent, type=Claim), name)
         report = msgspec.json.decode(sent, type=Report)
-        return Taken(await node.desk.report(name, report, name))
+        return ReportResponse(await node.desk.report(name, report, name))
 
 
 class Crew:

@@ -13,10 +13,10 @@ from types import SimpleNamespace
 
 import msgspec
 
-from app.fleet.calls import Unread
+from app.fleet.calls import ClusterRequestError
 from app.gate.gate import Gate
 from app.regions.room import Regions
-from app.regions.syncing import Syncing
+from app.regions.syncing import RegionReplicator
 from app.regions.telling import documents_of, edits_after
 from app.settings.sections import DispatcherSettings
 from engine.core.clock import SECOND_US
@@ -75,7 +75,7 @@ class Line:
         federation = self._caller.federation
         await asyncio.sleep(federation.random.uniform(0.001, 0.08))
         if (self._caller.name, self._callee.name) in federation.cuts or not self._callee.tasks:
-            raise Unread(f"{self._callee.name} does not respond")
+            raise ClusterRequestError(f"{self._callee.name} does not respond")
 
     async def ask(self, _method, path, document=None, params=None, **_):
         await self._travel()
@@ -89,7 +89,7 @@ class Line:
             else:
                 response = await self._callee.regions.take(what, _as_json(document["said"]))
         except ChronosError as error:
-            raise Unread(str(error)) from None
+            raise ClusterRequestError(str(error)) from None
         await self._travel()
         return _as_json(response)
 
@@ -129,7 +129,7 @@ class Region:
             settings=DispatcherSettings(),
             **epoch,
         )
-        self.syncing = Syncing(
+        self.syncing = RegionReplicator(
             name, self.store, self.gate, self, find_before=lambda *_: None, **epoch
         )
         self.tasks = []

@@ -13,7 +13,7 @@ from unittest.mock import patch
 from msgspec import structs
 
 from engine.core.clock import SECOND_US
-from engine.federation.placing import choose
+from engine.federation.placing import choose_regions
 from engine.scheduler import planner
 from tests.simulation.federation import COUNTRIES, Federation
 
@@ -92,7 +92,7 @@ class Scenario:
             for member in view.register.value.members
         ]
         placing = view.whereabouts.placing(view.job(f"default/{name}").spec)
-        return choose(placing, f"default/{name}", members).regions
+        return choose_regions(placing, f"default/{name}", members).regions
 
     async def _happen(self):
         federation = self.federation

@@ -10,7 +10,7 @@ import random
 from dataclasses import dataclass, field
 from typing import Any
 
-from engine.federation.merging import Edition, Overruled, edited, joined, leaves
+from engine.federation.merging import Edition, Overruled, apply_edit, leaf_fields, merge_editions
 
 RULES = ("newest", "owner_wins", "merge", "manual")
 NAMES = ("a", "b", "c")
@@ -31,13 +31,13 @@ class Region:
         if known is None:
             self.documents[name] = edition
         else:
-            self.documents[name], lost = joined(known, edition)
+            self.documents[name], lost = merge_editions(known, edition)
             self.lost += lost
 
     def edit(self, name: str, body: dict[str, Any] | None, now: int, **how: Any) -> Edition:
         latest = max((max(one.stamp.known.values()) for one in self.documents.values()), default=0)
         before, at = self.documents.get(name), now + self.ahead_us
-        self.documents[name] = edited(before, body, at, self.name, latest=latest, **how)
+        self.documents[name] = apply_edit(before, body, at, self.name, latest=latest, **how)
         return self.documents[name]
 
 
@@ -116,10 +116,10 @@ def _in_silence(
     known = [now, *lost, *(one for other, one, _ in edits if one and other == name)]
     if after.body is None:
         return "" if any(one.body is None for one in known) else "a deletion"
-    old = dict(leaves(before.body)) if before and before.body else {}
-    for path, value in leaves(after.body):
+    old = dict(leaf_fields(before.body)) if before and before.body else {}
+    for path, value in leaf_fields(after.body):
         if old.get(path) == value:
             continue
-        if not any(one.body and dict(leaves(one.body)).get(path) == value for one in known):
+        if not any(one.body and dict(leaf_fields(one.body)).get(path) == value for one in known):
             return f"{path}={value}"
     return ""

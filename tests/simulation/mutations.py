@@ -34,7 +34,7 @@ from engine.raft.pysync.library import LEADER, SyncObj
 from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
-from engine.scheduler.time_keeper import TimeKeeper
+from engine.scheduler.time_keeper import LogTimeCorrector
 from engine.state import machine, shares, view
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
@@ -183,7 +183,7 @@ def _wrong_time(stack: contextlib.ExitStack) -> None:
     async def look(_self: Any, _epoch: int) -> None:
         pass
 
-    _swap(stack, TimeKeeper, "look", look)
+    _swap(stack, LogTimeCorrector, "look", look)
 
 
 def _no_places(stack: contextlib.ExitStack) -> None:
@@ -307,7 +307,7 @@ def _no_incident_updates(stack: contextlib.ExitStack) -> None:
 
 
 def _snapshot_hides_failures(stack: contextlib.ExitStack) -> None:
-    _swap(stack, alerts.Heard, "recall", lambda *_: None)
+    _swap(stack, alerts.AlertCollector, "recall", lambda *_: None)
 
 
 def _resume_without(field: str) -> Patch:

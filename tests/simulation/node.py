@@ -16,7 +16,7 @@ from app.feed import HistoryFeed
 from app.gate.executions import FindExecution
 from app.gate.gate import Gate
 from app.keyring import Keyring
-from app.leases.desk import WorkerDesk
+from app.leases.desk import WorkerService
 from app.operate.leader_work import LeaderWork
 from app.operate.registration import keep_registered
 from engine.core.errors import ChronosError
@@ -29,9 +29,9 @@ from engine.dispatch.watchdog import Watchdog
 from engine.raft.leadership import Leadership
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
-from engine.scheduler.leases import Leases
+from engine.scheduler.leases import LeaseMonitor
 from engine.scheduler.loop import Scheduler
-from engine.scheduler.time_keeper import TimeKeeper
+from engine.scheduler.time_keeper import LogTimeCorrector
 from engine.state.messages import Committed
 from engine.state.messages.cluster import RegisterNode
 from tests.simulation.edge import Group, Port
@@ -190,10 +190,10 @@ class SimNode:
             level=lambda: view.level(self._members),
             on_planned=dispatch_feed.expect,
         )
-        keeper = TimeKeeper(
+        keeper = LogTimeCorrector(
             self.id, self.store, clock, SimPast(self), lambda: view.level(self._members)
         )
-        leases = Leases(
+        leases = LeaseMonitor(
             self.id,
             self.store,
             clock,
@@ -204,7 +204,7 @@ class SimNode:
         work = LeaderWork(self.scheduler, self.watchdog, keeper, self.worker, beside)
         self.leadership = Leadership(self.id, self.store, work.run)
         self.gate = self._make_gate(lambda _id: None, Keyring(Path("none")))
-        self.desk = WorkerDesk(self.gate.proposer, view, clock, no_secrets)
+        self.desk = WorkerService(self.gate.proposer, view, clock, no_secrets)
         for sink in (
             self._keep,
             self.desk.take,
@@ -259,7 +259,7 @@ class SimNode:
         self.worker.close()
         self.rows.crash()
         tasks, self._tasks = self._tasks, {}
-        for task in (*tasks, *filter(None, [self.desk._noting])):
+        for task in (*tasks, *filter(None, [self.desk._liveness_task])):
             task.cancel()
         if self.group.leader is self:
             self.group.leader = None

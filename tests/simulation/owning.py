@@ -15,7 +15,7 @@ from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.federation.members import Member
 from engine.federation.peer import Peer
-from engine.federation.placing import Placing, choose
+from engine.federation.placing import EffectivePlacement, choose_regions
 from engine.federation.register import Register
 from engine.federation.turns import unconfirmed_turn
 from tests.simulation.loop import VirtualLoop
@@ -37,7 +37,9 @@ class Cut(ChronosError):
 @lru_cache(maxsize=10_000)
 def chosen(job, members, runs):
     """Whose a job is, by the product's own rules."""
-    return choose(Placing(mode="partition", runs=runs), f"default/{job}", members)
+    return choose_regions(
+        EffectivePlacement(mode="partition", runs=runs), f"default/{job}", members
+    )
 
 
 class Links:

@@ -9,8 +9,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.ran_ahead import Ahead
-from engine.history.rows import weight
+from engine.history.ran_ahead import FutureFireTimes
+from engine.history.rows import estimate_row_count
 from engine.model.execution import Trigger
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
@@ -56,13 +56,15 @@ class SimPast:
     def stamps_around(self, at: Instant) -> tuple[Instant | None, Instant | None]:
         before = None
         for committed in self._facts():
-            if weight(committed):
+            if estimate_row_count(committed):
                 if committed.at > at:
                     return before, committed.at
                 before = committed.at
         return before, None
 
-    def ran_ahead(self, index: int, at: Instant, through: int) -> dict[JobId, Ahead] | None:
+    def ran_ahead(
+        self, index: int, at: Instant, through: int
+    ) -> dict[JobId, FutureFireTimes] | None:
         if self._node.rows.watermark < through:
             return None
         facts = self._facts()
@@ -72,7 +74,7 @@ class SimPast:
                 ran[event.job.id].add(event.execution.scheduled_us)
         skips = open_again(facts[: index - 1], at)
         return {
-            job: Ahead(
+            job: FutureFireTimes(
                 tuple((first, identity) for identity, first in skips.get(job, {}).items()),
                 tuple(
                     (fire, fire + 1)

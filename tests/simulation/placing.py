@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 from msgspec.structs import replace
 
 from engine.federation.members import ACTIVE, AWAY, RETURNED, Member
-from engine.federation.placing import Choice, Placing, choose
+from engine.federation.placing import EffectivePlacement, RegionChoice, choose_regions
 
 REGIONS = ("eu-1", "eu-2", "eu-3", "us-1", "us-2", "ap-1", "witness")
 COUNTRIES = ("DE", "FR", "US", "JP", "")
@@ -53,10 +53,10 @@ def _region(dice: random.Random, name: str) -> Member:
     )
 
 
-def _placing(dice: random.Random) -> Placing:
+def _placing(dice: random.Random) -> EffectivePlacement:
     has_place = dice.random() < 0.8
     countries = tuple(dice.sample(COUNTRIES[:-1], dice.randint(0, 3)))
-    return Placing(
+    return EffectivePlacement(
         mode=dice.choice(("replicate", "failover", "partition")),
         runs=dice.choice(("owner_only", "any_cluster", "all_clusters", "preferred")),
         routing=dice.choice(("nearest", "priority", "round_robin", "least_loaded", "fixed")),
@@ -75,10 +75,12 @@ def _after_a_fault(dice: random.Random, one: Member) -> Member:
     return replace(one, state=dice.choice([s for s in (ACTIVE, RETURNED, AWAY) if s != one.state]))
 
 
-def _checked(dice: random.Random, placing: Placing, job: str, members: list[Member]) -> Choice:
+def _checked(
+    dice: random.Random, placing: EffectivePlacement, job: str, members: list[Member]
+) -> RegionChoice:
     """Where a job runs, after a look at whether it may."""
-    choice = choose(placing, job, members)
-    if choose(placing, job, dice.sample(members, len(members))) != choice:
+    choice = choose_regions(placing, job, members)
+    if choose_regions(placing, job, dice.sample(members, len(members))) != choice:
         raise Broken(f"{job} runs elsewhere where regions are told in another order")
     may = {one.name for one in members if _may(placing, one)}
     there = {one.name for one in members if one.state != AWAY} & may
@@ -95,7 +97,7 @@ def _checked(dice: random.Random, placing: Placing, job: str, members: list[Memb
     return choice
 
 
-def _may(placing: Placing, one: Member) -> bool:
+def _may(placing: EffectivePlacement, one: Member) -> bool:
     is_named = all(
         not patterns or any(fnmatchcase(one.name, pattern) for pattern in patterns)
         for patterns in (placing.regions, placing.within)
@@ -104,7 +106,7 @@ def _may(placing: Placing, one: Member) -> bool:
     return is_named and is_inside and one.capacity > 0
 
 
-def _check_move(was: Member, now: Member, before: Choice, after: Choice) -> None:
+def _check_move(was: Member, now: Member, before: RegionChoice, after: RegionChoice) -> None:
     """What may follow from a change of one region."""
     if before.owner != after.owner:
         raise Broken(f"whose a job is changed with {now.name}: {before}, {after}")

@@ -18,10 +18,10 @@ from msgspec.structs import replace
 
 from engine.core.ids import Instant, execution_id
 from engine.dispatch.dispatcher import Request
-from engine.history.rows import empty, project
+from engine.history.rows import empty_rows, project
 from engine.model.backfill import BackfillState
 from engine.model.calendar import Calendar
-from engine.model.execution import ELSEWHERE, Execution, Status, Trigger
+from engine.model.execution import EXTERNAL_EPOCH, Execution, Status, Trigger
 from engine.model.job import Concurrency, Guarantee, Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.state.messages import Committed, Rejected
@@ -40,7 +40,7 @@ from engine.state.messages.pauses import JobsPaused, JobsResumed
 from engine.state.messages.resources import ResourceSaved
 from engine.state.messages.time import JobsAimed, TimeSetBack
 from engine.state.messages.workers import AttemptLeased
-from engine.timing.schedule import Schedule, without
+from engine.timing.schedule import Schedule, excluding_spans
 from tests.simulation.past import is_open_again
 
 if TYPE_CHECKING:
@@ -184,7 +184,7 @@ class Referee:
 
     def _project(self, committed: Committed) -> None:
         """The rows that all histories get: what is over, once each."""
-        rows = empty()
+        rows = empty_rows()
         project(committed, rows)
         ends = [e for e in committed.events if type(e) in (ExecutionEnded, FiresSkipped)]
         ids = [row[3] for row in rows["executions"]]
@@ -204,7 +204,7 @@ class Referee:
             self._schedules[key] = known
         # What ran ahead of its time does not come again, unless the schedule was edited since.
         ran = sorted(self.ahead.get(key, ()))
-        return without(known, tuple((at, at + 1) for at in ran)) if ran else known
+        return excluding_spans(known, tuple((at, at + 1) for at in ran)) if ran else known
 
     def _must_be_decided(self, job: Job, at: Instant) -> None:
         """An edit comes after all that was due: nobody will decide that any more."""
@@ -240,7 +240,7 @@ class Referee:
         job, old = event.job, self.jobs[event.job.id]
         self.effects["edited", event.comment] += 1
         hold(job.version == old.version + 1, f"{job.name} leaps to version {job.version}")
-        same = job.spec.fires_like(old.spec)
+        same = job.spec.has_same_fire_times(old.spec)
         hold(job.generation == old.generation + (not same), f"{job.name} has a wrong generation")
         if same and job.enabled and old.enabled:
             hold(event.next_us == self.due.get(job.id), f"{job.name} lost its place")
@@ -439,7 +439,7 @@ class Referee:
         before = run.execution.attempt
         hold(execution.attempt == before, f"{execution.id}: {execution.attempt} after {before}")
         mark = execution.epoch, execution.node
-        wanted = (ELSEWHERE, committed.actor) if worker else (self.epoch, self.leader)
+        wanted = (EXTERNAL_EPOCH, committed.actor) if worker else (self.epoch, self.leader)
         hold(mark == wanted, f"{execution.id} begins under {mark}")
         version = self.jobs[execution.job_id].version
         hold(execution.job_version == version, f"{execution.id} is not sent by version {version}")

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from engine.core.clock import Clock
-from engine.dispatch.asking import answered, asks_first
+from engine.dispatch.asking import needs_status_check, status_check_result
 from engine.dispatch.dispatcher import Request
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Job
@@ -127,7 +127,7 @@ class Hands:
             self._loop.call_later(PLACES_S, self._begin, key)
             return
         request = self._waiting[key]
-        if asks_first(request) and key not in self._unseen:
+        if needs_status_check(request) and key not in self._unseen:
             self._loop.call_later(0.01, self._asked, key)
             return
         del self._waiting[key]
@@ -143,7 +143,7 @@ class Hands:
         unsure = not self._targets.calm and self._targets.random.random() < 0.05
         status = 503 if unsure else 200 if seen else 404
         ended = AttemptOutcome.SUCCESS if status == 200 else AttemptOutcome.FAILED
-        known = answered(self._result(request, self._clock.now_us(), ended, status))
+        known = status_check_result(self._result(request, self._clock.now_us(), ended, status))
         if known is None:
             self._unseen.add(key)
             self._begin(key)

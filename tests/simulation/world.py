@@ -286,7 +286,7 @@ def _alone(rng: random.Random) -> Iterator[None]:
     draw = rng.randrange(1 << 30)
     modules: list[Any] = [engine.raft.leadership, app.operate.registration, program]
     before = [module.new_request_id for module in modules]
-    look_s, watchdog.LOOK_S = watchdog.LOOK_S, LOOK_S  # so often leaders change
+    look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S  # so often leaders change
     quick = {(workers, "SILENCE_US"): SILENCE_US, (desk, "HEARD_S"): 0.5, (program, "WAIT_S"): 0.5}
     quick[leases, "GRACE_US"] = SILENCE_US
     usual = {(place, name): getattr(place, name) for place, name in quick}
@@ -307,7 +307,7 @@ def _alone(rng: random.Random) -> Iterator[None]:
         for module, known in zip(modules, before, strict=True):
             module.new_request_id = known
         origin.new_salt = salt
-        watchdog.LOOK_S = look_s
+        watchdog.CHECK_INTERVAL_S = look_s
         for (place, name), value in usual.items():
             setattr(place, name, value)
         structlog.configure(**settings)

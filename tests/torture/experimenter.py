@@ -29,14 +29,14 @@ from typing import Any
 import httpx
 import msgspec
 
-from app.operate.burden import Burden
-from app.operate.disturbed import DisturbedNode
-from app.operate.faults import Order, Seams
+from app.operate.burden import StressProcesses
+from app.operate.disturbed import NodeFaultInjector
+from app.operate.faults import FaultHooks, FaultOrder
 from app.room_settings import peer_tokens
 from engine.core.clock import SystemClock
-from engine.core.lasting import Lasting
-from engine.core.wrong_clock import WrongClock
-from engine.raft.pysync.links import Disturbed
+from engine.core.lasting import ExpiringValue
+from engine.core.wrong_clock import SkewedClock
+from engine.raft.pysync.links import LinkFault
 from tests.kit.cluster import HTTP, Cluster, Node, job, target, wait_for
 
 GONE_S = 5.0
@@ -150,22 +150,26 @@ class Bare:
     """What of a node obeys orders, behind a server of its own."""
 
     def __init__(self) -> None:
-        clock = WrongClock(SystemClock())
-        disk, silence, links = Lasting[float](), Lasting[bool](), Lasting[Disturbed]()
-        self.seams = Seams(
+        clock = SkewedClock(SystemClock())
+        disk, silence, links = (
+            ExpiringValue[float](),
+            ExpiringValue[bool](),
+            ExpiringValue[LinkFault](),
+        )
+        self.seams = FaultHooks(
             links=links,
             silence=silence,
             ahead_us=clock.ahead_us,
             write_s=disk,
-            burden=Burden(),
+            burden=StressProcesses(),
             hand_over=lambda: None,
         )
-        disturbed = DisturbedNode(self.seams, SystemClock())
+        disturbed = NodeFaultInjector(self.seams, SystemClock())
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
-                disturbed.obey(msgspec.json.decode(body, type=Order))
+                disturbed.obey(msgspec.json.decode(body, type=FaultOrder))
                 self.send_response(200)
                 self.end_headers()
 

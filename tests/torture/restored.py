@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from app.backups.restoring import restore
 from app.backups.storage import Storage
 from tests.cluster.jobs_at_work import EVERY
@@ -45,7 +45,7 @@ def main() -> None:
             say(f"copied in {took:.1f} s, {(len(sink.arrivals) - seen) / took:.0f} fires/s")
             time.sleep(WATCHED_S)
         node.kill()
-        restored = restore(Storage(Place(path=place), folder), folder / "restored")
+        restored = restore(Storage(StorageLocation(path=place), folder), folder / "restored")
         folders = (node.data_dir, folder / "restored")
         is_equal = len({history_hash(one, restored.entry) for one in folders}) == 1
         say(f"{restored}: {'equal' if is_equal else 'DIFFERENT'}")

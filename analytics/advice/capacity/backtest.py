@@ -11,34 +11,47 @@ from typing import Final
 
 import numpy as np
 
-from analytics.advice.capacity.demand import BEFORE, MINUTE_S, Coming, Demand, demand
-from analytics.advice.capacity.habits import HOUR_S, Habits, Past, learned
-from analytics.advice.capacity.planning import Bounds, Strategy, planned
-from analytics.advice.capacity.pool import Day, Played, played
+from analytics.advice.capacity.demand import (
+    LOOKBACK_MINUTES,
+    MINUTE_S,
+    Demand,
+    UpcomingRuns,
+    demand,
+)
+from analytics.advice.capacity.habits import (
+    HOUR_S,
+    DurationProfiles,
+    PastRuns,
+    learn_duration_profiles,
+)
+from analytics.advice.capacity.planning import Bounds, Strategy, plan_workers
+from analytics.advice.capacity.pool import Day, SimulationResult, simulate_day
 
 DAY_S: Final = 24 * HOUR_S
 DAY_MIN: Final = DAY_S // MINUTE_S
-LEARNED_DAYS: Final = 14
+TRAINING_DAYS: Final = 14
 """Days of history used to learn run durations. Older runs no longer reflect current behavior."""
-COMPARED_DAYS: Final = 7
+CALIBRATION_DAYS: Final = 7
 """Days over which actual demand is compared with predicted demand, to calibrate the forecast."""
-COMPARED_MIN: Final = 60
+MIN_CALIBRATION_MINUTES: Final = 60
 """Minimum number of minutes with comparable demand needed to calibrate the forecast."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Judged:
+class BacktestDay:
     """The result of simulating one day with each autoscaling strategy."""
 
     begin_s: int
     runs: int
-    by: Mapping[Strategy, Played]
+    by: Mapping[Strategy, SimulationResult]
 
 
-def known_demand(habits: Habits, past: Past, begin_s: float, minutes: int, wait_s: float) -> Demand:
+def known_demand(
+    habits: DurationProfiles, past: PastRuns, begin_s: float, minutes: int, wait_s: float
+) -> Demand:
     """Return the slot demand of the runs whose fire times were known, from `begin_s` on."""
     scheduled_runs = past.only(past.is_known)
-    coming = Coming(
+    coming = UpcomingRuns(
         due_s=scheduled_runs.due_s - begin_s,
         habit=habits.of(scheduled_runs.job, scheduled_runs.due_s),
         took_s=habits.took_s,
@@ -46,17 +59,17 @@ def known_demand(habits: Habits, past: Past, begin_s: float, minutes: int, wait_
     return demand(coming, minutes, wait_s, habits.shares)
 
 
-def learned_before(past: Past, begin_s: float, wait_s: float) -> Habits:
+def learn_habits_before(past: PastRuns, begin_s: float, wait_s: float) -> DurationProfiles:
     """Learn run durations from the runs before `begin_s`, and measure their forecast error."""
-    before = _within(past, begin_s - LEARNED_DAYS * DAY_S, begin_s)
+    before = _runs_between(past, begin_s - TRAINING_DAYS * DAY_S, begin_s)
     before = before.only(before.due_s + before.took_s <= begin_s)
-    habits = learned(before)
-    before = _within(before, begin_s - COMPARED_DAYS * DAY_S, begin_s)
-    first = begin_s - COMPARED_DAYS * DAY_S
-    minutes = COMPARED_DAYS * DAY_MIN
+    habits = learn_duration_profiles(before)
+    before = _runs_between(before, begin_s - CALIBRATION_DAYS * DAY_S, begin_s)
+    first = begin_s - CALIBRATION_DAYS * DAY_S
+    minutes = CALIBRATION_DAYS * DAY_MIN
     foretold = known_demand(habits, before, first, minutes, wait_s)
     scheduled_runs = before.only(before.is_known)
-    really = Coming(
+    really = UpcomingRuns(
         due_s=scheduled_runs.due_s - first,
         habit=np.arange(len(scheduled_runs.due_s)),
         took_s=scheduled_runs.took_s[:, None],
@@ -64,14 +77,14 @@ def learned_before(past: Past, begin_s: float, wait_s: float) -> Habits:
     needed = demand(really, minutes, wait_s).mean
     # Skip minutes with less than one predicted slot, where a single run would distort the ratio.
     shares = (needed / np.maximum(1.0, foretold.mean))[foretold.mean >= 1.0]
-    if len(shares) < COMPARED_MIN:
+    if len(shares) < MIN_CALIBRATION_MINUTES:
         return habits
     return replace(habits, shares=np.quantile(shares, np.linspace(0.0, 1.0, 101)))
 
 
 def backtest(
-    past: Past, days: int, bounds: Mapping[Strategy, Bounds], wait_s: float
-) -> Iterator[Judged]:
+    past: PastRuns, days: int, bounds: Mapping[Strategy, Bounds], wait_s: float
+) -> Iterator[BacktestDay]:
     """Yield simulation results for the most recent `days` days, oldest first.
 
     Only complete days that are preceded by another day of history are simulated.
@@ -81,36 +94,36 @@ def backtest(
     end = int(past.due_s[-1] // DAY_S) * DAY_S
     first = max(end - days * DAY_S, int(past.due_s[0] // DAY_S + 2) * DAY_S)
     for begin in range(first, end, DAY_S):
-        habits = learned_before(past, begin, wait_s)
-        runs = _within(past, begin, begin + DAY_S)
+        habits = learn_habits_before(past, begin, wait_s)
+        runs = _runs_between(past, begin, begin + DAY_S)
         day = Day(
             due_s=runs.due_s - begin,
             took_s=runs.took_s,
             is_known=runs.is_known,
             places=habits.places(wait_s)[habits.of(runs.job, runs.due_s)],
         )
-        looked_at = _within(past, begin - BEFORE * MINUTE_S, begin + DAY_S)
+        looked_at = _runs_between(past, begin - LOOKBACK_MINUTES * MINUTE_S, begin + DAY_S)
         needs = known_demand(habits, looked_at, begin, DAY_MIN, wait_s)
         results = {
-            strategy: played(day, strategy, limits, planned(needs, limits), wait_s)
+            strategy: simulate_day(day, strategy, limits, plan_workers(needs, limits), wait_s)
             for strategy, limits in bounds.items()
         }
-        yield Judged(begin_s=begin, runs=len(runs.due_s), by=results)
+        yield BacktestDay(begin_s=begin, runs=len(runs.due_s), by=results)
 
 
-def _within(past: Past, since: float, until: float) -> Past:
+def _runs_between(past: PastRuns, since: float, until: float) -> PastRuns:
     low, high = np.searchsorted(past.due_s, (since, until))
     return past.only(slice(int(low), int(high)))
 
 
-def summed(parts: Sequence[tuple[int, Played]]) -> Played:
+def combine_simulations(parts: Sequence[tuple[int, SimulationResult]]) -> SimulationResult:
     """Merge the simulation results of several days, each given with its number of runs."""
     runs = max(1, sum(count for count, _ in parts))
 
     def mean(name: str) -> float:
         return sum(count * float(getattr(result, name)) for count, result in parts) / runs
 
-    return Played(
+    return SimulationResult(
         worker_hours=sum(result.worker_hours for _, result in parts),
         wait_mean_s=mean("wait_mean_s"),
         wait_p95_s=mean("wait_p95_s"),

@@ -20,17 +20,17 @@ STEP_S: Final = 15
 """Interval between decisions on the worker count. Kubernetes uses the same interval."""
 LENGTHS: Final = np.unique([*range(1, 16), *np.geomspace(16, 2880, 56).round().astype(int)])
 """Buckets for the minutes that a slot is occupied: every minute at first, then 10% steps."""
-BEFORE: Final = int(LENGTHS[-1])
+LOOKBACK_MINUTES: Final = int(LENGTHS[-1])
 """How many minutes after its due time a run may still be running."""
 CHUNK: Final = 16_384
 
 Floats = NDArray[np.float64]
-Places = NDArray[np.int64]
+IntArray = NDArray[np.int64]
 ONE: Final = np.ones(1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Coming:
+class UpcomingRuns:
     """Upcoming runs and the durations of similar past runs.
 
     Attributes:
@@ -42,7 +42,7 @@ class Coming:
     """
 
     due_s: Floats
-    habit: Places
+    habit: IntArray
     took_s: Floats
 
 
@@ -79,12 +79,12 @@ class Demand:
         return np.asarray(np.maximum(0.0, wider(alone, together)), dtype=np.float64)
 
 
-def places(took_s: Floats, wait_s: float) -> Floats:
+def slots_per_run(took_s: Floats, wait_s: float) -> Floats:
     """Return the fraction of a slot, at most 1, that a run needs given its allowed wait."""
     return np.clip(took_s / max(wait_s, MINUTE_S), 1e-3, 1.0)
 
 
-def demand(coming: Coming, minutes: int, wait_s: float, shares: Floats = ONE) -> Demand:
+def demand(coming: UpcomingRuns, minutes: int, wait_s: float, shares: Floats = ONE) -> Demand:
     """Compute the slot demand of upcoming runs for each of the next `minutes` minutes.
 
     Args:
@@ -94,11 +94,11 @@ def demand(coming: Coming, minutes: int, wait_s: float, shares: Floats = ONE) ->
         shares: quantiles of the past ratio of actual to expected demand; see `Demand`.
     """
     begun_in = (coming.due_s // MINUTE_S).astype(np.int64)
-    in_range = (begun_in >= -BEFORE) & (begun_in < minutes)
-    minute, habit = begun_in[in_range] + BEFORE, coming.habit[in_range]
+    in_range = (begun_in >= -LOOKBACK_MINUTES) & (begun_in < minutes)
+    minute, habit = begun_in[in_range] + LOOKBACK_MINUTES, coming.habit[in_range]
     wait_s = max(wait_s, MINUTE_S)
-    length = _length(np.maximum(coming.took_s, wait_s))
-    part = places(coming.took_s, wait_s)
+    length = _length_index(np.maximum(coming.took_s, wait_s))
+    part = slots_per_run(coming.took_s, wait_s)
     step = np.ceil(coming.due_s[in_range] / STEP_S).astype(np.int64)
     due = np.zeros(minutes * MINUTE_S // STEP_S + 1)
     np.add.at(due, np.maximum(0, step), part.max(axis=1, initial=0.0)[habit] * (step >= 0))
@@ -108,30 +108,30 @@ def demand(coming: Coming, minutes: int, wait_s: float, shares: Floats = ONE) ->
     rank[order] = np.arange(len(order))
     by_rank = np.argsort(rank[habit], kind="stable")
     minute, rank = minute[by_rank], rank[habit][by_rank]
-    begun = np.zeros((3, BEFORE + minutes, len(LENGTHS)))
+    begun = np.zeros((3, LOOKBACK_MINUTES + minutes, len(LENGTHS)))
     for first in range(0, len(order), CHUNK):
         low, high = np.searchsorted(rank, (first, first + CHUNK))
         chosen = order[first : first + CHUNK]
-        added = _added(length[chosen], part[chosen])
+        added = _demand_contributions(length[chosen], part[chosen])
         counts = csr_array(
             (np.ones(high - low), (minute[low:high], rank[low:high] - first)),
-            shape=(BEFORE + minutes, len(chosen)),
+            shape=(LOOKBACK_MINUTES + minutes, len(chosen)),
         )
         for total, contribution in zip(begun, added, strict=True):
             total[:, : contribution.shape[1]] += counts @ contribution
-    mean, variance, most = (_lasting(total)[BEFORE:] for total in begun)
+    mean, variance, most = (_demand_per_minute(total)[LOOKBACK_MINUTES:] for total in begun)
     deviation = np.sqrt(np.maximum(0.0, variance))
     return Demand(mean=mean, deviation=deviation, most=most, due=due[:-1], shares=shares)
 
 
-def _length(seconds: Floats) -> Places:
+def _length_index(seconds: Floats) -> IntArray:
     """Return the index in `LENGTHS` nearest to each duration, rounded up to whole minutes."""
     whole_minutes = np.ceil(seconds / MINUTE_S - 1e-9)
     between = np.sqrt(LENGTHS[:-1] * LENGTHS[1:])
     return np.asarray(np.searchsorted(between, whole_minutes), dtype=np.int64)
 
 
-def _added(length: Places, part: Floats) -> tuple[Floats, Floats, Floats]:
+def _demand_contributions(length: IntArray, part: Floats) -> tuple[Floats, Floats, Floats]:
     """Return what a run of each profile adds to the mean, variance and maximum demand.
 
     The results are indexed by duration bucket. For each possible duration, a run's demand is a step
@@ -154,7 +154,7 @@ def _added(length: Places, part: Floats) -> tuple[Floats, Floats, Floats]:
     return mean, squares - still, most
 
 
-def _lasting(begun: Floats) -> Floats:
+def _demand_per_minute(begun: Floats) -> Floats:
     """Return the demand in each minute, given the demand that starts in each minute.
 
     `begun` has one column for each duration in `LENGTHS`.

@@ -8,19 +8,19 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.advice.capacity.demand import MINUTE_S, ONE, Floats, Places, places
+from analytics.advice.capacity.demand import MINUTE_S, ONE, Floats, IntArray, slots_per_run
 
-DRAWN: Final = 8
+DURATION_SAMPLES: Final = 8
 """Number of sample durations that represent a job's duration distribution."""
-HOURLY_MIN: Final = 10
+MIN_RUNS_PER_HOUR: Final = 10
 """Minimum number of runs in an hour of the day needed to learn separate durations for it."""
 HOUR_S: Final = 60 * MINUTE_S
 _NONE: Final = np.iinfo(np.int64).max
-_AT: Final = (np.arange(DRAWN) + 0.5) / DRAWN
+_SAMPLE_QUANTILES: Final = (np.arange(DURATION_SAMPLES) + 0.5) / DURATION_SAMPLES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Past:
+class PastRuns:
     """Finished runs as arrays of equal length, ordered by due time.
 
     Attributes:
@@ -30,26 +30,26 @@ class Past:
         is_known: whether each run's fire time was known in advance.
     """
 
-    job: Places
+    job: IntArray
     due_s: Floats
     took_s: Floats
     is_known: NDArray[np.bool_]
 
     @staticmethod
-    def joined(first: Past, second: Past) -> Past:
+    def joined(first: PastRuns, second: PastRuns) -> PastRuns:
         """Merge two sets of past runs, ordered by due time."""
         due_s = np.concatenate([first.due_s, second.due_s])
         order = np.argsort(due_s, kind="stable")
-        return Past(
+        return PastRuns(
             job=np.concatenate([first.job, second.job])[order],
             due_s=due_s[order],
             took_s=np.concatenate([first.took_s, second.took_s])[order],
             is_known=np.concatenate([first.is_known, second.is_known])[order],
         )
 
-    def only(self, mask: NDArray[np.bool_] | slice) -> Past:
+    def only(self, mask: NDArray[np.bool_] | slice) -> PastRuns:
         """Return the runs selected by a mask or slice."""
-        return Past(
+        return PastRuns(
             job=self.job[mask],
             due_s=self.due_s[mask],
             took_s=self.took_s[mask],
@@ -58,7 +58,7 @@ class Past:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Habits:
+class DurationProfiles:
     """Learned run duration profiles, per job and per job and hour of the day.
 
     Attributes:
@@ -69,11 +69,11 @@ class Habits:
         shares: quantiles of the ratio of actual to predicted demand; see `Demand`.
     """
 
-    keys: Places
+    keys: IntArray
     took_s: Floats
     shares: Floats
 
-    def of(self, job: Places, due_s: Floats | None = None) -> Places:
+    def of(self, job: IntArray, due_s: Floats | None = None) -> IntArray:
         """Return the row of `took_s` for each run, using hourly profiles if `due_s` is given."""
         rows = np.full(len(job), len(self.keys), dtype=np.int64)
         keys = np.append(self.keys, _NONE)
@@ -84,22 +84,28 @@ class Habits:
 
     def places(self, wait_s: float) -> Floats:
         """Return the most slots that a run of each duration profile is expected to need."""
-        return np.asarray(places(self.took_s, wait_s).max(axis=1), dtype=np.float64)
+        return np.asarray(slots_per_run(self.took_s, wait_s).max(axis=1), dtype=np.float64)
 
 
-def learned(past: Past) -> Habits:
+def learn_duration_profiles(past: PastRuns) -> DurationProfiles:
     """Learn each job's run durations. Jobs without history use the durations of all runs."""
     keys = np.concatenate([24 * past.job + _hour(past.due_s), -1 - past.job])
     took = np.concatenate([past.took_s, past.took_s])
     order = np.lexsort((took, keys))
     keys, took = keys[order], took[order]
     names, first, count = np.unique(keys, return_index=True, return_counts=True)
-    has_enough_runs = (names < 0) | (count >= HOURLY_MIN)
+    has_enough_runs = (names < 0) | (count >= MIN_RUNS_PER_HOUR)
     names, first, count = names[has_enough_runs], first[has_enough_runs], count[has_enough_runs]
-    rows = took[first[:, None] + (count[:, None] * _AT).astype(np.int64)]
-    unknown = np.quantile(past.took_s, _AT) if len(past.took_s) else np.full(DRAWN, MINUTE_S)
-    return Habits(keys=names, took_s=np.vstack([rows.reshape(-1, DRAWN), unknown]), shares=ONE)
+    rows = took[first[:, None] + (count[:, None] * _SAMPLE_QUANTILES).astype(np.int64)]
+    unknown = (
+        np.quantile(past.took_s, _SAMPLE_QUANTILES)
+        if len(past.took_s)
+        else np.full(DURATION_SAMPLES, MINUTE_S)
+    )
+    return DurationProfiles(
+        keys=names, took_s=np.vstack([rows.reshape(-1, DURATION_SAMPLES), unknown]), shares=ONE
+    )
 
 
-def _hour(due_s: Floats) -> Places:
+def _hour(due_s: Floats) -> IntArray:
     return np.asarray(due_s // HOUR_S % 24, dtype=np.int64)

@@ -13,10 +13,10 @@ from numpy.typing import NDArray
 from analytics.advice.capacity.demand import MINUTE_S, STEP_S, Demand, Floats
 
 Workers = NDArray[np.int64]
-ENOUGH: Final = 0.75
+DEFAULT_COVERAGE: Final = 0.75
 """Probability that the planned workers suffice in a given minute. More are added on demand."""
-BAND: Final = (0.05, 0.95)
-CHANCES: Final = (0.5, 0.999)
+BAND_QUANTILES: Final = (0.05, 0.95)
+COVERAGE_LIMITS: Final = (0.5, 0.999)
 """Range within which prices may adjust the probability that the planned workers suffice."""
 
 
@@ -52,7 +52,7 @@ class Bounds:
     most: int = 100
     startup_min: int = 1
     cooldown_min: int = 5
-    enough: float = ENOUGH
+    enough: float = DEFAULT_COVERAGE
 
     def clipped(self, workers: Workers) -> Workers:
         """Clamp worker counts to the minimum and maximum."""
@@ -81,19 +81,19 @@ class Plan:
     high: Floats
 
 
-def worth_it(price: float, wait_price: float, runs_per_worker: int) -> float:
+def break_even_probability(price: float, wait_price: float, runs_per_worker: int) -> float:
     """Return the probability of having enough workers at which one more breaks even.
 
     An extra worker saves the waiting cost of its runs whenever they would otherwise have to wait.
 
-    >>> worth_it(0.10, 1.00, 1), worth_it(0.10, 1.00, 4)
+    >>> break_even_probability(0.10, 1.00, 1), break_even_probability(0.10, 1.00, 4)
     (0.9, 0.975)
     """
     saved = wait_price * runs_per_worker
-    return min(max(1 - price / saved if saved else 0.0, CHANCES[0]), CHANCES[1])
+    return min(max(1 - price / saved if saved else 0.0, COVERAGE_LIMITS[0]), COVERAGE_LIMITS[1])
 
 
-def planned(demand: Demand, bounds: Bounds) -> Plan:
+def plan_workers(demand: Demand, bounds: Bounds) -> Plan:
     """Plan the number of workers in each minute for a forecast slot demand.
 
     Workers are requested early enough to be ready when needed. A worker that is needed again within
@@ -103,25 +103,25 @@ def planned(demand: Demand, bounds: Bounds) -> Plan:
     # Round to whole slots, but plan at least one worker whenever any run is due.
     slots = np.minimum(demand.quantile(bounds.enough), demand.most) - 0.5
     needed_workers = np.maximum(np.ceil(slots / size), demand.mean > 0).astype(np.int64)
-    begin = most_ahead(bounds.clipped(needed_workers), bounds.startup_min)
+    begin = max_ahead(bounds.clipped(needed_workers), bounds.startup_min)
     lead = 1 + bounds.startup_min * MINUTE_S // STEP_S
     within = bounds.startup_min + bounds.cooldown_min + 1
-    at_once = most_ahead(np.ceil(demand.most).astype(np.int64), within).repeat(MINUTE_S // STEP_S)
-    later = sum_behind(demand.due, lead + bounds.cooldown_min * MINUTE_S // STEP_S)
+    at_once = max_ahead(np.ceil(demand.most).astype(np.int64), within).repeat(MINUTE_S // STEP_S)
+    later = sum_of_following(demand.due, lead + bounds.cooldown_min * MINUTE_S // STEP_S)
     return Plan(
-        workers=steady(begin, bounds.cooldown_min),
-        soon=sum_behind(demand.due, lead),
+        workers=fill_short_gaps(begin, bounds.cooldown_min),
+        soon=sum_of_following(demand.due, lead),
         later=np.minimum(later, at_once),
         mean=demand.mean / size,
-        low=demand.quantile(BAND[0]) / size,
-        high=demand.quantile(BAND[1]) / size,
+        low=demand.quantile(BAND_QUANTILES[0]) / size,
+        high=demand.quantile(BAND_QUANTILES[1]) / size,
     )
 
 
-def sum_behind(values: Floats, count: int) -> Floats:
+def sum_of_following(values: Floats, count: int) -> Floats:
     """Return, for each element, the sum of the next `count` elements.
 
-    >>> sum_behind(np.array([1.0, 2.0, 4.0]), 2).tolist()
+    >>> sum_of_following(np.array([1.0, 2.0, 4.0]), 2).tolist()
     [6.0, 4.0, 0.0]
     """
     so_far = np.concatenate([[0.0], np.cumsum(values)])
@@ -129,21 +129,21 @@ def sum_behind(values: Floats, count: int) -> Floats:
     return np.asarray(so_far[until] - so_far[1:], dtype=np.float64)
 
 
-def most_ahead(workers: Workers, minutes: int) -> Workers:
+def max_ahead(workers: Workers, minutes: int) -> Workers:
     """Return, for each minute, the maximum of that minute and the next `minutes` minutes."""
     drawn = np.pad(workers, (0, minutes))
     return np.asarray(sliding_window_view(drawn, minutes + 1).max(axis=1), dtype=np.int64)
 
 
-def steady(workers: Workers, cooldown_min: int) -> Workers:
+def fill_short_gaps(workers: Workers, cooldown_min: int) -> Workers:
     """Fill in dips in the worker count that are shorter than the cooldown.
 
-    >>> steady(np.array([2, 0, 0, 2, 0, 0, 0, 1]), 3).tolist()
+    >>> fill_short_gaps(np.array([2, 0, 0, 2, 0, 0, 0, 1]), 3).tolist()
     [2, 2, 2, 2, 0, 0, 0, 1]
     """
     # Morphological closing, as in image processing: no remaining dip is shorter than the cooldown.
     if cooldown_min < 2:
         return workers
     reach = cooldown_min - 1
-    grown = most_ahead(np.pad(workers, (reach, 0)), reach)
+    grown = max_ahead(np.pad(workers, (reach, 0)), reach)
     return np.asarray(sliding_window_view(grown, cooldown_min).min(axis=1), dtype=np.int64)

@@ -1,6 +1,6 @@
 """Simulates a worker pool to measure the cost and wait times of a scaling strategy.
 
-The simulation and the real autoscaler both make their decisions with `Asking`.
+The simulation and the real autoscaler both make their decisions with `WorkerCountPolicy`.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from analytics.advice.capacity.demand import MINUTE_S, STEP_S, Floats
 from analytics.advice.capacity.planning import Bounds, Plan, Strategy
 
-STEPS: Final = MINUTE_S // STEP_S
+STEPS_PER_MINUTE: Final = MINUTE_S // STEP_S
 """Number of scaling decisions per minute."""
 
 
@@ -39,7 +39,7 @@ class Day:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Played:
+class SimulationResult:
     """The cost and wait times that a scaling strategy produced in a simulation.
 
     Attributes:
@@ -61,17 +61,17 @@ def workers_for(slots: float, bounds: Bounds) -> int:
     return math.ceil(slots / bounds.runs_per_worker - 1e-6)
 
 
-def moments_of(bounds: Bounds) -> int:
+def cooldown_steps(bounds: Bounds) -> int:
     """Return the number of scaling decisions in one cooldown period, at least 1."""
-    return max(1, bounds.cooldown_min * STEPS)
+    return max(1, bounds.cooldown_min * STEPS_PER_MINUTE)
 
 
-def looked_back(bounds: Bounds) -> int:
+def lookback_steps(bounds: Bounds) -> int:
     """Return how many past scaling steps determine the worker count at the latest step."""
-    return 3 * moments_of(bounds) + 2 * bounds.startup_min * STEPS
+    return 3 * cooldown_steps(bounds) + 2 * bounds.startup_min * STEPS_PER_MINUTE
 
 
-class Asking:
+class WorkerCountPolicy:
     """Decides how many workers to request at each scaling step.
 
     The plan allows for runs that may take long. Once they finish, only the workers that upcoming
@@ -79,7 +79,7 @@ class Asking:
     the count falls it does not rise until the cooldown has passed. Workers for unscheduled runs are
     kept for one cooldown, because more such runs may follow.
 
-    Replaying the last `looked_back` steps gives the same count regardless of the starting point.
+    Replaying the last `lookback_steps` steps gives the same count regardless of the starting point.
 
     Args:
         strategy: the scaling strategy.
@@ -93,7 +93,7 @@ class Asking:
         self._workers = plan.workers.tolist()
         self._soon, self._later = plan.soon.tolist(), plan.later.tolist()
         self._kept = 0.0
-        self._others = deque[float](maxlen=moments_of(bounds))
+        self._unscheduled_slots = deque[float](maxlen=cooldown_steps(bounds))
 
     def at(self, step: int, known: float, others: float) -> int:
         """Return the worker count for a step. Steps must be passed in consecutive order.
@@ -103,11 +103,11 @@ class Asking:
             known: the slots needed by open scheduled runs.
             others: the slots needed by open unscheduled runs, or by all open runs for `reactive`.
         """
-        planned, bounds = self._workers[step // STEPS], self._bounds
+        planned, bounds = self._workers[step // STEPS_PER_MINUTE], self._bounds
         if self._strategy is Strategy.SCHEDULED:
             return int(planned)
-        self._others.append(others)
-        slots = max(self._others)
+        self._unscheduled_slots.append(others)
+        slots = max(self._unscheduled_slots)
         if self._strategy is not Strategy.REACTIVE:
             foreseen = min(planned * bounds.runs_per_worker, known + self._soon[step])
             self._kept = max(known, foreseen, min(self._kept, known + self._later[step]))
@@ -115,13 +115,13 @@ class Asking:
         return min(max(workers_for(slots, bounds), bounds.least), bounds.most)
 
 
-def played(
+def simulate_day(
     day: Day,
     strategy: Strategy,
     bounds: Bounds,
     plan: Plan,
     wait_s: float,
-) -> Played:
+) -> SimulationResult:
     """Simulate one day's runs on a worker pool, first come, first served.
 
     Args:
@@ -132,13 +132,13 @@ def played(
         wait_s: how long a run may wait for a worker.
     """
     pool = _Pool(day, bounds, is_reactive=strategy is Strategy.REACTIVE)
-    policy = Asking(strategy, bounds, plan)
-    for step in range(len(plan.workers) * STEPS):
+    policy = WorkerCountPolicy(strategy, bounds, plan)
+    for step in range(len(plan.workers) * STEPS_PER_MINUTE):
         pool.go_on(step * STEP_S)
-        unscheduled_slots, scheduled_slots = pool.places_at(step * STEP_S, wait_s)
+        unscheduled_slots, scheduled_slots = pool.open_slots_at(step * STEP_S, wait_s)
         pool.ask(step * STEP_S, policy.at(step, scheduled_slots, unscheduled_slots))
     waited = pool.ended(len(plan.workers) * MINUTE_S)
-    return Played(
+    return SimulationResult(
         worker_hours=pool.paid_s / 3600,
         wait_mean_s=float(waited.mean()) if len(waited) else 0.0,
         wait_p95_s=float(np.quantile(waited, 0.95)) if len(waited) else 0.0,
@@ -152,7 +152,7 @@ class _Pool:
 
     def __init__(self, day: Day, bounds: Bounds, *, is_reactive: bool):
         self._due, self._took = day.due_s.tolist(), day.took_s.tolist()
-        self._places = (np.ones(len(day.due_s)) if is_reactive else day.places).tolist()
+        self._slots = (np.ones(len(day.due_s)) if is_reactive else day.places).tolist()
         self._is_known = (day.is_known & (not is_reactive)).tolist()
         self._open = [0.0, 0.0]
         """Slots needed by runs that are due and not finished, as [unscheduled, scheduled]."""
@@ -181,10 +181,10 @@ class _Pool:
             following = min(begin, end, start)
             if following > until:
                 break
-            self._pay(following)
+            self._accrue_worker_time(following)
             if following == end:
                 over = heapq.heappop(self._ends)[1]
-                self._open[self._is_known[over]] -= self._places[over]
+                self._open[self._is_known[over]] -= self._slots[over]
                 self._is_over[over] = True
             elif following == start:
                 self._starting.popleft()
@@ -193,7 +193,7 @@ class _Pool:
                 self.waited[self._begun] = following - due
                 heapq.heappush(self._ends, (following + self._took[self._begun], self._begun))
                 self._begun += 1
-        self._pay(until)
+        self._accrue_worker_time(until)
 
     def ended(self, now: float) -> Floats:
         """End the simulation and return each run's wait, up to `now` for unstarted runs."""
@@ -202,24 +202,24 @@ class _Pool:
         self.waited[self._begun :] = np.maximum(0.0, now - np.array(waits))
         return self.waited
 
-    def _pay(self, until: float) -> None:
+    def _accrue_worker_time(self, until: float) -> None:
         """Add up worker time. A released worker is paid for until its runs finish."""
         busy = -(-len(self._ends) // self._bounds.runs_per_worker)
         self.paid_s += (max(self._ready, busy) + len(self._starting)) * (until - self._now)
         self._now = until
 
-    def places_at(self, now: float, wait_s: float) -> tuple[float, float]:
+    def open_slots_at(self, now: float, wait_s: float) -> tuple[float, float]:
         """Return the slots that waiting and running runs need, as (unscheduled, scheduled).
 
         A run needs a whole slot once `wait_s` has passed since it was due.
         """
         while self._seen < len(self._due) and self._due[self._seen] <= now:
-            self._open[self._is_known[self._seen]] += self._places[self._seen]
+            self._open[self._is_known[self._seen]] += self._slots[self._seen]
             self._seen += 1
         while self._long < self._seen and self._due[self._long] <= now - wait_s:
             if not self._is_over[self._long]:
-                self._open[self._is_known[self._long]] += 1.0 - self._places[self._long]
-                self._places[self._long] = 1.0
+                self._open[self._is_known[self._long]] += 1.0 - self._slots[self._long]
+                self._slots[self._long] = 1.0
             self._long += 1
         return self._open[False], self._open[True]
 

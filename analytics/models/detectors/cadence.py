@@ -8,16 +8,16 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from analytics.models.detector import RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 
 WINDOW = 300
-WIDE = 3.0
+GAP_FACTOR = 3.0
 """A gap is abnormal at this multiple of the longest usual gap, or this fraction of the shortest."""
 
 HOUR_SLACK = 1.5
-HOUR_LEAST = 3
+MIN_RUNS_PER_HOUR = 3
 """With this many runs, an hour of the day gets its own gap limit, which allows for breaks."""
 
 
@@ -31,7 +31,7 @@ class Cadence:
         "The gap before a run is three times the longest usual gap, or a third of the shortest."
     )
     least: ClassVar[int] = 30
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score the gap before each run, in seconds."""
@@ -45,8 +45,8 @@ class Cadence:
         usual = rolling.median().shift(1).to_numpy()
         # A schedule has only a few distinct gaps (a minute, a night, a weekend). Extremes seen a
         # while ago count as normal, but the few newest ones do not yet.
-        low = rolling.quantile(0.01).shift(1).to_numpy() / WIDE
-        high = rolling.quantile(0.99).shift(1).to_numpy() * WIDE
+        low = rolling.quantile(0.01).shift(1).to_numpy() / GAP_FACTOR
+        high = rolling.quantile(0.99).shift(1).to_numpy() * GAP_FACTOR
         hourly_limit = _widest_at_this_hour(runs, gaps)
         high = np.where(np.isnan(hourly_limit), high, hourly_limit * HOUR_SLACK)
         with np.errstate(invalid="ignore", divide="ignore"):
@@ -60,6 +60,6 @@ def _widest_at_this_hour(runs: Runs, gaps: NDArray[np.float64]) -> NDArray[np.fl
     widest = (
         pd.Series(gaps)
         .groupby(hours)
-        .transform(lambda group: group.expanding(HOUR_LEAST).max().shift(1))
+        .transform(lambda group: group.expanding(MIN_RUNS_PER_HOUR).max().shift(1))
     )
     return widest.to_numpy(dtype=np.float64, copy=True)

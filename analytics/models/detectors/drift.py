@@ -8,18 +8,18 @@ from typing import ClassVar
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import Rhythm
+from analytics.stats.rhythm import WeeklySeasonality
 from analytics.stats.trend import trend
-from analytics.stats.windows import looks
+from analytics.stats.windows import evaluation_points
 
 WINDOW = 300
 STRIDE = 10
 GROWTH_MIN = 0.2
 """Minimum log-scale growth over one window. Changes below about 20% are not reported."""
-PART_MIN = 0.5
+MIN_HALF_SLOPE_RATIO = 0.5
 """Minimum ratio of each half's slope to the overall slope. A flat half means a jump, not drift."""
 
 
@@ -38,18 +38,18 @@ class Drift:
         "regardless of the time of day."
     )
     least: ClassVar[int] = WINDOW
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score the trend in durations. Values and ranges are percent growth per window."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
         growth, score = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
-        ends = [int(end) for end in looks(runs.at_us, STRIDE) if end >= WINDOW]
+        ends = [int(end) for end in evaluation_points(runs.at_us, STRIDE) if end >= WINDOW]
         for end, following in pairwise([*ends, len(runs) + 1]):
             rows = slice(end - 1, following - 1)
             window = slice(end - WINDOW, end)
-            added = Rhythm.of(values[:end], week[:end]).at(week[window])
+            added = WeeklySeasonality.of(values[:end], week[:end]).at(week[window])
             growth[rows], score[rows] = _growth(values[window] - added)
         none = np.where(np.isnan(growth), np.nan, 0.0)
         return Judgement(
@@ -74,7 +74,7 @@ def _growth(values: NDArray[np.float64]) -> tuple[float, float]:
     overall, first, second = (line for line in lines if line is not None)
     growth = overall.slope * WINDOW
     steady = all(line.is_significant for line in (overall, first, second)) and (
-        min(first.slope / overall.slope, second.slope / overall.slope) >= PART_MIN
+        min(first.slope / overall.slope, second.slope / overall.slope) >= MIN_HALF_SLOPE_RATIO
     )
     score = abs(growth) / GROWTH_MIN
     return growth, score if steady else min(score, 0.99)

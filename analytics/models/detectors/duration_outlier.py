@@ -6,7 +6,14 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, banded, detectors, in_log
+from analytics.models.detector import (
+    DEFAULT_LOOKBACK_RUNS,
+    Judgement,
+    Signal,
+    banded,
+    detectors,
+    from_log_scale,
+)
 from analytics.models.runs import Runs
 from analytics.stats.windows import rolling_deviation, rolling_median
 
@@ -30,7 +37,7 @@ class DurationOutlier:
         "previous 200 runs."
     )
     least: ClassVar[int] = 20
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score each run's duration, in milliseconds."""
@@ -38,4 +45,4 @@ class DurationOutlier:
         expected = rolling_median(values, WINDOW, self.least)
         spread = rolling_deviation(values, expected, WINDOW, self.least)
         half = DEVIATIONS * np.maximum(spread, SPREAD_MIN)
-        return in_log(banded(values, expected, half, "ms"), runs.duration_ms)
+        return from_log_scale(banded(values, expected, half, "ms"), runs.duration_ms)

@@ -6,10 +6,17 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, banded, detectors, in_log
+from analytics.models.detector import (
+    DEFAULT_LOOKBACK_RUNS,
+    Judgement,
+    Signal,
+    banded,
+    detectors,
+    from_log_scale,
+)
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import rhythm_so_far
+from analytics.stats.rhythm import seasonal_effects
 from analytics.stats.windows import rolling_deviation, rolling_median
 
 WINDOW = 200
@@ -32,14 +39,14 @@ class DurationSeasonal:
         "at this hour of the week."
     )
     least: ClassVar[int] = 100
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score each run's duration, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         overall = rolling_median(values, WINDOW, self.least)
         week = hours_of_week(runs.at_us, runs.timezone)
-        expected = overall + rhythm_so_far(values - overall, week)
+        expected = overall + seasonal_effects(values - overall, week)
         spread = rolling_deviation(values, expected, WINDOW, self.least)
         half = DEVIATIONS * np.maximum(spread, SPREAD_MIN)
-        return in_log(banded(values, expected, half, "ms"), runs.duration_ms)
+        return from_log_scale(banded(values, expected, half, "ms"), runs.duration_ms)

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, banded, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, banded, detectors
 from analytics.models.runs import Runs
 from analytics.stats.moments import Moments
 
@@ -27,7 +27,7 @@ class DurationSpike:
         "earlier runs."
     )
     least: ClassVar[int] = 30
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score each run's duration, in milliseconds."""

@@ -10,12 +10,12 @@ from typing import ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Judgement, Lasting, Signal, detectors
+from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
 from analytics.models.runs import Runs
-from analytics.models.words import day_of
+from analytics.models.words import format_local_day
 from analytics.stats.compare import chance_of_more
 from analytics.stats.hours import hours_of_week
-from analytics.stats.windows import looks
+from analytics.stats.windows import evaluation_points
 from engine.core.ids import Instant
 
 DAYS: Final = 28
@@ -49,17 +49,21 @@ class FailingHour:
         """Score the failure rate in the worst hour of the day against that of the other hours."""
         hours = hours_of_week(runs.at_us, runs.timezone) % HOURS
         columns = np.full((4, len(runs)), np.nan)
-        lasting: list[Lasting] = []
-        worst: _Hour | None = None
+        lasting: list[SustainedAnomaly] = []
+        worst: _HourFailureRate | None = None
         first = 0
-        ends = [int(end) for end in looks(runs.at_us, _runs_a_day(runs)) if end >= self.least]
+        ends = [
+            int(end)
+            for end in evaluation_points(runs.at_us, _runs_a_day(runs))
+            if end >= self.least
+        ]
         for end, following in pairwise([*ends, len(runs) + 1]):
             since = int(np.searchsorted(runs.at_us, runs.at_us[end - 1] - DAYS * DAY_US))
-            candidate = _worst(hours[since:end], runs.failed[since:end], worst)
+            candidate = _worst_hour(hours[since:end], runs.failed[since:end], worst)
             if worst is None and candidate.score >= 1:
                 first = end - 1
             elif worst is not None and candidate.score < 1:
-                lasting.append(_lasting(runs, hours, worst, first, end - 1, is_over=True))
+                lasting.append(_describe_anomaly(runs, hours, worst, first, end - 1, is_over=True))
             worst = candidate if candidate.score >= 1 else None
             numbers = (
                 candidate.share,
@@ -69,7 +73,9 @@ class FailingHour:
             )
             columns[:, end - 1 : following - 1] = np.array(numbers)[:, None]
         if worst is not None:
-            lasting.append(_lasting(runs, hours, worst, first, len(runs) - 1, is_over=False))
+            lasting.append(
+                _describe_anomaly(runs, hours, worst, first, len(runs) - 1, is_over=False)
+            )
         value, expected, high, score = columns
         return Judgement(
             unit="share",
@@ -83,7 +89,7 @@ class FailingHour:
 
 
 @dataclass(frozen=True, slots=True)
-class _Hour:
+class _HourFailureRate:
     """One hour's failure rate, the rate of the other hours, and a significance score."""
 
     hour: int
@@ -97,21 +103,23 @@ def _runs_a_day(runs: Runs) -> int:
     return max(1, round(DAY_US / max(1.0, gap_us)))
 
 
-def _worst(hours: NDArray[np.int64], failed: NDArray[np.bool_], flagged: _Hour | None) -> _Hour:
+def _worst_hour(
+    hours: NDArray[np.int64], failed: NDArray[np.bool_], flagged: _HourFailureRate | None
+) -> _HourFailureRate:
     """Return the hour whose failures are least likely to be chance.
 
     An hour that was already flagged keeps its score as long as it keeps failing.
     """
     counts = np.bincount(hours, minlength=HOURS)
     failures = np.bincount(hours, weights=failed, minlength=HOURS).astype(np.int64)
-    worst = _Hour(0, 0.0, 0.0, 0.0)
+    worst = _HourFailureRate(0, 0.0, 0.0, 0.0)
     for hour in np.flatnonzero(failures >= FAILED_MIN):
         hour_failures, total = int(failures[hour]), int(failures.sum())
         failed_indexes = np.flatnonzero(failed[hours == hour])
         # only since the failures began, maybe a few days ago
         share = hour_failures / (int(failed_indexes[-1] - failed_indexes[0]) + 1)
         good = int(counts[hour]) - 1 - int(failed_indexes[-1])
-        if share < SHARE_MIN or _is_over(
+        if share < SHARE_MIN or _has_recovered(
             good, hour_failures / (int(failed_indexes[-1] - failed_indexes[0]) + 2)
         ):
             continue
@@ -122,29 +130,39 @@ def _worst(hours: NDArray[np.int64], failed: NDArray[np.bool_], flagged: _Hour |
         else:
             score = flagged.score
         if score > worst.score:
-            worst = _Hour(int(hour), share, other_failures / max(1, other_runs), score)
+            worst = _HourFailureRate(int(hour), share, other_failures / max(1, other_runs), score)
     return worst
 
 
-def _is_over(good: int, share: float) -> bool:
+def _has_recovered(good: int, share: float) -> bool:
     """Return whether `good` successes in a row are unlikely at the failure rate `share`."""
     return good >= OVER_MIN and (1 - share) ** good < OVER_CHANCE
 
 
-def _lasting(
-    runs: Runs, hours: NDArray[np.int64], worst: _Hour, first: int, last: int, *, is_over: bool
-) -> Lasting:
+def _describe_anomaly(
+    runs: Runs,
+    hours: NDArray[np.int64],
+    worst: _HourFailureRate,
+    first: int,
+    last: int,
+    *,
+    is_over: bool,
+) -> SustainedAnomaly:
     """Describe a failing hour, dated from its first failure in the four weeks before detection."""
     in_hour = np.flatnonzero(hours[: last + 1] == worst.hour)
     recent = in_hour[runs.at_us[in_hour] >= runs.at_us[first] - DAYS * DAY_US]
     failed = recent[runs.failed[recent]]
     since_us: Instant = int(runs.at_us[failed[0]])
     seen_us = int(runs.at_us[-1])
-    day = day_of(since_us, runs.timezone, seen_us)
+    day = format_local_day(since_us, runs.timezone, seen_us)
     runs_since = int((recent >= failed[0]).sum())
     clock = f"{worst.hour:02}:00 to {(worst.hour + 1) % HOURS:02}:00"
     description = f"{clock}: {len(failed)} of {runs_since} runs failed since {day}"
     if is_over:
-        description += f" until {day_of(int(runs.at_us[failed[-1]]), runs.timezone, seen_us)}"
+        description += (
+            f" until {format_local_day(int(runs.at_us[failed[-1]]), runs.timezone, seen_us)}"
+        )
     description += f"; at other hours {100 * worst.others:.2g} %"
-    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=description)
+    return SustainedAnomaly(
+        first=first, last=last, since_us=since_us, is_over=is_over, words=description
+    )

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.windows import rolling_rate
 
@@ -22,7 +22,7 @@ class FailureSpike:
     title: ClassVar[str] = "Failure spike"
     explanation: ClassVar[str] = "More than 30 % of the last twenty runs failed."
     least: ClassVar[int] = WINDOW
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score the rolling failure rate, as a fraction of runs."""

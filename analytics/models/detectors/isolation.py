@@ -8,12 +8,12 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from analytics.models.detector import RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import rolling_rate
 
-LEARN = 1000
+TRAINING_RUNS = 1000
 STRIDE = 200
 TREES = 50
 QUANTILE = 0.999
@@ -35,7 +35,7 @@ class Isolation:
         "day occurs in fewer than one run in a thousand."
     )
     least: ClassVar[int] = 200
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score each run. Values are the isolation forest's own anomaly scores."""
@@ -43,7 +43,7 @@ class Isolation:
         value, high = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         usual = np.full(len(runs), np.nan)
         for start in range(self.least, len(runs), STRIDE):
-            past = table[max(0, start - LEARN) : start]
+            past = table[max(0, start - TRAINING_RUNS) : start]
             from sklearn.ensemble import (
                 IsolationForest,  # takes seconds to import, and few nodes use it
             )

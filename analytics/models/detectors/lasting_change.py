@@ -9,21 +9,21 @@ from typing import ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Judgement, Lasting, Signal, detectors
+from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
 from analytics.models.runs import Runs
-from analytics.models.words import day_of, from_to
+from analytics.models.words import format_duration_change, format_local_day
 from analytics.stats.hours import hours_of_week
 from analytics.stats.level import (
     BEFORE_MAX,
     BEFORE_MIN,
-    ERRORS,
+    LEVEL_STANDARD_ERRORS,
     SIZES,
     error_of_levels,
-    level_of,
+    trimmed_mean,
 )
 from analytics.stats.onset import onset
-from analytics.stats.rhythm import rhythm_so_far
-from analytics.stats.windows import looks
+from analytics.stats.rhythm import seasonal_effects
+from analytics.stats.windows import evaluation_points
 from engine.core.ids import Instant
 
 Floats = NDArray[np.float64]
@@ -32,13 +32,13 @@ STRIDE: Final = 4
 SLOWER: Final = float(np.log(1.25))
 FASTER: Final = float(np.log(2.0))
 """A run that takes under half as long may have no work left. Smaller speedups are not reported."""
-TURNS: Final = 3
-BACK: Final = 32
+ONSET_ITERATIONS: Final = 3
+RECOVERY_RUNS: Final = 32
 """Number of recent durations whose median decides whether the job is back to normal."""
-LEVEL: Final = 48
+NEW_LEVEL_RUNS: Final = 48
 """Number of recent durations whose median is reported as the new level."""
 DAY_US: Final = 86_400_000_000
-KNOWN_DAYS: Final = 14
+MIN_HISTORY_DAYS: Final = 14
 """Days of history needed before a change is reported. Two weekends reveal the weekly pattern."""
 
 
@@ -63,16 +63,16 @@ class LastingChange:
     def judge(self, runs: Runs) -> Judgement:
         """Score the median of recent durations (`value`) against the normal range (`high`)."""
         values = np.log1p(runs.duration_ms)
-        values = values - rhythm_so_far(values, hours_of_week(runs.at_us, runs.timezone))
+        values = values - seasonal_effects(values, hours_of_week(runs.at_us, runs.timezone))
         is_usual = np.ones(len(runs), dtype=np.bool_)
         columns = np.full((5, len(runs)), np.nan)
-        lasting: list[Lasting] = []
-        change: _Compared | None = None
+        lasting: list[SustainedAnomaly] = []
+        change: _LevelComparison | None = None
         first = 0
-        ends = [int(end) for end in looks(runs.at_us, STRIDE) if end >= self.least]
+        ends = [int(end) for end in evaluation_points(runs.at_us, STRIDE) if end >= self.least]
         for end, following in pairwise([*ends, len(runs) + 1]):
             if change is None:
-                comparison = _compare(values[:end], is_usual[:end], runs.at_us)
+                comparison = _largest_change(values[:end], is_usual[:end], runs.at_us)
                 if comparison is None:
                     continue
                 if comparison.score >= 1:
@@ -81,13 +81,15 @@ class LastingChange:
             else:
                 comparison = change.now(values[first + 1 - change.size : end])
                 if comparison.score < 1:
-                    lasting.append(_lasting(runs, values, is_usual, change, first, end - 1, True))
-                    is_usual[max(0, first + 1 - change.size) : end - BACK // 2] = False
+                    lasting.append(
+                        _describe_change(runs, values, is_usual, change, first, end - 1, True)
+                    )
+                    is_usual[max(0, first + 1 - change.size) : end - RECOVERY_RUNS // 2] = False
                     change = None
             columns[:, end - 1 : following - 1] = np.array(comparison.numbers())[:, None]
         if change is not None:
             last = len(runs) - 1
-            lasting.append(_lasting(runs, values, is_usual, change, first, last, False))
+            lasting.append(_describe_change(runs, values, is_usual, change, first, last, False))
         value, expected, low, high = np.expm1(columns[:4])
         return Judgement(
             unit="ms",
@@ -101,7 +103,7 @@ class LastingChange:
 
 
 @dataclass(frozen=True, slots=True)
-class _Compared:
+class _LevelComparison:
     """The median of the latest `size` durations compared with the baseline, on a log scale."""
 
     size: int
@@ -121,58 +123,59 @@ class _Compared:
         low, high = self.usual - self.faster, self.usual + self.slower
         return self.latest, self.usual, low, high, self.score
 
-    def kept(self) -> _Compared:
+    def kept(self) -> _LevelComparison:
         """Halve the expected range, so that an ongoing change ends only halfway back to normal."""
         return replace(self, slower=self.slower / 2, faster=self.faster / 2)
 
-    def beyond(self, error: float) -> _Compared:
-        """Widen the expected range to `ERRORS` standard errors, if it is narrower than that."""
-        least = ERRORS * error
+    def widened_for_error(self, error: float) -> _LevelComparison:
+        """Widen the expected range to `LEVEL_STANDARD_ERRORS` standard errors, if it is narrower than that."""
+        least = LEVEL_STANDARD_ERRORS * error
         return replace(self, slower=max(self.slower, least), faster=max(self.faster, least))
 
-    def now(self, since: Floats) -> _Compared:
+    def now(self, since: Floats) -> _LevelComparison:
         """Return a copy that uses the median of the latest durations since the change."""
-        return replace(self, latest=level_of(since[-BACK:]))
+        return replace(self, latest=trimmed_mean(since[-RECOVERY_RUNS:]))
 
 
-def _compare(
+def _largest_change(
     values: Floats, is_usual: NDArray[np.bool_], at_us: NDArray[np.int64]
-) -> _Compared | None:
+) -> _LevelComparison | None:
     """Compare at the window size with the largest change. None if history is too short."""
     normal_rows = np.flatnonzero(is_usual)
-    best: _Compared | None = None
+    best: _LevelComparison | None = None
     apart = np.empty(0)
     for size in SIZES:
         if len(normal_rows) - size < BEFORE_MIN:
             break
         latest, before = normal_rows[-size:], values[normal_rows[:-size][-BEFORE_MAX:]]
-        if at_us[latest[0]] - at_us[normal_rows[0]] < KNOWN_DAYS * DAY_US:
+        if at_us[latest[0]] - at_us[normal_rows[0]] < MIN_HISTORY_DAYS * DAY_US:
             break
-        usual = level_of(before)
-        comparison = _Compared(size, level_of(values[latest]), usual, SLOWER, FASTER)
+        usual = trimmed_mean(before)
+        comparison = _LevelComparison(size, trimmed_mean(values[latest]), usual, SLOWER, FASTER)
         if (
             comparison.score >= 1
-            and (surer := comparison.beyond(error_of_levels(before - usual, size))).score >= 1
+            and (surer := comparison.widened_for_error(error_of_levels(before - usual, size))).score
+            >= 1
         ):
             return surer
         if best is None or comparison.score > best.score:
             best, apart = comparison, before - usual
-    return best and best.beyond(error_of_levels(apart, best.size))
+    return best and best.widened_for_error(error_of_levels(apart, best.size))
 
 
-def _lasting(
+def _describe_change(
     runs: Runs,
     values: Floats,
     is_usual: NDArray[np.bool_],
-    change: _Compared,
+    change: _LevelComparison,
     first: int,
     last: int,
     is_over: bool,
-) -> Lasting:
+) -> SustainedAnomaly:
     """Describe a persistent change in duration, including the day on which it began."""
     normal_rows = np.flatnonzero(is_usual[: last + 1])
     usual, onset_index = change.usual, first
-    for _ in range(TURNS):
+    for _ in range(ONSET_ITERATIONS):
         # The start of a slow increase was counted as normal, so re-estimate the baseline from
         # before it.
         onset_index = int(
@@ -181,14 +184,16 @@ def _lasting(
         before = normal_rows[normal_rows < onset_index][-BEFORE_MAX:]
         if len(before) < BEFORE_MIN:
             break
-        usual = level_of(values[before])
+        usual = trimmed_mean(values[before])
     new = runs.duration_ms[
-        onset_index if is_over else max(onset_index, last + 1 - LEVEL) : last + 1
+        onset_index if is_over else max(onset_index, last + 1 - NEW_LEVEL_RUNS) : last + 1
     ]
     since_us: Instant = int(runs.at_us[min(onset_index, first)])
     seen_us = int(runs.at_us[-1])
-    description = from_to(float(np.expm1(usual)), float(np.median(new)))
-    description += f", since {day_of(since_us, runs.timezone, seen_us)}"
+    description = format_duration_change(float(np.expm1(usual)), float(np.median(new)))
+    description += f", since {format_local_day(since_us, runs.timezone, seen_us)}"
     if is_over:
-        description += f" until {day_of(int(runs.at_us[last]), runs.timezone, seen_us)}"
-    return Lasting(first=first, last=last, since_us=since_us, is_over=is_over, words=description)
+        description += f" until {format_local_day(int(runs.at_us[last]), runs.timezone, seen_us)}"
+    return SustainedAnomaly(
+        first=first, last=last, since_us=since_us, is_over=is_over, words=description
+    )

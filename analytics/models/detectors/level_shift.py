@@ -6,10 +6,17 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, banded, detectors, in_log
+from analytics.models.detector import (
+    DEFAULT_LOOKBACK_RUNS,
+    Judgement,
+    Signal,
+    banded,
+    detectors,
+    from_log_scale,
+)
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import rhythm_so_far
+from analytics.stats.rhythm import seasonal_effects
 from analytics.stats.windows import rolling_deviation, rolling_median
 
 AFTER = 8
@@ -33,13 +40,13 @@ class LevelShift:
         "of the previous 100."
     )
     least: ClassVar[int] = 30
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score the median of the last eight durations, minus hourly effects, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
-        values = values - rhythm_so_far(values, week)
+        values = values - seasonal_effects(values, week)
         latest = np.append(rolling_median(values, AFTER, AFTER)[1:], np.nan)
         if len(values) >= AFTER:
             latest[-1] = np.median(values[-AFTER:])
@@ -51,4 +58,4 @@ class LevelShift:
             expected[AFTER - 1 :] = centre[: len(runs) - AFTER + 1]
             half[AFTER - 1 :] = spread[: len(runs) - AFTER + 1]
         judged = banded(latest, expected, DEVIATIONS * np.maximum(half, SPREAD_MIN), "ms")
-        return in_log(judged, np.expm1(latest))
+        return from_log_scale(judged, np.expm1(latest))

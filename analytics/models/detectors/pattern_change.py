@@ -6,12 +6,12 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import Rhythm
+from analytics.stats.rhythm import WeeklySeasonality
 from analytics.stats.trend import Trend, trend
-from analytics.stats.windows import looks
+from analytics.stats.windows import evaluation_points
 
 WINDOW = 50
 STRIDE = 10
@@ -34,7 +34,7 @@ class PatternChange:
         "trend differs from before."
     )
     least: ClassVar[int] = 2 * WINDOW
-    runs: ClassVar[int] = RUNS
+    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
     def judge(self, runs: Runs) -> Judgement:
         """Score the change in trend. Values and ranges are percent growth per window."""
@@ -43,10 +43,10 @@ class PatternChange:
         growth, usual = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
         score = np.full(len(runs), np.nan)
         x = np.arange(WINDOW, dtype=np.float64)
-        for end in looks(runs.at_us, STRIDE):
+        for end in evaluation_points(runs.at_us, STRIDE):
             if end < 2 * WINDOW:
                 continue
-            values = durations - Rhythm.of(durations[:end], week[:end]).at(week)
+            values = durations - WeeklySeasonality.of(durations[:end], week[:end]).at(week)
             after, before = values[end - WINDOW : end], values[end - 2 * WINDOW : end - WINDOW]
             if np.isnan(after).any() or np.isnan(before).any():
                 continue

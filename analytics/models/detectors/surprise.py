@@ -12,7 +12,7 @@ from analytics.models.runs import Runs
 
 LONG = 4000
 LEVEL_AFTER, LEVEL_BEFORE = 12, 288
-RESTLESS_AFTER, RESTLESS_BEFORE = 36, 2000
+VOLATILITY_AFTER, VOLATILITY_BEFORE = 36, 2000
 DAYS = 7
 DAY_S = 86_400.0
 LEAST = 50
@@ -22,7 +22,7 @@ DISTANCE_MAX = 20.0
 RECORD = 400
 """A run is only flagged if its distance exceeds that of all of this many previous runs."""
 
-EDGE = 4.0
+MIN_MEAN_DISTANCE = 4.0
 """Threshold for the mean of the four distances, in standard deviations."""
 
 
@@ -57,16 +57,16 @@ class Surprise:
                     _from_mean(value, floor),
                     _from_days(value, floor, _runs_a_day(runs)),
                     _from_level(value, floor),
-                    _from_restlessness(value, floor),
+                    _from_volatility(value, floor),
                 )
             ]
         )
         together = distances.mean(axis=1)
         together[: self.least] = np.nan
         before = pd.Series(together).rolling(RECORD, min_periods=1).max().shift(1).fillna(0.0)
-        high = np.maximum(EDGE, before.to_numpy(dtype=np.float64))
+        high = np.maximum(MIN_MEAN_DISTANCE, before.to_numpy(dtype=np.float64))
         unknown = np.where(np.isnan(together), np.nan, 0.0)
-        record = np.where(together > before.to_numpy(), together / EDGE, unknown)
+        record = np.where(together > before.to_numpy(), together / MIN_MEAN_DISTANCE, unknown)
         return Judgement(
             unit="deviations",
             value=together,
@@ -107,9 +107,9 @@ def _from_level(value: pd.Series[float], floor: pd.Series[float]) -> pd.Series[f
     return (now - then).abs() / np.maximum(usual, floor)
 
 
-def _from_restlessness(value: pd.Series[float], floor: pd.Series[float]) -> pd.Series[float]:
+def _from_volatility(value: pd.Series[float], floor: pd.Series[float]) -> pd.Series[float]:
     jumps = value.diff().abs()
-    now = jumps.rolling(RESTLESS_AFTER).mean()
-    then = jumps.rolling(RESTLESS_BEFORE, min_periods=LEAST).mean().shift(RESTLESS_AFTER)
-    usual = now.rolling(RESTLESS_BEFORE, min_periods=LEAST).std().shift(RESTLESS_AFTER)
+    now = jumps.rolling(VOLATILITY_AFTER).mean()
+    then = jumps.rolling(VOLATILITY_BEFORE, min_periods=LEAST).mean().shift(VOLATILITY_AFTER)
+    usual = now.rolling(VOLATILITY_BEFORE, min_periods=LEAST).std().shift(VOLATILITY_AFTER)
     return (now - then).abs() / np.maximum(usual, 0.1 * floor)

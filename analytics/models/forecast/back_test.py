@@ -17,7 +17,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.forecast.methods import floors, models
+from analytics.models.forecast.methods import baseline_methods, models
 
 Floats = NDArray[np.float64]
 
@@ -26,12 +26,12 @@ PAST_SHARE_MIN: Final = 0.5
 """Approximate minimum fraction of the series that lies before the first backtest origin."""
 POINTS_MIN: Final = 40
 """Minimum series length that leaves enough history before the first backtest origin."""
-LEVEL: Final = 0.9
+INTERVAL_COVERAGE: Final = 0.9
 """Fraction of actual values that a prediction interval should contain."""
-BETTER: Final = 0.9
+BASELINE_SWITCH_RATIO: Final = 0.9
 """Another baseline replaces the median only if its error is below this fraction of the median's."""
 BLEND: Final = "blend"
-STRICT: Final = 10.0
+WEIGHT_DECAY: Final = 10.0
 """Decay of blend weights: an error 10% above the best gives about a third of the best's weight."""
 WEIGHT_MIN: Final = 0.01
 ERROR_MAX: Final = 1e100
@@ -57,7 +57,7 @@ class Series:
     in_log: bool = False
     is_positive: bool = True
 
-    def modelled(self, values: Floats) -> Floats:
+    def to_model_scale(self, values: Floats) -> Floats:
         """Convert values from their original unit to the scale on which they are modeled."""
         return np.log1p(values) if self.in_log else values
 
@@ -119,22 +119,22 @@ def forecast(series: Series, steps: int, *, horizon: int, thorough: bool = True)
         horizon: how many steps ahead the backtest forecasts, if the history is long enough.
         thorough: whether to also try the slow methods.
     """
-    values = series.modelled(series.values)
+    values = series.to_model_scale(series.values)
     ahead = min(horizon, len(values) // 4)
     origins = origins_of(len(values), ahead)
     actual = np.stack([values[origin : origin + ahead] for origin in origins])
     first = origins[0]
 
-    rules = floors(first, series.periods)
+    rules = baseline_methods(first, series.periods)
     methods = [*rules, *models(first, series.periods, thorough=thorough)]
     predicted = np.array(
         [[method.ahead(values[:origin], ahead) for origin in origins] for method in methods]
     )
     choosing, measuring = slice(0, ORIGINS // 2), slice(ORIGINS // 2, None)
     errors = _errors(series, predicted[:, choosing], actual[choosing])
-    baseline = _best_rule(errors[: len(rules)])
+    baseline = _best_baseline(errors[: len(rules)])
     both = np.stack([np.tensordot(_weights(errors), predicted, axes=1), predicted[baseline]])
-    scale = _scale(series.values[:first], series.periods[0])
+    scale = _mase_scale(series.values[:first], series.periods[0])
     mase, naive_mase = (
         _mase(float(error), scale)
         for error in _errors(series, both[:, measuring], actual[measuring])
@@ -145,13 +145,13 @@ def forecast(series: Series, steps: int, *, horizon: int, thorough: bool = True)
     )
     selected = both[0 if beats else 1]
     residuals = actual - selected
-    low, high = _band(selected[measuring], residuals[choosing], ahead)
+    low, high = _prediction_interval(selected[measuring], residuals[choosing], ahead)
     later = np.isfinite(actual[measuring])
     inside = ((actual[measuring] >= low - 1e-9) & (actual[measuring] <= high + 1e-9))[later]
     mean = np.zeros(steps)
     for index in np.flatnonzero(weights):
         mean += weights[index] * methods[index].ahead(values, steps)
-    below, above = _band(mean[None, :], residuals, ahead)
+    below, above = _prediction_interval(mean[None, :], residuals, ahead)
     return Forecast(
         method=BLEND if beats else methods[baseline].name,
         period=methods[int(np.argmax(weights))].period,
@@ -176,10 +176,10 @@ def _errors(series: Series, predicted: Floats, actual: Floats) -> Floats:
     return np.asarray(np.fmin(apart.mean(axis=1), ERROR_MAX))
 
 
-def _best_rule(errors: Floats) -> int:
+def _best_baseline(errors: Floats) -> int:
     """Return the index of the best baseline, or 0 unless it clearly beats the first one."""
     best = int(np.argmin(errors))
-    return best if errors[best] < BETTER * errors[0] else 0
+    return best if errors[best] < BASELINE_SWITCH_RATIO * errors[0] else 0
 
 
 def _weights(errors: Floats) -> Floats:
@@ -188,13 +188,13 @@ def _weights(errors: Floats) -> Floats:
     The first method, the median, starts with as much weight as all others together, so that noise
     is not mistaken for a pattern.
     """
-    weights = np.exp(-STRICT * (errors / max(float(errors.min()), 1e-9) - 1))
+    weights = np.exp(-WEIGHT_DECAY * (errors / max(float(errors.min()), 1e-9) - 1))
     weights[0] *= len(errors) - 1
     weights[weights < WEIGHT_MIN * weights.sum()] = 0.0
     return np.asarray(weights / weights.sum())
 
 
-def _scale(past: Floats, period: int) -> float:
+def _mase_scale(past: Floats, period: int) -> float:
     """Return the in-sample error of the seasonal naive forecast (Hyndman and Koehler, 2006)."""
     apart = np.abs(past[period:] - past[:-period])
     differences = apart[np.isfinite(apart)]
@@ -211,7 +211,7 @@ def _mase(error: float, scale: float) -> float:
     return 0.0 if error == 0 else 1e6
 
 
-def _band(predicted: Floats, residuals: Floats, ahead: int) -> tuple[Floats, Floats]:
+def _prediction_interval(predicted: Floats, residuals: Floats, ahead: int) -> tuple[Floats, Floats]:
     """Return interval bounds for a forecast, from earlier residuals at similar lead times.
 
     Lead times up to `ahead` are grouped into blocks that have enough residuals for a quantile.
@@ -227,18 +227,18 @@ def _band(predicted: Floats, residuals: Floats, ahead: int) -> tuple[Floats, Flo
         block_residuals = block_residuals[np.isfinite(block_residuals)]
         in_block = (leads >= begin) & ((leads < end) | (end == ahead))
         below[in_block], above[in_block] = (
-            _quantile(block_residuals, low=True),
-            _quantile(block_residuals, low=False),
+            _conformal_quantile(block_residuals, low=True),
+            _conformal_quantile(block_residuals, low=False),
         )
     growth = np.sqrt(np.maximum(1.0, (leads + 1) / ahead))
     return predicted + below * growth, predicted + above * growth
 
 
-def _quantile(residuals: Floats, *, low: bool) -> float:
+def _conformal_quantile(residuals: Floats, *, low: bool) -> float:
     """Return one side's conformal quantile (Vovk et al., 2005): rank (n + 1) q, rounded out."""
     if not len(residuals):
         return 0.0
     ordered = np.sort(residuals)
-    rank = math.ceil((len(ordered) + 1) * (1 + LEVEL) / 2)
+    rank = math.ceil((len(ordered) + 1) * (1 + INTERVAL_COVERAGE) / 2)
     outside = max(0, len(ordered) - rank)
     return float(min(0.0, ordered[outside]) if low else max(0.0, ordered[-1 - outside]))

@@ -35,7 +35,7 @@ RUNS_MAX: Final = 6_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Slots:
+class DurationGrid:
     """A job's run durations on a grid of days and time slots.
 
     Attributes:
@@ -55,7 +55,7 @@ class Slots:
         return len(self.values) // len(self.minutes)
 
 
-def slots_of(runs: Runs) -> Slots | None:
+def duration_grid(runs: Runs) -> DurationGrid | None:
     """Arrange a job's durations by day and time slot. None if runs are too few or irregular."""
     at_us, took_ms = runs.at_us[runs.succeeded], runs.duration_ms[runs.succeeded]
     if not len(at_us):
@@ -64,18 +64,20 @@ def slots_of(runs: Runs) -> Slots | None:
     recent = day > day[-1] - DAYS_MAX
     if day[-1] - day[0] + 1 < DAYS_MIN:
         return None
-    usual = _usual(day[recent], minute[recent])
+    usual = _usual_minutes(day[recent], minute[recent])
     for minutes in (usual, np.arange(0, MINUTES, 60), np.zeros(1, dtype=np.int64)):
         if not 1 <= len(minutes) <= SLOTS_MAX:
             continue
         in_range = day > day[-1] - DAILY_DAYS_MAX if len(minutes) == 1 else recent
         grid = _grid(day[in_range], minute[in_range], took_ms[in_range], minutes)
         if np.isfinite(grid).sum() >= POINTS_MIN and np.isfinite(grid).mean() >= FILLED_SHARE:
-            return Slots(minutes=minutes, first_day=int(day[in_range][0]), values=grid.ravel())
+            return DurationGrid(
+                minutes=minutes, first_day=int(day[in_range][0]), values=grid.ravel()
+            )
     return None
 
 
-def _usual(day: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
+def _usual_minutes(day: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
     """Return the minutes in which a job runs on most days, or none if they cover few runs."""
     distinct, counts = np.unique(minute, return_counts=True)
     usual = distinct[counts >= SLOT_SHARE * (day[-1] - day[0] + 1)]
@@ -83,7 +85,7 @@ def _usual(day: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int6
     return np.asarray(usual if covered >= COVERED_SHARE else usual[:0], dtype=np.int64)
 
 
-def place_of(minutes: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
+def time_slot_index(minutes: NDArray[np.int64], minute: NDArray[np.int64]) -> NDArray[np.int64]:
     """Return the index of the time slot that contains each minute of the day.
 
     Minutes before the first slot belong to the first slot.
@@ -98,7 +100,7 @@ def _grid(
     minutes: NDArray[np.int64],
 ) -> NDArray[np.float64]:
     """Return the median duration for each day and time slot, or NaN if nothing ran."""
-    cell = (day - day[0]) * len(minutes) + place_of(minutes, minute)
+    cell = (day - day[0]) * len(minutes) + time_slot_index(minutes, minute)
     grid = np.full((int(day[-1] - day[0]) + 1) * len(minutes), np.nan)
     order = np.argsort(cell, kind="stable")
     cells, starts = np.unique(cell[order], return_index=True)
@@ -106,7 +108,7 @@ def _grid(
     return grid.reshape(-1, len(minutes))
 
 
-def duration_forecast(slots: Slots, days: int) -> Forecast:
+def duration_forecast(slots: DurationGrid, days: int) -> Forecast:
     """Forecast the run duration in each time slot of the next `days` days, in milliseconds."""
     count = len(slots.minutes)
     series = Series(values=slots.values, periods=(count, 7 * count), in_log=True)
@@ -116,4 +118,4 @@ def duration_forecast(slots: Slots, days: int) -> Forecast:
 def step_of(minutes: NDArray[np.int64], first_day: int, fire_us: Instant) -> int:
     """Return a fire time's step in a forecast starting on `first_day`. May be out of range."""
     minute = np.array([fire_us % DAY_US // MINUTE_US])
-    return (fire_us // DAY_US - first_day) * len(minutes) + int(place_of(minutes, minute)[0])
+    return (fire_us // DAY_US - first_day) * len(minutes) + int(time_slot_index(minutes, minute)[0])

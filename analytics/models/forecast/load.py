@@ -27,7 +27,7 @@ EMPTY_SHARE_MAX: Final = 0.1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Hours:
+class HourlySeries:
     """An hourly time series, including the hours in which nothing ran.
 
     Attributes:
@@ -49,7 +49,9 @@ class Hours:
         return (self.first + len(self.values)) * HOUR_US
 
 
-def hours_of(hours: NDArray[np.int64], values: NDArray[np.float64], now_us: Instant) -> Hours:
+def hourly_series(
+    hours: NDArray[np.int64], values: NDArray[np.float64], now_us: Instant
+) -> HourlySeries:
     """Build an hourly series from the first to the last active hour, excluding the current.
 
     Args:
@@ -60,20 +62,20 @@ def hours_of(hours: NDArray[np.int64], values: NDArray[np.float64], now_us: Inst
     over = hours < now_us // HOUR_US
     hours, values = hours[over], values[over]
     if not len(hours):
-        return Hours(first=now_us // HOUR_US, values=np.zeros(0))
+        return HourlySeries(first=now_us // HOUR_US, values=np.zeros(0))
     filled = np.zeros(int(hours[-1] - hours[0]) + 1)
     filled[hours - hours[0]] = values
     first = int(hours[0]) + max(0, len(filled) - HOURS_MAX)
-    return Hours(first=first, values=filled[-HOURS_MAX:])
+    return HourlySeries(first=first, values=filled[-HOURS_MAX:])
 
 
-def without_gaps(values: NDArray[np.float64]) -> NDArray[np.float64]:
+def fill_outages(values: NDArray[np.float64]) -> NDArray[np.float64]:
     """Fill scheduler outages in an hourly series with the values of a week or day earlier.
 
     If something runs in nearly every hour, several empty hours in a row are an outage and not a
     pattern. Left in, they would put a gap into every forecast day.
 
-    >>> without_gaps(np.array([1.0, 2.0] * 24 + [0.0] * 4 + [1.0, 2.0] * 10))[48:52]
+    >>> fill_outages(np.array([1.0, 2.0] * 24 + [0.0] * 4 + [1.0, 2.0] * 10))[48:52]
     array([1., 2., 1., 2.])
     """
     empty = values == 0
@@ -95,9 +97,9 @@ def without_gaps(values: NDArray[np.float64]) -> NDArray[np.float64]:
     return filled
 
 
-def load_forecast(hours: Hours, steps: int, *, thorough: bool) -> Forecast | None:
+def load_forecast(hours: HourlySeries, steps: int, *, thorough: bool) -> Forecast | None:
     """Forecast the next `steps` hours, or return None with under two weeks of history."""
     if len(hours.values) < HOURS_MIN:
         return None
-    series = Series(values=without_gaps(hours.values), periods=(DAY, WEEK))
+    series = Series(values=fill_outages(hours.values), periods=(DAY, WEEK))
     return forecast(series, steps, horizon=HORIZON, thorough=thorough)

@@ -30,7 +30,7 @@ JUMP_SHARE: Final = 10
 """STL smooths at intervals of a tenth of its window and interpolates linearly in between."""
 
 
-MEDIAN_OF: Final = 200
+MEDIAN_WINDOW: Final = 200
 """Number of recent values whose median is the baseline forecast."""
 SEASONS_MAX: Final = 28
 """Number of recent days from which a daily season is learned. A weekly one uses eight weeks."""
@@ -124,7 +124,7 @@ class LevelSeason:
         added = np.zeros(self.period)
         if self.period == 1:
             return added
-        usual = np.median(values[-MEDIAN_OF:])
+        usual = np.median(values[-MEDIAN_WINDOW:])
         most = WEEKS_MAX if self.period % 7 == 0 else SEASONS_MAX
         order = np.argsort(positions, kind="stable")
         distinct, starts = np.unique(positions[order], return_index=True)
@@ -135,7 +135,7 @@ class LevelSeason:
 
 
 def _median_of(past: Floats) -> float:
-    observed = past[np.isfinite(past)][-MEDIAN_OF:]
+    observed = past[np.isfinite(past)][-MEDIAN_WINDOW:]
     return float(np.median(observed)) if len(observed) else 0.0
 
 
@@ -175,11 +175,13 @@ class HoltWinters:
                 fitted = model.fit(optimized=False, **parameters)
             else:
                 fitted = model.fit(use_brute=False)
-                self._found = _constants(fitted.params, has_trend, is_seasonal)
+                self._found = _smoothing_parameters(fitted.params, has_trend, is_seasonal)
         return np.asarray(fitted.forecast(steps), dtype=np.float64)
 
 
-def _constants(params: dict[str, Any], has_trend: bool, is_seasonal: bool) -> dict[str, float]:
+def _smoothing_parameters(
+    params: dict[str, Any], has_trend: bool, is_seasonal: bool
+) -> dict[str, float]:
     parameters = {"smoothing_level": float(params["smoothing_level"]), "_trend": float(has_trend)}
     if has_trend:
         parameters["smoothing_trend"] = float(params["smoothing_trend"])
@@ -216,7 +218,7 @@ class StlSmoothing:
 Method = SeasonalNaive | Median | SlotMean | LevelSeason | HoltWinters | StlSmoothing
 
 
-def floors(length: int, periods: tuple[int, ...]) -> list[Method]:
+def baseline_methods(length: int, periods: tuple[int, ...]) -> list[Method]:
     """Return the baseline methods that a forecast must beat, given the history's length.
 
     They are the median of recent values (the default), the seasonal naive forecast, and the mean by

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Chart, Column, Figure, Report, Section, table
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import compared, counted, shown
-from engine.history.reader import Ask, Rows
+from analytics.reports.wording import comparison_note, count_with_noun, format_cell
+from engine.history.reader import NamedQueryRunner, Rows
 
 LATE = Column("lateness_p95_ms", "Lateness P95", "ms")
 
@@ -20,7 +20,7 @@ class Capacity(ReportKind):
     explanation = "Load by hour, the busiest minutes, peak concurrency and growth."
 
     @staticmethod
-    def write(ask: Ask, asked: Asked) -> Report:
+    def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
         """Build the capacity report. Growth is the least-squares slope of runs per full day."""
         now, before = totals(ask)
         days, hours, minutes = ask("report_days"), ask("report_hours"), ask("report_minutes")
@@ -37,7 +37,7 @@ class Capacity(ReportKind):
                     title="Runs",
                     value=now.runs,
                     unit="count",
-                    note=compared(now.runs, before.runs, "count"),
+                    note=comparison_note(now.runs, before.runs, "count"),
                 ),
                 Figure(title="Most at once", value=most, unit="count", note="concurrent runs"),
                 Figure(
@@ -128,7 +128,7 @@ class Capacity(ReportKind):
                 ),
                 Section(
                     title="Growth",
-                    prose=(_growth(growth),),
+                    prose=(_describe_growth(growth),),
                     tables=(
                         table(
                             "days",
@@ -162,11 +162,13 @@ def _summary(hours: Rows, most: int) -> str:
     peak = max(hours, key=lambda row: row[1])
     return (
         f"Most runs start between {peak[0]:02}:00 and {(peak[0] + 1) % 24:02}:00 "
-        f"({peak[1]:,} of them); concurrency peaked at {counted(most, 'run')}."
+        f"({peak[1]:,} of them); concurrency peaked at {count_with_noun(most, 'run')}."
     )
 
 
-def _growth(growth: float | None) -> str:
+def _describe_growth(growth: float | None) -> str:
     if growth is None:
         return "At least three full days are needed to show a trend."
-    return f"On average, each day had {shown(growth, 'number')} more runs than the day before."
+    return (
+        f"On average, each day had {format_cell(growth, 'number')} more runs than the day before."
+    )

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Chart, Column, Figure, Report, Section, Table, table
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import compared, counted, share, shown
-from engine.history.reader import Ask, Rows
+from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from engine.history.reader import NamedQueryRunner, Rows
 
-SEEN = (Column("first_seen", "First seen", "text"), Column("last_seen", "Last seen", "text"))
+SEEN_COLUMNS = (
+    Column("first_seen", "First seen", "text"),
+    Column("last_seen", "Last seen", "text"),
+)
 GROUPS = {"cause": "Cause", "host": "Host", "status_code": "Status"}
 
 
@@ -23,7 +26,7 @@ class Failures(ReportKind):
     )
 
     @staticmethod
-    def write(ask: Ask, asked: Asked) -> Report:
+    def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
         """Build the failures report. Runs with an unknown outcome count as failures."""
         now, before = totals(ask)
         days = ask("report_days")
@@ -48,13 +51,13 @@ class Failures(ReportKind):
                     title="Failures",
                     value=now.bad,
                     unit="count",
-                    note=compared(now.bad, before.bad, "count"),
+                    note=comparison_note(now.bad, before.bad, "count"),
                 ),
                 Figure(
                     title="Share of runs",
                     value=part,
                     unit="share",
-                    note=compared(part, share(before.bad, before.judged), "share"),
+                    note=comparison_note(part, share(before.bad, before.judged), "share"),
                 ),
                 Figure(
                     title="Jobs with failures",
@@ -71,10 +74,13 @@ class Failures(ReportKind):
             ),
             sections=(
                 Section(
-                    title="Worst jobs", charts=(chart,), tables=(_worst(worst),), prose=_of(worst)
+                    title="Worst jobs",
+                    charts=(chart,),
+                    tables=(_jobs_table(worst),),
+                    prose=_describe_worst_job(worst),
                 ),
                 *(
-                    Section(title=f"By {title.lower()}", tables=(_group(name, title, rows),))
+                    Section(title=f"By {title.lower()}", tables=(_group_table(name, title, rows),))
                     for (name, title), rows in zip(GROUPS.items(), grouped.values(), strict=True)
                 ),
             ),
@@ -84,39 +90,39 @@ class Failures(ReportKind):
 
 def _summary(bad: int, judged: int, causes: Rows) -> str:
     if not bad:
-        return f"None of {counted(judged, 'run')} failed."
+        return f"None of {count_with_noun(judged, 'run')} failed."
     commonest = causes[0]
     return (
-        f"{bad:,} of {counted(judged, 'run')} failed; the most common cause, "
-        f"“{commonest[0]}”, accounts for {shown(commonest[1] / bad, 'share')}."
+        f"{bad:,} of {count_with_noun(judged, 'run')} failed; the most common cause, "
+        f"“{commonest[0]}”, accounts for {format_cell(commonest[1] / bad, 'share')}."
     )
 
 
-def _of(worst: Rows) -> tuple[str, ...]:
+def _describe_worst_job(worst: Rows) -> tuple[str, ...]:
     if not worst:
         return ("No job had a failure.",)
     job, failures, ended = worst[0][:3]
-    return (f"{job} failed most often: {failures:,} of its {counted(ended, 'run')}.",)
+    return (f"{job} failed most often: {failures:,} of its {count_with_noun(ended, 'run')}.",)
 
 
-def _worst(rows: Rows) -> Table:
+def _jobs_table(rows: Rows) -> Table:
     columns = (
         Column("job", "Job", "text"),
         Column("failures", "Failures"),
         Column("judged", "Runs"),
         Column("share", "Share", "share"),
-        *SEEN,
+        *SEEN_COLUMNS,
         Column("commonest_cause", "Commonest cause", "text"),
     )
     return table("jobs", "Jobs, most failures first", columns, rows)
 
 
-def _group(name: str, title: str, rows: Rows) -> Table:
+def _group_table(name: str, title: str, rows: Rows) -> Table:
     columns = (
         Column(name, title, "text"),
         Column("failures", "Failures"),
         Column("jobs", "Jobs"),
-        *SEEN,
+        *SEEN_COLUMNS,
         Column("latest_job", "Latest job", "text"),
     )
     return table(f"by_{name}", f"Failures by {title.lower()}", columns, rows)

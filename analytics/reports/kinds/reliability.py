@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from itertools import accumulate
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Cell, Chart, Column, Figure, Report, Section, table
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import compared, counted, share, shown
-from engine.history.reader import Ask
+from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from engine.history.reader import NamedQueryRunner
 
 COLUMNS = (
     Column("runs", "Judged runs"),
@@ -35,15 +35,15 @@ class Reliability(ReportKind):
     )
 
     @staticmethod
-    def write(ask: Ask, asked: Asked) -> Report:
+    def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
         """Build the reliability report. Cancelled and skipped runs are not counted."""
         now, before = totals(ask)
-        days = [(row[0], *against(row[2], row[3], asked.slo)) for row in ask("report_days")]
-        jobs = [(row[0], *against(row[2], row[3], asked.slo)) for row in ask("report_jobs")]
+        days = [(row[0], *error_budget(row[2], row[3], asked.slo)) for row in ask("report_days")]
+        jobs = [(row[0], *error_budget(row[2], row[3], asked.slo)) for row in ask("report_jobs")]
         judged = [row for row in jobs if row[1]]
         worst = sorted(judged, key=lambda row: (-(row[5] or 0.0), row[0]))
         missed = [row for row in worst if (row[5] or 0.0) > 1.0]
-        runs, bad, reached, budget, spent = against(now.success, now.bad, asked.slo)
+        runs, bad, reached, budget, spent = error_budget(now.success, now.bad, asked.slo)
         burnt = list(accumulate(int(row[2]) for row in days))
         chart = Chart(
             title="Error budget spent since the start of the period",
@@ -53,7 +53,7 @@ class Reliability(ReportKind):
             series={"spent": tuple(failures / budget if budget else None for failures in burnt)},
             tones=("bad",),
         )
-        goal = shown(asked.slo, "share")
+        goal = format_cell(asked.slo, "share")
         return Report(
             kind="reliability",
             title=Reliability.title,
@@ -63,7 +63,7 @@ class Reliability(ReportKind):
                     title="Success",
                     value=reached,
                     unit="share",
-                    note=compared(reached, before.success_share, "share"),
+                    note=comparison_note(reached, before.success_share, "share"),
                 ),
                 Figure(title="Objective", value=asked.slo, unit="share", note="the requested SLO"),
                 Figure(
@@ -83,7 +83,7 @@ class Reliability(ReportKind):
                 Section(
                     title="Error budget",
                     prose=(
-                        f"With an objective of {goal}, {counted(runs, 'judged run')} "
+                        f"With an objective of {goal}, {count_with_noun(runs, 'judged run')} "
                         f"allow {budget:,.1f} failures; {bad:,} occurred.",
                     ),
                     charts=(chart,),
@@ -92,7 +92,7 @@ class Reliability(ReportKind):
                 Section(
                     title="Jobs",
                     prose=(
-                        f"{counted(len(missed), 'job')} of {len(judged):,} missed the objective.",
+                        f"{count_with_noun(len(missed), 'job')} of {len(judged):,} missed the objective.",
                     ),
                     tables=(
                         table(
@@ -108,12 +108,12 @@ class Reliability(ReportKind):
         )
 
 
-def against(
+def error_budget(
     success: int, bad: int, slo: float
 ) -> tuple[int, int, float | None, float, float | None]:
     """Return the runs, failures, success rate, allowed failures and fraction of budget spent.
 
-    >>> against(98, 2, 0.99)[:3], round(against(98, 2, 0.99)[4], 6)
+    >>> error_budget(98, 2, 0.99)[:3], round(error_budget(98, 2, 0.99)[4], 6)
     ((100, 2, 0.98), 2.0)
     """
     judged = success + bad
@@ -126,6 +126,6 @@ def _summary(reached: Cell, slo: float, runs: int) -> str:
         return "No run finished in this period, so there is nothing to evaluate."
     met = "met" if reached >= slo else "missed"
     return (
-        f"The objective of {shown(slo, 'share')} was {met}: {shown(reached, 'share')} of "
-        f"{counted(runs, 'judged run')} succeeded."
+        f"The objective of {format_cell(slo, 'share')} was {met}: {format_cell(reached, 'share')} of "
+        f"{count_with_noun(runs, 'judged run')} succeeded."
     )

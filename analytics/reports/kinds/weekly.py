@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from analytics.reports.asked import Asked
+from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Chart, Column, Figure, Report, Section, table
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import Totals, totals
-from analytics.reports.wording import compared, counted, share, shown
-from engine.history.reader import Ask
+from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from engine.history.reader import NamedQueryRunner
 
 JOBS_SHOWN = 25
 JOB_COLUMNS = (
@@ -40,7 +40,7 @@ class Weekly(ReportKind):
     )
 
     @staticmethod
-    def write(ask: Ask, asked: Asked) -> Report:
+    def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
         """Build the weekly operations report. Runs with an unknown outcome count as failed."""
         now, before = totals(ask)
         days, jobs = ask("report_days"), ask("report_jobs")
@@ -57,7 +57,7 @@ class Weekly(ReportKind):
         )
         failing = [row[0] for row in jobs if row[3]]
         failures_text = (
-            f"{counted(len(failing), 'job')} had failures, mainly {', '.join(failing[:3])}."
+            f"{count_with_noun(len(failing), 'job')} had failures, mainly {', '.join(failing[:3])}."
             if failing
             else "No job had a failure."
         )
@@ -69,13 +69,13 @@ class Weekly(ReportKind):
             sections=(
                 Section(
                     title="Day by day",
-                    prose=(_skipped(now),),
+                    prose=(_describe_skips(now),),
                     charts=(chart,),
                     tables=(table("days", "Days", DAY_COLUMNS, days),),
                 ),
                 Section(
                     title="Jobs",
-                    prose=(failures_text, _cut(len(jobs))),
+                    prose=(failures_text, _truncation_note(len(jobs))),
                     tables=(
                         table("jobs", "Jobs, most failures first", JOB_COLUMNS, jobs[:JOBS_SHOWN]),
                     ),
@@ -91,8 +91,8 @@ def _summary(now: Totals, before: Totals) -> str:
     change = share(now.runs - before.runs, before.runs)
     trend = "" if change is None else f" ({change:+.1%} compared with the previous period)"
     return (
-        f"{counted(now.runs, 'run')} of {counted(now.jobs, 'job')}{trend}; "
-        f"{shown(now.success_share, 'share')} of the finished runs succeeded."
+        f"{count_with_noun(now.runs, 'run')} of {count_with_noun(now.jobs, 'job')}{trend}; "
+        f"{format_cell(now.success_share, 'share')} of the finished runs succeeded."
     )
 
 
@@ -102,34 +102,37 @@ def _figures(now: Totals, before: Totals) -> tuple[Figure, ...]:
             title="Runs",
             value=now.runs,
             unit="count",
-            note=compared(now.runs, before.runs, "count"),
+            note=comparison_note(now.runs, before.runs, "count"),
         ),
         Figure(
             title="Success",
             value=now.success_share,
             unit="share",
-            note=compared(now.success_share, before.success_share, "share"),
+            note=comparison_note(now.success_share, before.success_share, "share"),
         ),
         Figure(
-            title="Failed", value=now.bad, unit="count", note=compared(now.bad, before.bad, "count")
+            title="Failed",
+            value=now.bad,
+            unit="count",
+            note=comparison_note(now.bad, before.bad, "count"),
         ),
         Figure(
             title="Lateness P95",
             value=now.lateness_p95_ms,
             unit="ms",
-            note=compared(now.lateness_p95_ms, before.lateness_p95_ms, "ms"),
+            note=comparison_note(now.lateness_p95_ms, before.lateness_p95_ms, "ms"),
         ),
     )
 
 
-def _skipped(now: Totals) -> str:
+def _describe_skips(now: Totals) -> str:
     return (
-        f"{counted(now.skipped, 'fire')} skipped, {counted(now.retried, 'run')} needed "
-        f"more than one attempt, {counted(now.cancelled, 'run')} cancelled."
+        f"{count_with_noun(now.skipped, 'fire')} skipped, {count_with_noun(now.retried, 'run')} needed "
+        f"more than one attempt, {count_with_noun(now.cancelled, 'run')} cancelled."
     )
 
 
-def _cut(jobs: int) -> str:
+def _truncation_note(jobs: int) -> str:
     return (
         f"The first {JOBS_SHOWN} of {jobs:,} jobs are listed."
         if jobs > JOBS_SHOWN

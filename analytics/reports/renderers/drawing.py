@@ -14,15 +14,15 @@ import msgspec
 from isal import isal_zlib
 
 from analytics.charts.colors import ACCENT, GREY
-from analytics.charts.figures import reported
+from analytics.charts.figures import report_chart
 from analytics.charts.parts import CONFIG
 from analytics.policy import digest
 from analytics.reports.document import Chart
 from engine.core.extras import explain
 
-_LEVEL: Final = 2
+_COMPRESSION_LEVEL: Final = 2
 """This compression level takes 35 ms. zlib's best is 11% smaller but takes 350 ms."""
-_ALONE: Final = {
+_STANDALONE_CONFIG: Final = {
     "responsive": True,
     "modeBarButtonsToRemove": [*CONFIG["modeBarButtonsToRemove"], "select2d"],
 }
@@ -30,7 +30,7 @@ _ALONE: Final = {
 _BUTTONS: Final = {"bgcolor": "#0000", "color": GREY, "activecolor": ACCENT}
 
 
-class Drawing(NamedTuple):
+class ChartAssets(NamedTuple):
     """The additional content that an HTML report needs in order to show charts."""
 
     sources: str = ""
@@ -40,11 +40,11 @@ class Drawing(NamedTuple):
     """Notice that is shown if scripts cannot run."""
 
 
-def place(chart: Chart) -> str:
+def chart_html(chart: Chart) -> str:
     """Return the HTML for one chart: its title and a container with the figure's data."""
-    figure = reported(msgspec.to_builtins(chart))
+    figure = report_chart(msgspec.to_builtins(chart))
     figure["layout"]["modebar"] = _BUTTONS
-    figure["config"] = CONFIG | _ALONE
+    figure["config"] = CONFIG | _STANDALONE_CONFIG
     # Escape "<" so that no text in the data can close the script element.
     data = msgspec.json.encode(figure).decode().replace("<", "\\u003c")
     return (
@@ -53,23 +53,23 @@ def place(chart: Chart) -> str:
     )
 
 
-def drawing() -> Drawing:
+def chart_assets() -> ChartAssets:
     """Return the scripts that draw charts, or a notice if plotly is not installed."""
     try:
         from plotly.offline import get_plotlyjs  # takes 40 ms to import
     except ModuleNotFoundError as error:
-        return Drawing(without=_said(f"Charts are unavailable: {explain(error)}."))
+        return ChartAssets(without=_no_charts_notice(f"Charts are unavailable: {explain(error)}."))
     library = get_plotlyjs()
-    packed = base64.b64encode(isal_zlib.compress(library.encode(), _LEVEL)).decode()
+    packed = base64.b64encode(isal_zlib.compress(library.encode(), _COMPRESSION_LEVEL)).decode()
     script = (files("analytics.reports.renderers") / "drawing.js").read_text(encoding="utf-8")
-    return Drawing(
+    return ChartAssets(
         sources=f"; script-src {digest(script)} {digest(library)}",
         scripts=f'<script type="text/plain" id="plotly">{packed}</script>'
         f'<script type="module">{script}</script>',
-        without=f"<noscript>{_said('Charts need scripts, which are off here.')}</noscript>",
+        without=f"<noscript>{_no_charts_notice('Charts need scripts, which are off here.')}</noscript>",
     )
 
 
-def _said(message: str) -> str:
+def _no_charts_notice(message: str) -> str:
     hidden = "<style>figure{display:none}</style>"
     return f'{hidden}<p class="meta">{escape(message)} The tables contain the same numbers.</p>'

@@ -6,8 +6,8 @@ from html import escape
 from typing import Final
 
 from analytics.reports.document import Figure, Report, Section, Table
-from analytics.reports.renderers.drawing import Drawing, drawing, place
-from analytics.reports.wording import shown
+from analytics.reports.renderers.drawing import ChartAssets, chart_assets, chart_html
+from analytics.reports.wording import format_cell
 
 POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:"
 """Content-Security-Policy that blocks all loading, because reports contain untrusted text.
@@ -48,7 +48,7 @@ def html(report: Report) -> bytes:
     filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
     meta = f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}"
     charts = any(chart.labels for section in report.sections for chart in section.charts)
-    drawn = drawing() if charts else Drawing()
+    drawn = chart_assets() if charts else ChartAssets()
     parts = [
         '<!doctype html><html lang="en"><head><meta charset="utf-8">',
         f'<meta http-equiv="Content-Security-Policy" content="{POLICY}{drawn.sources}">',
@@ -65,7 +65,7 @@ def html(report: Report) -> bytes:
 
 
 def _figure(figure: Figure) -> str:
-    value = escape(shown(figure.value, figure.unit))
+    value = escape(format_cell(figure.value, figure.unit))
     return (
         f'<div class="figure"><span>{escape(figure.title)}</span><b>{value}</b>'
         f"<span>{escape(figure.note)}</span></div>"
@@ -74,7 +74,7 @@ def _figure(figure: Figure) -> str:
 
 def _section(section: Section) -> str:
     prose = "".join(f"<p>{escape(text)}</p>" for text in section.prose)
-    charts = "".join(place(chart) for chart in section.charts if chart.labels)
+    charts = "".join(chart_html(chart) for chart in section.charts if chart.labels)
     tables = "".join(map(_table, section.tables))
     return f"<section><h2>{escape(section.title)}</h2>{prose}{charts}{tables}</section>"
 
@@ -91,7 +91,7 @@ def _table(table: Table) -> str:
     body = "".join(
         "<tr>"
         + "".join(
-            f"<td{css_class}>{escape(shown(cell, column.unit))}</td>"
+            f"<td{css_class}>{escape(format_cell(cell, column.unit))}</td>"
             for css_class, column, cell in zip(looks, table.columns, row, strict=True)
         )
         + "</tr>"

@@ -17,21 +17,21 @@ from reportlab.platypus import Table as Grid
 
 from analytics.charts.colors import TONES
 from analytics.reports.document import Chart, Report, Section, Table
-from analytics.reports.wording import shown
+from analytics.reports.wording import format_cell
 
-WIDE: Final = A4[0] - 36 * mm
-HIGH: Final = 110.0
+CONTENT_WIDTH: Final = A4[0] - 36 * mm
+CHART_HEIGHT: Final = 110.0
 LEFT: Final = 36.0
 LABELS_MAX: Final = 12
-INKS: Final = {tone: colors.HexColor(color) for tone, color in TONES.items()}
+TONE_COLORS: Final = {tone: colors.HexColor(color) for tone, color in TONES.items()}
 GREY: Final = colors.HexColor("#5b6678")
 RULE: Final = colors.HexColor("#e2e6ee")
-_LOOKS: Final = getSampleStyleSheet()
-TITLE: Final = ParagraphStyle("title", _LOOKS["Heading1"], fontSize=18, spaceAfter=2)
-HEAD: Final = ParagraphStyle("head", _LOOKS["Heading2"], fontSize=13, spaceBefore=12)
-NAME: Final = ParagraphStyle("name", _LOOKS["Heading4"], fontSize=9, textColor=GREY)
+_BASE_STYLES: Final = getSampleStyleSheet()
+TITLE: Final = ParagraphStyle("title", _BASE_STYLES["Heading1"], fontSize=18, spaceAfter=2)
+HEAD: Final = ParagraphStyle("head", _BASE_STYLES["Heading2"], fontSize=13, spaceBefore=12)
+NAME: Final = ParagraphStyle("name", _BASE_STYLES["Heading4"], fontSize=9, textColor=GREY)
 CHART: Final = ParagraphStyle("chart", NAME, keepWithNext=1)
-TEXT: Final = ParagraphStyle("text", _LOOKS["BodyText"], fontSize=10, leading=14)
+TEXT: Final = ParagraphStyle("text", _BASE_STYLES["BodyText"], fontSize=10, leading=14)
 META: Final = ParagraphStyle("meta", TEXT, fontSize=8, textColor=GREY)
 CELL: Final = ParagraphStyle("cell", TEXT, fontSize=7.5, leading=9.5, wordWrap="CJK")
 NUMBER: Final = ParagraphStyle("number", CELL, alignment=2)
@@ -53,12 +53,12 @@ def pdf(report: Report) -> bytes:
     )
     filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
     story: list[Flowable] = [
-        _said(report.title, TITLE),
-        _said(
+        _paragraph(report.title, TITLE),
+        _paragraph(
             f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}",
             META,
         ),
-        _said(report.summary, TEXT),
+        _paragraph(report.summary, TEXT),
         Spacer(1, 6),
         _figures(report),
     ]
@@ -68,7 +68,7 @@ def pdf(report: Report) -> bytes:
     return sink.getvalue()
 
 
-def _said(text: str, style: ParagraphStyle) -> Paragraph:
+def _paragraph(text: str, style: ParagraphStyle) -> Paragraph:
     return Paragraph(escape(_printable(text)), style)
 
 
@@ -85,37 +85,37 @@ def _page(canvas: Canvas, frame: SimpleDocTemplate) -> None:
 
 def _figures(report: Report) -> Grid:
     cells = [
-        [_said(figure.title, META) for figure in report.figures],
-        [_said(shown(figure.value, figure.unit), HEAD) for figure in report.figures],
-        [_said(figure.note, META) for figure in report.figures],
+        [_paragraph(figure.title, META) for figure in report.figures],
+        [_paragraph(format_cell(figure.value, figure.unit), HEAD) for figure in report.figures],
+        [_paragraph(figure.note, META) for figure in report.figures],
     ]
-    return Grid(cells, colWidths=[WIDE / len(report.figures)] * len(report.figures))
+    return Grid(cells, colWidths=[CONTENT_WIDTH / len(report.figures)] * len(report.figures))
 
 
 def _section(section: Section) -> list[Flowable]:
-    story: list[Flowable] = [_said(section.title, HEAD)]
-    story += [_said(text, TEXT) for text in section.prose]
+    story: list[Flowable] = [_paragraph(section.title, HEAD)]
+    story += [_paragraph(text, TEXT) for text in section.prose]
     for chart in section.charts:
         if chart.labels:
-            story += [_said(chart.title, CHART), _drawing(chart)]
+            story += [_paragraph(chart.title, CHART), _drawing(chart)]
     for table in section.tables:
-        story += [_said(table.title, NAME), _grid(table)]
+        story += [_paragraph(table.title, NAME), _grid(table)]
     return story
 
 
 def _grid(table: Table) -> Flowable:
     if not table.rows:
-        return _said("None in this period.", META)
+        return _paragraph("None in this period.", META)
     looks = [CELL if column.unit == "text" else NUMBER for column in table.columns]
     shares = [3.0 if column.unit == "text" else 1.5 for column in table.columns]
     lines = [
         [
-            _said(column.title, cell_style)
+            _paragraph(column.title, cell_style)
             for column, cell_style in zip(table.columns, looks, strict=True)
         ],
         *(
             [
-                _said(shown(cell, column.unit), cell_style)
+                _paragraph(format_cell(cell, column.unit), cell_style)
                 for cell, column, cell_style in zip(row, table.columns, looks, strict=True)
             ]
             for row in table.rows
@@ -128,24 +128,24 @@ def _grid(table: Table) -> Flowable:
         ("TOPPADDING", (0, 0), (-1, -1), 1),
         ("BOTTOMPADDING", (0, 0), (-1, -1), 3),
     ]
-    widths = [WIDE * share / sum(shares) for share in shares]
+    widths = [CONTENT_WIDTH * share / sum(shares) for share in shares]
     return Grid(lines, colWidths=widths, repeatRows=1, splitInRow=1, style=TableStyle(style))
 
 
 def _drawing(chart: Chart) -> Drawing:
-    drawing, top = Drawing(WIDE, HIGH + 14), _top_of(chart)
-    wide = (WIDE - LEFT) / len(chart.labels)
+    drawing, top = Drawing(CONTENT_WIDTH, CHART_HEIGHT + 14), _axis_maximum(chart)
+    wide = (CONTENT_WIDTH - LEFT) / len(chart.labels)
     for mark in (0.0, top / 2, top):
-        y = 14 + mark / top * (HIGH - 10)
-        drawing.add(Line(LEFT, y, WIDE, y, strokeColor=RULE, strokeWidth=0.5))
-        drawing.add(_label(LEFT - 4, y - 2, shown(mark, chart.unit), "end"))
-    for index in range(0, len(chart.labels), _step_of(len(chart.labels))):
+        y = 14 + mark / top * (CHART_HEIGHT - 10)
+        drawing.add(Line(LEFT, y, CONTENT_WIDTH, y, strokeColor=RULE, strokeWidth=0.5))
+        drawing.add(_label(LEFT - 4, y - 2, format_cell(mark, chart.unit), "end"))
+    for index in range(0, len(chart.labels), _label_interval(len(chart.labels))):
         drawing.add(_label(LEFT + wide * (index + 0.5), 3, chart.labels[index], "middle"))
     floor = [14.0] * len(chart.labels)
     for tone, values in zip(chart.tones, chart.series.values(), strict=True):
-        color, points = INKS[tone], []
+        color, points = TONE_COLORS[tone], []
         for index, value in enumerate(values):
-            high, x = (value or 0) / top * (HIGH - 10), LEFT + wide * (index + 0.5)
+            high, x = (value or 0) / top * (CHART_HEIGHT - 10), LEFT + wide * (index + 0.5)
             if chart.shape == "bars" and not high:
                 continue  # a bar of zero height would be drawn as a line
             if chart.shape == "bars":
@@ -161,7 +161,7 @@ def _drawing(chart: Chart) -> Drawing:
     return drawing
 
 
-def _top_of(chart: Chart) -> float:
+def _axis_maximum(chart: Chart) -> float:
     """Return the top of a chart's y-axis: just above the largest bar or point, and never 0."""
     values = list(chart.series.values())
     if chart.shape == "bars":
@@ -171,7 +171,7 @@ def _top_of(chart: Chart) -> float:
     return max(heights, default=0) * 1.08 or 1.0
 
 
-def _step_of(labels: int) -> int:
+def _label_interval(labels: int) -> int:
     """Return the interval at which axis labels are drawn so that they do not overlap."""
     return max(1, -(-labels // LABELS_MAX))
 

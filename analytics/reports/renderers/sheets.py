@@ -13,7 +13,7 @@ from xlsxwriter.format import Format
 from xlsxwriter.workbook import Workbook
 
 from analytics.reports.document import Report, Table, Unit
-from analytics.reports.wording import shown
+from analytics.reports.wording import format_cell
 
 FORMATS: Final[dict[Unit, str]] = {
     "text": "@",
@@ -25,7 +25,7 @@ FORMATS: Final[dict[Unit, str]] = {
 WIDTH_MAX: Final = 60
 NAME_MAX: Final = 31
 """Maximum length of a sheet name in Excel."""
-SAFE: Final = {
+WORKBOOK_OPTIONS: Final = {
     "in_memory": True,
     "strings_to_formulas": False,
     "strings_to_urls": False,
@@ -36,7 +36,7 @@ SAFE: Final = {
 def xlsx(report: Report) -> bytes:
     """Render a report as an Excel workbook. Text is never interpreted as a formula."""
     sink = io.BytesIO()
-    with xlsxwriter.Workbook(sink, SAFE) as book:
+    with xlsxwriter.Workbook(sink, WORKBOOK_OPTIONS) as book:
         bold = book.add_format({"bold": True, "bottom": 1})
         _summary(book, report, bold)
         formats = {
@@ -59,7 +59,7 @@ def _summary(book: Workbook, report: Report, bold: Format) -> None:
         sheet.write_string(row, 1, value)
     for row, figure in enumerate(report.figures, len(head) + 2):
         sheet.write_string(row, 0, figure.title)
-        sheet.write_string(row, 1, shown(figure.value, figure.unit))
+        sheet.write_string(row, 1, format_cell(figure.value, figure.unit))
         sheet.write_string(row, 2, figure.note)
 
 

@@ -37,7 +37,7 @@ def parquet(table: Table) -> bytes:
     return sink.getvalue()
 
 
-def zipped(report: Report, suffix: str, write: Callable[[Table], bytes]) -> bytes:
+def zip_tables(report: Report, suffix: str, write: Callable[[Table], bytes]) -> bytes:
     """Return a reproducible zip archive with one file for each table of a report."""
     sink = io.BytesIO()
     with zipfile.ZipFile(sink, "w", zipfile.ZIP_DEFLATED) as archive:

@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from app.api.aws.jobs import carried_by
-from app.api.aws.operations import Call, Said, operation
+from app.api.aws.jobs import delivery_of
+from app.api.aws.operations import AwsCall, AwsDocument, operation
 from app.api.aws.shapes import Group, OneGroup, Page, Tagged, Tagging, Untagging
 from app.api.paging import page_of
 from app.api.problems import Refusal, invalid
 from engine.core.clock import SECOND_US
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.model.job_references import deletion_order
 from engine.model.kinds import KINDS
 from engine.model.resource import NAMESPACE, Resource, as_written, key_of
 
 DEFAULT: Final = "default"
 _KIND: Final = KINDS[NAMESPACE]
-_NOBODYS: Final = Resource(kind=NAMESPACE, namespace="", name=DEFAULT, body={})
+_IMPLICIT_DEFAULT_GROUP: Final = Resource(kind=NAMESPACE, namespace="", name=DEFAULT, body={})
 """The default schedule group, which exists without having been created."""
 
 
-def find_group(call: Call, name: str) -> Resource:
+def find_group(call: AwsCall, name: str) -> Resource:
     """Return the schedule group with the given name.
 
     Raises:
@@ -29,17 +29,17 @@ def find_group(call: Call, name: str) -> Resource:
     """
     group = call.services.view.resource(key_of(NAMESPACE, "", name))
     if group is None and name == DEFAULT:
-        return _NOBODYS
+        return _IMPLICIT_DEFAULT_GROUP
     if group is None:
         raise Refusal("NOT_FOUND", f"Schedule group {name} does not exist.")
     return group
 
 
-def _arn(call: Call, name: str) -> str:
+def _arn(call: AwsCall, name: str) -> str:
     return f"arn:aws:scheduler:{call.region}:000000000000:schedule-group/{name}"
 
 
-def _shown(call: Call, group: Resource) -> dict[str, Any]:
+def _group_document(call: AwsCall, group: Resource) -> dict[str, Any]:
     dates = {"CreationDate": group.created_us, "LastModificationDate": group.updated_us}
     return {
         "Arn": _arn(call, group.name),
@@ -50,7 +50,7 @@ def _shown(call: Call, group: Resource) -> dict[str, Any]:
 
 
 @operation("POST", "/schedule-groups/{Name}", Group)
-async def create_schedule_group(call: Call, asked: Group) -> Said:
+async def create_schedule_group(call: AwsCall, asked: Group) -> AwsDocument:
     """Create a schedule group as a `namespace` resource."""
     labels = {tag.key: tag.value for tag in asked.tags}
     await _save(call, {"name": asked.name, "labels": labels}, if_version=0)
@@ -58,15 +58,15 @@ async def create_schedule_group(call: Call, asked: Group) -> Said:
 
 
 @operation("GET", "/schedule-groups/{Name}", OneGroup)
-async def get_schedule_group(call: Call, asked: OneGroup) -> Said:
+async def get_schedule_group(call: AwsCall, asked: OneGroup) -> AwsDocument:
     """Return a schedule group."""
-    return _shown(call, find_group(call, asked.name))
+    return _group_document(call, find_group(call, asked.name))
 
 
 @operation("GET", "/schedule-groups", Page)
-async def list_schedule_groups(call: Call, asked: Page) -> Said:
+async def list_schedule_groups(call: AwsCall, asked: Page) -> AwsDocument:
     """List schedule groups, ordered by name."""
-    groups = {DEFAULT: _NOBODYS} | {
+    groups = {DEFAULT: _IMPLICIT_DEFAULT_GROUP} | {
         group.name: group for group in call.services.view.resources(NAMESPACE)
     }
     matching = [group for name, group in groups.items() if name.startswith(asked.name_prefix)]
@@ -74,11 +74,11 @@ async def list_schedule_groups(call: Call, asked: Page) -> Said:
         matching, lambda group: (group.name,), asked.max_results, asked.next_token
     )
     next_token = {"NextToken": cursor} if cursor else {}
-    return {"ScheduleGroups": [_shown(call, group) for group in page], **next_token}
+    return {"ScheduleGroups": [_group_document(call, group) for group in page], **next_token}
 
 
 @operation("DELETE", "/schedule-groups/{Name}", OneGroup)
-async def delete_schedule_group(call: Call, asked: OneGroup) -> Said:
+async def delete_schedule_group(call: AwsCall, asked: OneGroup) -> AwsDocument:
     """Delete a schedule group and its schedules, unless it contains other kinds of jobs."""
     if asked.name == DEFAULT:
         raise invalid(
@@ -89,33 +89,33 @@ async def delete_schedule_group(call: Call, asked: OneGroup) -> Said:
         return {}
     group = find_group(call, asked.name)
     jobs = [job for job in services.view.jobs() if job.namespace == asked.name]
-    if other_jobs := [job.name for job in jobs if carried_by(job) is None]:
+    if other_jobs := [job.name for job in jobs if delivery_of(job) is None]:
         reason = f"{asked.name} contains jobs that are not schedules, such as {other_jobs[0]}"
         raise Refusal("CONFLICT", f"{reason}: delete or move them first")
     for number, job in enumerate(deletion_order(jobs), 1):
-        key = part_of(call.key, number)
+        key = sub_request_id(call.key, number)
         await services.gate.jobs.delete(job.id, actor=call.actor, request_id=key)
     await services.gate.resources.delete(group, actor=call.actor, request_id=call.key)
     return {}
 
 
 @operation("GET", "/tags/{ResourceArn:path}", Tagged)
-async def list_tags_for_resource(call: Call, asked: Tagged) -> Said:
+async def list_tags_for_resource(call: AwsCall, asked: Tagged) -> AwsDocument:
     """List a schedule group's tags, which are the labels of its namespace."""
     labels = find_group(call, asked.resource_arn).body.get("labels", {})
     return {"Tags": [{"Key": key, "Value": value} for key, value in labels.items()]}
 
 
 @operation("POST", "/tags/{ResourceArn:path}", Tagging)
-async def tag_resource(call: Call, asked: Tagging) -> Said:
+async def tag_resource(call: AwsCall, asked: Tagging) -> AwsDocument:
     """Add or update tags on a schedule group."""
     group = find_group(call, asked.resource_arn)
     labels = group.body.get("labels", {}) | {tag.key: tag.value for tag in asked.tags}
-    return await _label(call, group, labels)
+    return await _set_labels(call, group, labels)
 
 
 @operation("DELETE", "/tags/{ResourceArn:path}", Untagging)
-async def untag_resource(call: Call, asked: Untagging) -> Said:
+async def untag_resource(call: AwsCall, asked: Untagging) -> AwsDocument:
     """Remove tags from a schedule group."""
     group = find_group(call, asked.resource_arn)
     remaining = {
@@ -123,17 +123,17 @@ async def untag_resource(call: Call, asked: Untagging) -> Said:
         for key, value in group.body.get("labels", {}).items()
         if key not in asked.tag_keys
     }
-    return await _label(call, group, remaining)
+    return await _set_labels(call, group, remaining)
 
 
-async def _label(call: Call, group: Resource, labels: dict[str, str]) -> Said:
-    is_known = group is not _NOBODYS
+async def _set_labels(call: AwsCall, group: Resource, labels: dict[str, str]) -> AwsDocument:
+    is_known = group is not _IMPLICIT_DEFAULT_GROUP
     document = as_written(group) | {"labels": labels}
     await _save(call, document, if_version=group.version if is_known else 0)
     return {}
 
 
-async def _save(call: Call, document: dict[str, Any], if_version: int) -> None:
+async def _save(call: AwsCall, document: dict[str, Any], if_version: int) -> None:
     await call.services.gate.resources.save(
         _KIND, document, if_version=if_version, actor=call.actor, request_id=str(call.key)
     )

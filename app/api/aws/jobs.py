@@ -28,14 +28,14 @@ _PARAMETERS: Final = {
     "events": "EventBridgeParameters",
     "kinesis": "KinesisParameters",
 }
-_WAITS: Final = {"initial_interval": "1s", "max_interval": "15m", "multiplier": 2.0}
+_RETRY_BACKOFF: Final = {"initial_interval": "1s", "max_interval": "15m", "multiplier": 2.0}
 """Backoff between attempts. With it, AWS's 185 retries last longer than a day."""
 _AGE_S: Final = 86_400
-_ENDS: Final = "26h"
+_WORKFLOW_TIMEOUT: Final = "26h"
 """Timeout that covers attempts starting up to a day after the fire time, plus the dead letter."""
 
 
-class Carried(NamedTuple):
+class ScheduleDelivery(NamedTuple):
     """How an EventBridge schedule delivers: its target, retry policy and dead-letter queue."""
 
     options: Aws
@@ -43,19 +43,19 @@ class Carried(NamedTuple):
     dead_letter: str
 
 
-def carried_by(job: Job) -> Carried | None:
+def delivery_of(job: Job) -> ScheduleDelivery | None:
     """Return a job's delivery settings, or None if it is not an EventBridge schedule."""
     spec = job.spec
     if spec.dialect is not Dialect.AWS:
         return None
     if spec.protocol == AWS:
-        return Carried(_options(spec), spec.retry_policy, "")
+        return ScheduleDelivery(_options(spec), spec.retry_policy, "")
     if spec.steps.keys() != {TARGET, DEAD_LETTER}:
         return None
     first, last = spec.steps[TARGET], spec.steps[DEAD_LETTER]
     if not first.protocol == last.protocol == AWS:
         return None
-    return Carried(_options(first), first.retry_policy, _options(last).arn)
+    return ScheduleDelivery(_options(first), first.retry_policy, _options(last).arn)
 
 
 def _options(spec: JobSpec) -> Aws:
@@ -88,17 +88,17 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
         "max_age": age,
         "role": escape(target.role_arn),
     }
-    retries = {"max_attempts": target.retry_policy.maximum_retry_attempts + 1, **_WAITS}
+    retries = {"max_attempts": target.retry_policy.maximum_retry_attempts + 1, **_RETRY_BACKOFF}
     does: Document = {"dispatch": {"type": AWS, AWS: options}, "retry_policy": retries}
     if queue := target.dead_letter_config.arn:
         letter = {
             "connection": _connection(queue, "Target.DeadLetterConfig.Arn", connections),
             "arn": queue,
             "body": options["body"],
-            "headers": _about(schedule),
+            "headers": _dead_letter_attributes(schedule),
         }
         steps = _steps(options, retries, letter)
-        does = {"dispatch": {"type": "workflow", "workflow": steps}, "timeout": _ENDS}
+        does = {"dispatch": {"type": "workflow", "workflow": steps}, "timeout": _WORKFLOW_TIMEOUT}
     # AWS ignores the start and end dates of a one-time schedule.
     bounds = (None, None) if _is_once(schedule) else (schedule.start_date, schedule.end_date)
     starts, ends = (None if date is None else rfc3339(round(date * SECOND_US)) for date in bounds)
@@ -123,7 +123,7 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
     }
 
 
-def _about(schedule: Schedule) -> dict[str, str]:
+def _dead_letter_attributes(schedule: Schedule) -> dict[str, str]:
     """Return the message attributes of a dead letter, using AWS's names."""
     return {
         "ERROR_MESSAGE": f"${{{{ steps.{TARGET}.error }}}}",
@@ -161,7 +161,7 @@ def _is_once(schedule: Schedule) -> bool:
     return schedule.schedule_expression.strip().startswith("at(")
 
 
-def summary(job: Job, sends: Carried) -> dict[str, Any]:
+def summary(job: Job, sends: ScheduleDelivery) -> dict[str, Any]:
     """Return a job as an entry in a `ListSchedules` response."""
     return {
         "Arn": arn_of(sends.options.arn).schedule(job.namespace, job.name),
@@ -174,7 +174,7 @@ def summary(job: Job, sends: Carried) -> dict[str, Any]:
     }
 
 
-def whole(job: Job, sends: Carried) -> dict[str, Any]:
+def schedule_details(job: Job, sends: ScheduleDelivery) -> dict[str, Any]:
     """Return a job as a full schedule, with every field that `UpdateSchedule` expects back."""
     spec, options = job.spec, sends.options
     age_us = parse_duration(options.max_age) if options.max_age else _AGE_S * SECOND_US

@@ -15,7 +15,7 @@ from app.api.aws.shapes import Shape
 from app.api.aws.signed import region_of, signer_of
 from app.api.body import body_of, read_object
 from app.api.deps import actor_of, request_key, services_of
-from app.api.middleware.limit import refused
+from app.api.middleware.limit import rate_limited_response
 from app.api.problems import answer_error
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 from engine.core.ids import RequestId
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 PREFIX: Final = "/aws"
 ROUTES: Final[list[Route]] = []
 """Routes of all declared EventBridge operations."""
-Said: TypeAlias = dict[str, Any]
+AwsDocument: TypeAlias = dict[str, Any]
 T = TypeVar("T", bound=Shape)
 
 
-class Call(NamedTuple):
+class AwsCall(NamedTuple):
     """Context of an EventBridge operation: services, caller, AWS region and idempotency key."""
 
     services: Services
@@ -40,16 +40,16 @@ class Call(NamedTuple):
     key: RequestId
 
 
-Act: TypeAlias = Callable[[Call, T], Awaitable[Said]]
+OperationHandler: TypeAlias = Callable[[AwsCall, T], Awaitable[AwsDocument]]
 """Handler of an EventBridge operation."""
-_IN_QUERY: Final = {
+_QUERY_ALIASES: Final = {
     "groupName": "GroupName",
     "ScheduleGroup": "GroupName",
     "clientToken": "ClientToken",
 }
 """Maps query parameter names to the request members that they set."""
 _LISTS: Final = ("TagKeys",)
-_OURS: Final = {
+_AWS_FIELD_NAMES: Final = {
     "schedule": "ScheduleExpression",
     "timezone": "ScheduleExpressionTimezone",
     "starts_at": "StartDate",
@@ -75,22 +75,28 @@ _ERRORS: Final = {
 """Maps error codes to AWS's HTTP statuses and exception names. All others are validation errors."""
 
 
-def operation(method: str, path: str, takes: type[T]) -> Callable[[Act[T]], Act[T]]:
+def operation(
+    method: str, path: str, takes: type[T]
+) -> Callable[[OperationHandler[T]], OperationHandler[T]]:
     """Return a decorator that registers a handler as an EventBridge operation."""
 
-    def declare(act: Act[T]) -> Act[T]:
+    def declare(act: OperationHandler[T]) -> OperationHandler[T]:
         async def answer(request: Request) -> Response:
             try:
                 caller = await signer_of(request)
-                if caller is not actor_of(request) and (refusal := await _limited(request, caller)):
-                    return _failure(refusal)
+                if caller is not actor_of(request) and (
+                    refusal := await _check_rate_limit(request, caller)
+                ):
+                    return _aws_error_response(refusal)
                 request.scope["chronos.actor"] = caller
-                parameters = _checked(takes, await _said(request))
+                parameters = _validate(takes, await _read_parameters(request))
                 key = await request_key(request, getattr(parameters, "client_token", "") or None)
-                call = Call(services_of(request), caller, region_of(request), key)
-                return JSONResponse(await _confirmed(act, call, parameters))
+                call = AwsCall(services_of(request), caller, region_of(request), key)
+                return JSONResponse(await _run_with_fresh_retry(act, call, parameters))
             except ChronosError as error:
-                return _failure(await answer_error(request, _in_their_words(error)))
+                return _aws_error_response(
+                    await answer_error(request, _with_aws_field_names(error))
+                )
 
         ROUTES.append(Route(f"{PREFIX}{path}", answer, methods=[method], name=act.__name__))
         return act
@@ -98,7 +104,7 @@ def operation(method: str, path: str, takes: type[T]) -> Callable[[Act[T]], Act[
     return declare
 
 
-async def _limited(request: Request, caller: Caller) -> Response | None:
+async def _check_rate_limit(request: Request, caller: Caller) -> Response | None:
     """Return an error response if a caller identified by signature exceeds the rate limit.
 
     Callers that were authenticated earlier have already been checked.
@@ -107,19 +113,19 @@ async def _limited(request: Request, caller: Caller) -> Response | None:
     if limits.caller is None:
         return None
     bucket, is_let_in = await limits.take(limits.caller, str(caller))
-    return None if is_let_in else refused(limits.caller, bucket)
+    return None if is_let_in else rate_limited_response(limits.caller, bucket)
 
 
-async def _said(request: Request) -> Said:
+async def _read_parameters(request: Request) -> AwsDocument:
     """Merge a request's body, query parameters and path parameters into one dict."""
     parameters = await read_object(request) if await body_of(request) else {}
     for name in request.query_params:
         values = request.query_params.getlist(name)
-        parameters[_IN_QUERY.get(name, name)] = values if name in _LISTS else values[-1]
+        parameters[_QUERY_ALIASES.get(name, name)] = values if name in _LISTS else values[-1]
     return parameters | request.path_params
 
 
-def _checked(takes: type[T], parameters: Said) -> T:
+def _validate(takes: type[T], parameters: AwsDocument) -> T:
     """Validate request parameters against an operation's model.
 
     Raises:
@@ -139,7 +145,9 @@ def _problem(error: Mapping[str, Any]) -> Problem:
     return Problem(field, "is missing" if error["type"] == "missing" else reason)
 
 
-async def _confirmed(act: Act[T], call: Call, parameters: T) -> Said:
+async def _run_with_fresh_retry(
+    act: OperationHandler[T], call: AwsCall, parameters: T
+) -> AwsDocument:
     """Run an operation. On NOT_FOUND, catch up with the cluster and try once more."""
     try:
         return await act(call, parameters)
@@ -150,20 +158,20 @@ async def _confirmed(act: Act[T], call: Call, parameters: T) -> Said:
         return await act(call, parameters)
 
 
-def _in_their_words(error: ChronosError) -> ChronosError:
+def _with_aws_field_names(error: ChronosError) -> ChronosError:
     """Rename the job fields in a validation error to the AWS members that the client sent."""
     if not isinstance(error, InvalidDocument):
         return error
-    return InvalidDocument(_renamed(error))
+    return InvalidDocument(_renamed_problems(error))
 
 
-def _renamed(error: InvalidDocument) -> Iterator[Problem]:
+def _renamed_problems(error: InvalidDocument) -> Iterator[Problem]:
     for problem in error.problems:
-        field = _OURS.get(problem.field.partition(".")[0], problem.field)
+        field = _AWS_FIELD_NAMES.get(problem.field.partition(".")[0], problem.field)
         yield Problem(field, problem.reason, problem.hint)
 
 
-def _failure(refusal: Response) -> Response:
+def _aws_error_response(refusal: Response) -> Response:
     """Convert a REST API error response to the format that AWS clients expect."""
     error = orjson.loads(refusal.body)["error"]
     status, name = _ERRORS.get(error["code"], (400, "ValidationException"))

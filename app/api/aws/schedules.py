@@ -10,8 +10,8 @@ from typing import Any, Final
 from starlette.concurrency import run_in_threadpool
 
 from app.api.aws.groups import find_group
-from app.api.aws.jobs import Carried, as_job, carried_by, summary, whole
-from app.api.aws.operations import Call, Said, operation
+from app.api.aws.jobs import ScheduleDelivery, as_job, delivery_of, schedule_details, summary
+from app.api.aws.operations import AwsCall, AwsDocument, operation
 from app.api.aws.shapes import OneSchedule, Schedule, Schedules
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal
@@ -20,59 +20,59 @@ from engine.model.job import Job
 from engine.model.targets.aws import arn_of
 from engine.state.view import View
 
-_KEPT: Final = (
+_CHRONOS_ONLY_FIELDS: Final = (
     *("tags", "semaphores", "on_full", "calendar", "on_closed"),
     *("dependencies", "region_config"),
 )
 """Job fields that AWS clients cannot send, and that an update therefore preserves."""
 
 
-def _find(call: Call, name: str, group: str) -> tuple[Job, Carried]:
+def _find(call: AwsCall, name: str, group: str) -> tuple[Job, ScheduleDelivery]:
     """Return the job and delivery settings of the schedule with the given name.
 
     Raises:
         Refusal: NOT_FOUND if the schedule does not exist.
     """
     job = call.services.view.job(f"{group}/{name}")
-    sends = carried_by(job) if job is not None else None
+    sends = delivery_of(job) if job is not None else None
     if job is None or sends is None:
         raise Refusal("NOT_FOUND", f"Schedule {name} does not exist.")
     return job, sends
 
 
-def _answered(schedule: Schedule) -> Said:
+def _arn_response(schedule: Schedule) -> AwsDocument:
     return {"ScheduleArn": arn_of(schedule.target.arn).schedule(schedule.group_name, schedule.name)}
 
 
 @operation("POST", "/schedules/{Name}", Schedule)
-async def create_schedule(call: Call, asked: Schedule) -> Said:
+async def create_schedule(call: AwsCall, asked: Schedule) -> AwsDocument:
     """Create a schedule in an existing group."""
     find_group(call, asked.group_name)
     document = as_job(asked, call.services.config.server.eventbridge)
     await call.services.gate.jobs.create([document], actor=call.actor, request_id=call.key)
-    return _answered(asked)
+    return _arn_response(asked)
 
 
 @operation("GET", "/schedules/{Name}", OneSchedule)
-async def get_schedule(call: Call, asked: OneSchedule) -> Said:
+async def get_schedule(call: AwsCall, asked: OneSchedule) -> AwsDocument:
     """Return a schedule."""
-    return whole(*_find(call, asked.name, asked.group_name))
+    return schedule_details(*_find(call, asked.name, asked.group_name))
 
 
 @operation("PUT", "/schedules/{Name}", Schedule)
-async def update_schedule(call: Call, asked: Schedule) -> Said:
+async def update_schedule(call: AwsCall, asked: Schedule) -> AwsDocument:
     """Replace a schedule. Omitted fields are reset to their defaults."""
     job, _ = _find(call, asked.name, asked.group_name)
     stored = job_document(job)
-    document = {name: stored[name] for name in _KEPT}
+    document = {name: stored[name] for name in _CHRONOS_ONLY_FIELDS}
     document |= as_job(asked, call.services.config.server.eventbridge)
     job_writer = call.services.gate.jobs
     await job_writer.update(job.id, document, actor=call.actor, request_id=call.key)
-    return _answered(asked)
+    return _arn_response(asked)
 
 
 @operation("DELETE", "/schedules/{Name}", OneSchedule)
-async def delete_schedule(call: Call, asked: OneSchedule) -> Said:
+async def delete_schedule(call: AwsCall, asked: OneSchedule) -> AwsDocument:
     """Delete a schedule."""
     if call.services.gate.proposer.accepted(call.key) is None:
         job, _ = _find(call, asked.name, asked.group_name)
@@ -81,7 +81,7 @@ async def delete_schedule(call: Call, asked: OneSchedule) -> Said:
 
 
 @operation("GET", "/schedules", Schedules)
-async def list_schedules(call: Call, asked: Schedules) -> Said:
+async def list_schedules(call: AwsCall, asked: Schedules) -> AwsDocument:
     """List schedules, ordered by group and name."""
     if asked.group_name is not None:
         find_group(call, asked.group_name)
@@ -89,8 +89,8 @@ async def list_schedules(call: Call, asked: Schedules) -> Said:
     return await run_in_threadpool(_page, call.services.view, asked)
 
 
-def _page(view: View, query: Schedules) -> Said:
-    matches = list(islice(_wanted(view, query), query.max_results + 1))
+def _page(view: View, query: Schedules) -> AwsDocument:
+    matches = list(islice(_matching_schedules(view, query), query.max_results + 1))
     page = matches[: query.max_results]
     response: dict[str, Any] = {"Schedules": [summary(*entry) for entry in page]}
     if len(matches) > len(page):
@@ -99,7 +99,7 @@ def _page(view: View, query: Schedules) -> Said:
     return response
 
 
-def _wanted(view: View, query: Schedules) -> Iterator[tuple[Job, Carried]]:
+def _matching_schedules(view: View, query: Schedules) -> Iterator[tuple[Job, ScheduleDelivery]]:
     """Yield the schedules that match a list request, starting after its page token."""
     jobs, first = view.jobs(), 0
     if query.next_token is not None:
@@ -110,6 +110,6 @@ def _wanted(view: View, query: Schedules) -> Iterator[tuple[Job, Carried]]:
             query.group_name in (None, job.namespace)
             and job.name.startswith(query.name_prefix)
             and query.state in (None, "ENABLED" if job.enabled else "DISABLED")
-            and (sends := carried_by(job)) is not None
+            and (sends := delivery_of(job)) is not None
         ):
             yield job, sends

@@ -49,12 +49,12 @@ class RetryPolicy(Shape):
     maximum_retry_attempts: Annotated[int, Field(ge=0, le=185)] = 185
 
 
-def _takes_messages(arn: str) -> str:
+def _validate_target_arn(arn: str) -> str:
     arn_of(arn)
     return arn
 
 
-def _is_queue(arn: str) -> str:
+def _validate_queue_arn(arn: str) -> str:
     if arn_of(arn).service != "sqs":
         raise ValueError("is not the ARN of an SQS queue")
     return arn
@@ -63,13 +63,13 @@ def _is_queue(arn: str) -> str:
 class DeadLetterConfig(Shape):
     """The SQS queue that receives messages that could not be delivered."""
 
-    arn: Annotated[str, AfterValidator(_is_queue)] | None = None
+    arn: Annotated[str, AfterValidator(_validate_queue_arn)] | None = None
 
 
 class Target(Shape):
     """A schedule's target and the message to send to it."""
 
-    arn: Annotated[str, AfterValidator(_takes_messages)]
+    arn: Annotated[str, AfterValidator(_validate_target_arn)]
     role_arn: str
     input: str = ""
     retry_policy: RetryPolicy = RetryPolicy()
@@ -136,14 +136,14 @@ class Group(OneGroup):
     tags: tuple[Tag, ...] = ()
 
 
-def _is_group(arn: str) -> str:
+def _group_name_from_arn(arn: str) -> str:
     match = _GROUP.fullmatch(arn)
     if match is None:
         raise ValueError("is not the ARN of a schedule group")
     return match[1]
 
 
-GroupArn = Annotated[str, AfterValidator(_is_group)]
+GroupArn = Annotated[str, AfterValidator(_group_name_from_arn)]
 """The ARN of a schedule group, parsed to the group's name."""
 
 

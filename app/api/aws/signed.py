@@ -20,13 +20,13 @@ from app.api.deps import actor_of, node_services
 from app.api.problems import Refusal
 from engine.core.clock import MINUTE_US, from_datetime
 from engine.core.errors import Problem
-from engine.dispatch.sigv4 import ALGORITHM, Access, authorization
+from engine.dispatch.sigv4 import ALGORITHM, AwsCredentials, authorization
 from engine.guard.caller import ANONYMOUS, Caller, address_of
 
 REGION: Final = "us-east-1"
 """AWS region assumed for unsigned requests."""
-APART_US_MAX: Final = 15 * MINUTE_US
-_SIGNED: Final = re.compile(
+MAX_CLOCK_SKEW_US: Final = 15 * MINUTE_US
+_AUTHORIZATION: Final = re.compile(
     rf"{ALGORITHM} Credential=(.+)/(\d{{8}})/([a-z0-9-]+)/([a-z0-9-]+)/aws4_request, ?"
     r"SignedHeaders=([a-z0-9;-]+), ?Signature=[0-9a-f]{64}"
 )
@@ -34,7 +34,7 @@ _SIGNED: Final = re.compile(
 
 def region_of(request: Request) -> str:
     """Return the AWS region for which a request was signed."""
-    match = _SIGNED.fullmatch(request.headers.get("authorization", ""))
+    match = _AUTHORIZATION.fullmatch(request.headers.get("authorization", ""))
     return match[3] if match else REGION
 
 
@@ -51,7 +51,7 @@ async def signer_of(request: Request) -> Caller:
         assert isinstance(actor, Caller)
         return actor
     header = request.headers.get("authorization", "")
-    match = _SIGNED.fullmatch(header)
+    match = _AUTHORIZATION.fullmatch(header)
     if match is None:
         _refuse("is not signed")
     key, _, region, service, names = match.groups()
@@ -59,18 +59,18 @@ async def signer_of(request: Request) -> Caller:
     if caller is None:
         _refuse("has an access key id that is not an API key of this cluster")
     headers = {name: request.headers.get(name, "") for name in names.split(";")}
-    if abs(services.clock.now_us() - _moment(headers)) > APART_US_MAX:
+    if abs(services.clock.now_us() - _signing_time(headers)) > MAX_CLOCK_SKEW_US:
         _refuse("has a signing time that is missing or too far from this node's clock")
     path, query = request.scope["raw_path"].decode(), request.scope["query_string"].decode()
     digest = sha256(await body_of(request)).hexdigest()
-    access = Access(key, key, region, service)
+    access = AwsCredentials(key, key, region, service)
     expected = authorization(access, request.method, path.partition("?")[0], query, headers, digest)
     if not hmac.compare_digest(expected.rpartition("=")[2], header.rpartition("=")[2]):
         _refuse("has a signature that does not match its key")
     return caller
 
 
-def _moment(headers: dict[str, str]) -> int:
+def _signing_time(headers: dict[str, str]) -> int:
     """Return when a request was signed, or 0 if it has no valid signed date."""
     try:
         return from_datetime(datetime.strptime(headers.get("x-amz-date", ""), "%Y%m%dT%H%M%S%z"))

@@ -10,7 +10,7 @@ from engine.core.clock import to_datetime
 from engine.core.ids import Instant
 
 
-class At(NamedTuple):
+class ChatTime(NamedTuple):
     """A time in a chat reply, displayed in the reader's time zone."""
 
     instant: Instant
@@ -27,7 +27,7 @@ class Link(NamedTuple):
     url: str
 
 
-Line: TypeAlias = tuple[str | At | Link, ...]
+Line: TypeAlias = tuple[str | ChatTime | Link, ...]
 
 
 class Button(NamedTuple):
@@ -37,7 +37,7 @@ class Button(NamedTuple):
     types: str
 
 
-class Answer(NamedTuple):
+class ChatReply(NamedTuple):
     """A chat reply, with lines short enough for a phone.
 
     `later` waits for a follow-up reply, for chat services that accept more than one.
@@ -45,12 +45,12 @@ class Answer(NamedTuple):
 
     lines: tuple[Line, ...]
     buttons: tuple[Button, ...] = ()
-    later: Callable[[], Awaitable[Answer]] | None = None
+    later: Callable[[], Awaitable[ChatReply]] | None = None
 
 
-def say(*lines: str | Line, buttons: tuple[Button, ...] = ()) -> Answer:
+def chat_reply(*lines: str | Line, buttons: tuple[Button, ...] = ()) -> ChatReply:
     """Build a chat reply from lines of text and optional buttons."""
-    return Answer(tuple((line,) if isinstance(line, str) else line for line in lines), buttons)
+    return ChatReply(tuple((line,) if isinstance(line, str) else line for line in lines), buttons)
 
 
 def plain(line: Line, zone: tzinfo = UTC) -> str:
@@ -58,7 +58,7 @@ def plain(line: Line, zone: tzinfo = UTC) -> str:
     return "".join(_plain(piece, zone) for piece in line)
 
 
-def _plain(piece: str | At | Link, zone: tzinfo) -> str:
-    if isinstance(piece, At):
+def _plain(piece: str | ChatTime | Link, zone: tzinfo) -> str:
+    if isinstance(piece, ChatTime):
         return piece.words(zone)
     return piece.text if isinstance(piece, Link) else piece

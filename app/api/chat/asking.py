@@ -13,10 +13,10 @@ from typing import Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 
-from app.api.chat.answers import Answer, Link, say
+from app.api.chat.answers import ChatReply, Link, chat_reply
 from app.api.problems import Refusal, not_found
 from app.notify.alerts import name_of
-from app.notify.sending import page_at
+from app.notify.sending import console_page_url
 from app.services import Services
 from engine.core.errors import Problem
 from engine.core.ids import RequestId
@@ -27,7 +27,7 @@ from engine.model.job import Job
 SHOWN_MAX: Final = 5
 ID_SHOWN: Final = 10
 """Length of the ID prefix that chat replies show and users can type."""
-_NEAR_MAX: Final = 3
+_SUGGESTIONS_MAX: Final = 3
 _COMPARED_MAX: Final = 20_000
 """Maximum number of job names compared for suggestions. More would take seconds."""
 
@@ -53,7 +53,7 @@ class Asked(NamedTuple):
         if len(matches) == 1:
             return matches[0]
         near = matches or await run_in_threadpool(self._near, ref)
-        hint = " or ".join(f"{job.namespace}/{job.name}" for job in near[:_NEAR_MAX])
+        hint = " or ".join(f"{job.namespace}/{job.name}" for job in near[:_SUGGESTIONS_MAX])
         hint = f"perhaps {hint}" if hint else ""
         if not matches:
             raise not_found("job", ref, hint)
@@ -73,7 +73,7 @@ class Asked(NamedTuple):
         name = ref.rpartition("/")[2]
         alike = (job for job in self.services.view.jobs() if job.name[:1] == name[:1])
         jobs = {job.name: job for job in islice(alike, _COMPARED_MAX)}
-        return [jobs[match] for match in difflib.get_close_matches(name, jobs, n=_NEAR_MAX)]
+        return [jobs[match] for match in difflib.get_close_matches(name, jobs, n=_SUGGESTIONS_MAX)]
 
     def link(self, job: Job) -> Link:
         """Return a job's name as a link to its console page."""
@@ -81,7 +81,7 @@ class Asked(NamedTuple):
 
     def page(self, name: str, **asked: str) -> str:
         """Return the URL of a console page, or "" if no console URL is configured."""
-        return page_at(self.services.config.notifications.console_url, name, **asked)
+        return console_page_url(self.services.config.notifications.console_url, name, **asked)
 
 
 class Command(NamedTuple):
@@ -93,7 +93,7 @@ class Command(NamedTuple):
 
     name: str
     arguments: str
-    run: Callable[..., Awaitable[Answer]]
+    run: Callable[..., Awaitable[ChatReply]]
 
     @property
     def usage(self) -> str:
@@ -113,17 +113,17 @@ COMMANDS: Final[Registry[Command]] = Registry(
 
 def command(
     name: str, arguments: str = ""
-) -> Callable[[Callable[..., Awaitable[Answer]]], Callable[..., Awaitable[Answer]]]:
+) -> Callable[[Callable[..., Awaitable[ChatReply]]], Callable[..., Awaitable[ChatReply]]]:
     """Return a decorator that registers a chat command. Its docstring is the help text."""
 
-    def keep(run: Callable[..., Awaitable[Answer]]) -> Callable[..., Awaitable[Answer]]:
+    def keep(run: Callable[..., Awaitable[ChatReply]]) -> Callable[..., Awaitable[ChatReply]]:
         COMMANDS.register(name)(Command(name, arguments, run))
         return run
 
     return keep
 
 
-async def obey(context: Asked, typed: str) -> Answer:
+async def run_chat_command(context: Asked, typed: str) -> ChatReply:
     """Parse and run a chat command.
 
     Raises:
@@ -133,9 +133,9 @@ async def obey(context: Asked, typed: str) -> Answer:
     try:
         chat_command = COMMANDS.get(name.lower())
     except UnknownName as error:
-        return say(str(error))
+        return chat_reply(str(error))
     try:
         inspect.signature(chat_command.run).bind(context, *arguments)
     except TypeError:
-        return say(f"{chat_command.usage}: {chat_command.about}")
+        return chat_reply(f"{chat_command.usage}: {chat_command.about}")
     return await chat_command.run(context, *arguments)

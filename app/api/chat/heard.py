@@ -6,7 +6,7 @@ from datetime import UTC, tzinfo
 from typing import NamedTuple
 
 
-class Heard(NamedTuple):
+class ChatMessage(NamedTuple):
     """A command or button press received from a chat service.
 
     Attributes:

@@ -15,23 +15,23 @@ from urllib.parse import parse_qs
 import orjson
 from starlette.datastructures import Headers
 
-from app.api.chat.answers import Answer, At, Link, plain
-from app.api.chat.heard import Heard
-from app.auth.chats import Signed
+from app.api.chat.answers import ChatReply, ChatTime, Link, plain
+from app.api.chat.heard import ChatMessage
+from app.auth.chats import SignedMessage
 from app.auth.jwks import Untrusted
 from engine.core.clock import SECOND_US
 from engine.model.job import Document
 
-PATIENCE_S: Final = 2.0
+REPLY_TIMEOUT_S: Final = 2.0
 """Time allowed for the first reply. Slack waits three seconds."""
-HOOKS: Final = re.compile(r"https://hooks\.slack(-gov)?\.com/.+")
+RESPONSE_URL_PATTERN: Final = re.compile(r"https://hooks\.slack(-gov)?\.com/.+")
 """Pattern of the Slack URLs to which follow-up replies may be sent."""
 BUTTON_MAX: Final = 75
 _TIME: Final = re.compile(r"[0-9]{1,11}")
 _SIGNATURE: Final = re.compile(r"v0=([0-9a-f]{64})")
 
 
-def signed(headers: Headers, body: bytes) -> Signed:
+def read_signature(headers: Headers, body: bytes) -> SignedMessage:
     """Extract the signed content and the signature from a Slack request.
 
     Raises:
@@ -42,10 +42,12 @@ def signed(headers: Headers, body: bytes) -> Signed:
     if match is None or not _TIME.fullmatch(timestamp):
         raise Untrusted("has no Slack signature")
     message = f"v0:{timestamp}:".encode() + body
-    return Signed("slack", message, bytes.fromhex(match[1]), int(timestamp) * SECOND_US, str.encode)
+    return SignedMessage(
+        "slack", message, bytes.fromhex(match[1]), int(timestamp) * SECOND_US, str.encode
+    )
 
 
-def heard(body: bytes) -> Heard:
+def parse_message(body: bytes) -> ChatMessage:
     """Parse a Slack slash command or button press.
 
     Raises:
@@ -53,9 +55,9 @@ def heard(body: bytes) -> Heard:
     """
     form = {name: values[0] for name, values in parse_qs(body.decode()).items()}
     if "payload" in form:
-        return _pressed(orjson.loads(form["payload"]))
+        return _parse_button_press(orjson.loads(form["payload"]))
     team = form["team_id"]
-    return Heard(
+    return ChatMessage(
         account=f"slack:{team}/{form['user_id']}",
         place=f"slack:{team}/{form['channel_id']}",
         typed=unescape(form.get("text", "")),
@@ -63,10 +65,10 @@ def heard(body: bytes) -> Heard:
     )
 
 
-def _pressed(payload: Any) -> Heard:
+def _parse_button_press(payload: Any) -> ChatMessage:
     person = payload["user"]
     team = person.get("team_id") or payload["team"]["id"]
-    return Heard(
+    return ChatMessage(
         account=f"slack:{team}/{person['id']}",
         place=f"slack:{team}/{payload['channel']['id']}",
         typed=str(payload["actions"][0]["value"]),
@@ -75,7 +77,7 @@ def _pressed(payload: Any) -> Heard:
     )
 
 
-def written(reply: Answer) -> Document:
+def format_reply(reply: ChatReply) -> Document:
     """Format a reply as a Slack message that only the requesting user sees."""
     from app.notify.markup import slack_fallback  # not needed at startup
 
@@ -96,10 +98,10 @@ def written(reply: Answer) -> Document:
     }
 
 
-def _elements(reply: Answer) -> Iterator[Document]:
+def _elements(reply: ChatReply) -> Iterator[Document]:
     for number, line in enumerate(reply.lines):
         for piece in ("\n" if number else "", *line):
-            if isinstance(piece, At):
+            if isinstance(piece, ChatTime):
                 yield {
                     "type": "date",
                     "timestamp": piece.instant // SECOND_US,
@@ -112,7 +114,7 @@ def _elements(reply: Answer) -> Iterator[Document]:
                 yield {"type": "text", "text": text}
 
 
-def _buttons(reply: Answer) -> Iterator[Document]:
+def _buttons(reply: ChatReply) -> Iterator[Document]:
     for number, button in enumerate(reply.buttons):
         text = {"type": "plain_text", "text": button.text[:BUTTON_MAX]}
         yield {"type": "button", "action_id": str(number), "text": text, "value": button.types}

@@ -16,21 +16,21 @@ from zoneinfo import ZoneInfo
 import orjson
 from starlette.datastructures import Headers
 
-from app.api.chat.answers import Answer, Line, Link, plain
-from app.api.chat.heard import Heard
-from app.auth.chats import Signed
+from app.api.chat.answers import ChatReply, Line, Link, plain
+from app.api.chat.heard import ChatMessage
+from app.auth.chats import SignedMessage
 from app.auth.jwks import Untrusted
 from engine.core.clock import from_datetime
 from engine.model.job import Document
 
-PATIENCE_S: Final = 4.0
+REPLY_TIMEOUT_S: Final = 4.0
 """Time allowed for the reply. Teams waits five seconds."""
 _CARD: Final = "application/vnd.microsoft.card.adaptive"
 _MARKUP: Final = re.compile(r"<at\b[^>]*>.*?</at>|<[^>]*>", re.DOTALL)
 """Matches HTML tags and mentions, including the mention of this webhook that Teams requires."""
 
 
-def signed(headers: Headers, body: bytes) -> Signed:
+def read_signature(headers: Headers, body: bytes) -> SignedMessage:
     """Extract the signed content and the signature from a Teams request.
 
     Raises:
@@ -44,10 +44,10 @@ def signed(headers: Headers, body: bytes) -> Signed:
         signature = b""
     if scheme.upper() != "HMAC" or not signature:
         raise Untrusted("has no Teams signature")
-    return Signed("teams", body, signature, from_datetime(sent_at), b64decode)
+    return SignedMessage("teams", body, signature, from_datetime(sent_at), b64decode)
 
 
-def heard(body: bytes) -> Heard:
+def parse_message(body: bytes) -> ChatMessage:
     """Parse a command from a Teams message.
 
     Raises:
@@ -55,7 +55,7 @@ def heard(body: bytes) -> Heard:
     """
     activity = orjson.loads(body)
     tenant = activity["channelData"]["tenant"]["id"]
-    return Heard(
+    return ChatMessage(
         account=f"teams:{tenant}/{activity['from']['aadObjectId']}",
         place=f"teams:{activity['conversation']['id']}",
         typed=unescape(_MARKUP.sub(" ", activity["text"])),
@@ -75,19 +75,19 @@ def _zone_of(activity: Any) -> tzinfo:
         return UTC
 
 
-def written(reply: Answer, zone: tzinfo) -> Document:
+def format_reply(reply: ChatReply, zone: tzinfo) -> Document:
     """Format a reply as a Teams Adaptive Card."""
     card = {
         "type": "AdaptiveCard",
         "version": "1.4",
         "body": [
-            {"type": "RichTextBlock", "inlines": [*_runs(line, zone)]} for line in reply.lines
+            {"type": "RichTextBlock", "inlines": [*_text_runs(line, zone)]} for line in reply.lines
         ],
     }
     return {"type": "message", "attachments": [{"contentType": _CARD, "content": card}]}
 
 
-def _runs(line: Line, zone: tzinfo) -> Iterator[Document]:
+def _text_runs(line: Line, zone: tzinfo) -> Iterator[Document]:
     from app.notify.markup import teams_text_run  # not needed at startup
 
     for piece in line:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from analytics.charts.units import duration
-from app.api.chat.answers import At, Line, Link
+from app.api.chat.answers import ChatTime, Line, Link
 from app.api.chat.asking import Asked
 from engine.model.job import Document, Job
 
-WHY_MAX: Final = 200
+REASON_LENGTH_MAX: Final = 200
 
 
 def run_line(context: Asked, run: Document) -> Line:
@@ -17,14 +17,14 @@ def run_line(context: Asked, run: Document) -> Line:
     status = Link(run["status"], context.page("execution", id=run["id"]))
     took = f" after {duration(run['duration'])}" if run["duration"] else ""
     reason = "" if run["status"] == "success" else run["error"] or run["reason"] or ""
-    return (status, took, f": {' '.join(reason.split())[:WHY_MAX]}" if reason else "")
+    return (status, took, f": {' '.join(reason.split())[:REASON_LENGTH_MAX]}" if reason else "")
 
 
-def held_line(context: Asked, job: Job) -> Line:
+def pause_status_line(context: Asked, job: Job) -> Line:
     """Format whether a job is enabled, disabled or paused, and by whom until when."""
     pause = context.services.view.pause_at(job, context.services.clock.now_us())
     if pause is not None:
-        until = At(pause.until_us) if pause.until_us else "it is resumed"
+        until = ChatTime(pause.until_us) if pause.until_us else "it is resumed"
         return (f"paused by {pause.by} ({pause.scope.kind}) until ", until)
     job = context.services.view.job(job.id) or job
     return ("enabled" if job.enabled else "disabled",)

@@ -23,7 +23,7 @@ from app.auth.jwks import Untrusted
 from app.config import AuthSettings
 from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
-from engine.guard.access import FULL, Access
+from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.caller import ANONYMOUS, Caller
 
 OPEN_PATHS: Final = frozenset(
@@ -53,14 +53,14 @@ Health checks are for load balancers and supervisors. Peer nodes present their o
 a job target, used by the demo among others, and only returns what the caller sent. Under `/auth`
 the user is not logged in yet. Chat requests are signed.
 """
-_ROOMS_OF_PEERS: Final = "/internal/rooms/"
-_KNOWN_TO_FEW: Final = re.compile(
+_PEER_ROOMS_PREFIX: Final = "/internal/rooms/"
+_CAPABILITY_URLS: Final = re.compile(
     r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?|/answer/[^/]+|/in/.+"
 )
 """URLs that contain their own secret: heartbeat pings, acknowledgment links and request bins."""
-_SIGNED: Final = re.compile(r"/hooks/([^/]+|-/repositories)/[^/]+|/aws/.+")
+_SIGNED_PATHS: Final = re.compile(r"/hooks/([^/]+|-/repositories)/[^/]+|/aws/.+")
 """Paths whose requests are authenticated by a signature."""
-_WITH_TOKENS: Final = re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)")
+_ATTEMPT_TOKEN_PATHS: Final = re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)")
 """Paths for reporting on an attempt, authenticated by the token issued with that attempt."""
 JWT_DOTS: Final = 2
 _ACTOR: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}")
@@ -68,8 +68,12 @@ _ACTOR: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}")
 
 def is_open(path: str) -> bool:
     """Return whether a path can be called without an API key."""
-    few = _KNOWN_TO_FEW.fullmatch(path) or _WITH_TOKENS.fullmatch(path) or _SIGNED.fullmatch(path)
-    return path in OPEN_PATHS or few is not None or path.startswith(_ROOMS_OF_PEERS)
+    few = (
+        _CAPABILITY_URLS.fullmatch(path)
+        or _ATTEMPT_TOKEN_PATHS.fullmatch(path)
+        or _SIGNED_PATHS.fullmatch(path)
+    )
+    return path in OPEN_PATHS or few is not None or path.startswith(_PEER_ROOMS_PREFIX)
 
 
 class Authenticate:
@@ -102,7 +106,9 @@ class Authenticate:
         headers = Headers(scope=scope)
         address = str((scope.get("client") or ("",))[0])
         if self.settings.type == "none":
-            scope["chronos.actor"] = Caller(_claimed(headers, scope) or ANONYMOUS, FULL, address)
+            scope["chronos.actor"] = Caller(
+                _claimed_actor(headers, scope) or ANONYMOUS, FULL_ACCESS, address
+            )
             await self.app(scope, receive, send)
             return
 
@@ -126,7 +132,7 @@ class Authenticate:
         self, scope: Scope, headers: Headers, address: str
     ) -> tuple[Caller | None, Problem]:
         """Return the current caller, and the problem to report if there is none."""
-        text = shown(headers)
+        text = presented_credential(headers)
         # A browser presents its client certificate whichever page causes the request.
         if text or ("origin" not in headers and is_cross_site(headers)):
             return await self._known(text, address)
@@ -146,7 +152,7 @@ class Authenticate:
         return caller, _KEY_NEEDED
 
 
-def shown(headers: Headers) -> str:
+def presented_credential(headers: Headers) -> str:
     """Return the API key or session token in a request's headers."""
     api_key = headers.get("x-api-key", "")
     scheme, _, token = headers.get("authorization", "").partition(" ")
@@ -160,7 +166,7 @@ _KEY_NEEDED: Final = Problem(
 )
 
 
-def _claimed(headers: Headers, scope: Scope) -> str:
+def _claimed_actor(headers: Headers, scope: Scope) -> str:
     """Return the actor name that a local caller declares in `X-Chronos-Actor`."""
     client = scope.get("client")
     name = headers.get("x-chronos-actor", "")

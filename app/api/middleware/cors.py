@@ -12,11 +12,11 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from app.request_guard.rules import is_listed
 
 METHODS: Final = ("GET", "POST", "PUT", "PATCH", "DELETE")
-SENT: Final = (
+ALLOWED_HEADERS: Final = (
     *("Authorization", "X-API-Key", "Content-Type", "Idempotency-Key", "If-Match"),
     *("If-None-Match", "Last-Event-ID", "X-Request-Id", "X-Chronos-Actor"),
 )
-SHOWN: Final = (
+EXPOSED_HEADERS: Final = (
     *("Allow", "ETag", "Location", "Retry-After", "X-Request-Id", "X-Chronos-As-Of"),
     "X-Chronos-Warnings",
     *("RateLimit", "RateLimit-Policy"),
@@ -24,7 +24,7 @@ SHOWN: Final = (
 )
 
 
-class Cors(CORSMiddleware):
+class CorsMiddleware(CORSMiddleware):
     """Starlette's CORS middleware for the listed origins. Others get no CORS headers at all."""
 
     def __init__(self, app: ASGIApp, *, origins: Collection[str]):
@@ -32,8 +32,8 @@ class Cors(CORSMiddleware):
             app,
             allow_origins=list(origins),
             allow_methods=METHODS,
-            allow_headers=SENT,
-            expose_headers=SHOWN,
+            allow_headers=ALLOWED_HEADERS,
+            expose_headers=EXPOSED_HEADERS,
         )
         self._origins = origins
 

@@ -13,17 +13,17 @@ import orjson
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.api.middleware.paths import ASKED
+from app.api.middleware.paths import ORIGINAL_PATH
 from app.api.problems import from_chronos_error
 from engine.core.errors import ChronosError
 
 PREFIX: Final = "/api/v3/"
-KEYED_BYTES_MAX: Final = 1 << 16
+UNAUTHENTICATED_BODY_BYTES_MAX: Final = 1 << 16
 """Approximate limit on how much of a body is buffered before the caller is authenticated."""
-_KEYS: Final = ("x-api-key", "authorization")
+_KEY_HEADERS: Final = ("x-api-key", "authorization")
 
 
-class Familiar:
+class HealthchecksMiddleware:
     """Middleware that adapts Healthchecks API requests. It must run before authentication."""
 
     def __init__(self, app: ASGIApp):
@@ -34,25 +34,25 @@ class Familiar:
         if scope["type"] != "http" or not scope["path"].startswith(PREFIX):
             await self.app(scope, receive, send)
             return
-        scope[ASKED] = scope["path"]
+        scope[ORIGINAL_PATH] = scope["path"]
         scope["path"] = scope["path"].rstrip("/")
-        send = _plainly(send)
+        send = _with_plain_errors(send)
         headers = Headers(scope=scope)
-        if scope["method"] == "POST" and not any(name in headers for name in _KEYS):
+        if scope["method"] == "POST" and not any(name in headers for name in _KEY_HEADERS):
             try:
-                receive = await _keyed(scope, receive)
+                receive = await _move_key_to_header(scope, receive)
             except ChronosError as error:
                 await from_chronos_error(error)(scope, receive, send)
                 return
         await self.app(scope, receive, send)
 
 
-async def _keyed(scope: Scope, receive: Receive) -> Receive:
+async def _move_key_to_header(scope: Scope, receive: Receive) -> Receive:
     """Copy `api_key` from the body to a header. Return a `receive` that replays the body."""
     body, message = bytearray(), await receive()
     while message["type"] == "http.request":
         body += message.get("body", b"")
-        if not message.get("more_body") or len(body) > KEYED_BYTES_MAX:
+        if not message.get("more_body") or len(body) > UNAUTHENTICATED_BODY_BYTES_MAX:
             break
         message = await receive()
     with contextlib.suppress(orjson.JSONDecodeError, TypeError, KeyError):
@@ -68,7 +68,7 @@ async def _keyed(scope: Scope, receive: Receive) -> Receive:
     return again
 
 
-def _plainly(send: Send) -> Send:
+def _with_plain_errors(send: Send) -> Send:
     """Wrap `send` so that an error envelope is replaced by `{"error": message}`."""
     start: Message | None = None
     body = bytearray()

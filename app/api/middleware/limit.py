@@ -22,17 +22,17 @@ from engine.guard.caller import ANONYMOUS
 
 UNLIMITED: Final = frozenset({"/health", "/live", "/ready", "/api/v1/events"})
 """Paths without rate limits: health probes must always work, and an event stream is one request."""
-OF_PEERS: Final = "/internal/"
-STANDINGS: Final = "chronos.limits"
+PEER_PATH_PREFIX: Final = "/internal/"
+APPLIED_LIMITS: Final = "chronos.limits"
 """ASGI scope key for the rate limits applied to a request and the buckets that it drew from."""
 _ADDRESS_MAX: Final = 45
 """Maximum length of an IP address in text form."""
 _UNKNOWN: Final = "unknown"
 
-Standings = list[tuple[Limit, Bucket]]
+AppliedLimits = list[tuple[Limit, Bucket]]
 
 
-class LimitAddresses:
+class AddressRateLimitMiddleware:
     """Middleware that rate limits by client address and adds the rate limit headers."""
 
     def __init__(self, app: ASGIApp, *, limits: Limits, clock: Clock):
@@ -43,27 +43,30 @@ class LimitAddresses:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or respond with 429."""
         path = scope.get("path", "")
-        if scope["type"] != "http" or path in UNLIMITED or path.startswith(OF_PEERS):
+        if scope["type"] != "http" or path in UNLIMITED or path.startswith(PEER_PATH_PREFIX):
             await self.app(scope, receive, send)
             return
-        standings: Standings = []
-        scope[STANDINGS] = standings
+        standings: AppliedLimits = []
+        scope[APPLIED_LIMITS] = standings
 
         async def send_with_limits(message: Message) -> None:
             if message["type"] == "http.response.start" and standings:
-                message["headers"] = [*message.get("headers", ()), *self._said(standings)]
+                message["headers"] = [
+                    *message.get("headers", ()),
+                    *self._rate_limit_headers(standings),
+                ]
             await send(message)
 
         limit = self._limits.address
         if limit is not None:
-            bucket, is_let_in = await self._limits.take(limit, key_of(scope))
+            bucket, is_let_in = await self._limits.take(limit, address_bucket_key(scope))
             standings.append((limit, bucket))
             if not is_let_in:
-                await refused(limit, bucket)(scope, receive, send_with_limits)
+                await rate_limited_response(limit, bucket)(scope, receive, send_with_limits)
                 return
         await self.app(scope, receive, send_with_limits)
 
-    def _said(self, standings: Standings) -> list[tuple[bytes, bytes]]:
+    def _rate_limit_headers(self, standings: AppliedLimits) -> list[tuple[bytes, bytes]]:
         """Build the rate limit headers. The `X-RateLimit-*` ones describe only the last limit."""
         items = []
         for limit, bucket in standings:
@@ -79,7 +82,7 @@ class LimitAddresses:
         ]
 
 
-class LimitCallers:
+class CallerRateLimitMiddleware:
     """Middleware that rate limits authenticated callers across all their addresses."""
 
     def __init__(self, app: ASGIApp, *, limits: Limits):
@@ -88,7 +91,7 @@ class LimitCallers:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or respond with 429."""
-        standings: Standings | None = scope.get(STANDINGS)
+        standings: AppliedLimits | None = scope.get(APPLIED_LIMITS)
         limit = self._limits.caller
         if standings is not None and limit is not None:
             actor = str(scope["chronos.actor"])
@@ -96,12 +99,12 @@ class LimitCallers:
                 bucket, is_let_in = await self._limits.take(limit, actor)
                 standings.append((limit, bucket))
                 if not is_let_in:
-                    await refused(limit, bucket)(scope, receive, send)
+                    await rate_limited_response(limit, bucket)(scope, receive, send)
                     return
         await self.app(scope, receive, send)
 
 
-def refused(limit: Limit, bucket: Bucket) -> Response:
+def rate_limited_response(limit: Limit, bucket: Bucket) -> Response:
     """Return the 429 response for a client that exceeded a rate limit."""
     _, seconds = limit.left(bucket)
     count, window_s = limit.rate
@@ -113,7 +116,7 @@ def refused(limit: Limit, bucket: Bucket) -> Response:
     return failure("RATE_LIMITED", f"this {limit.name} {reason}", [problem], headers=headers)
 
 
-def key_of(scope: Scope) -> str:
+def address_bucket_key(scope: Scope) -> str:
     """Return the rate limit key for a client address.
 
     IPv6 addresses are grouped by /64, because one machine may have the whole network.

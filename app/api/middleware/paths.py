@@ -16,9 +16,9 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from engine.model.job import Job
 from engine.model.redaction import HIDDEN
 
-ASKED: Final = "chronos.path"
+ORIGINAL_PATH: Final = "chronos.path"
 """ASGI scope key for the path as the client sent it."""
-JOINED: Final = "\x1f"
+JOB_NAME_SEPARATOR: Final = "\x1f"
 """Replaces the slash in a resolved `namespace/name`. No name can contain this character."""
 _JOBS: Final = "/api/v1/jobs/"
 _SECRET_SEGMENT: Final = re.compile(
@@ -26,9 +26,9 @@ _SECRET_SEGMENT: Final = re.compile(
 )
 
 
-def asked_path(scope: Scope) -> str:
+def original_path(scope: Scope) -> str:
     """Return the request path as the client sent it."""
-    path: str = scope.get(ASKED, scope["path"])
+    path: str = scope.get(ORIGINAL_PATH, scope["path"])
     return path
 
 
@@ -38,10 +38,10 @@ def redacted_path(scope: Scope) -> str:
     >>> redacted_path({"path": "/ping/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278/fail"})
     '/ping/***/fail'
     """
-    return _SECRET_SEGMENT.sub(rf"\1{HIDDEN}", asked_path(scope))
+    return _SECRET_SEGMENT.sub(rf"\1{HIDDEN}", original_path(scope))
 
 
-class Settle:
+class PathMiddleware:
     """Middleware that resolves job names in paths and serves `HEAD` through `GET` routes.
 
     `find_job` looks up jobs by ID and by `namespace/name`. The path keeps the job's name and not
@@ -60,20 +60,20 @@ class Settle:
             return
         path: str = scope["path"]
         if path.startswith(_JOBS) and path.count("/", len(_JOBS)):
-            scope[ASKED] = path
-            scope["path"] = self._settled(path)
+            scope[ORIGINAL_PATH] = path
+            scope["path"] = self._resolve_job_path(path)
         if scope["method"] == "HEAD":
             await self._head(scope, receive, send)
         else:
             await self.app(scope, receive, send)
 
-    def _settled(self, path: str) -> str:
+    def _resolve_job_path(self, path: str) -> str:
         namespace, name, *below = path[len(_JOBS) :].split("/")
         if self._find_job(namespace) is not None:
             return path
         if self._find_job(f"{namespace}/{name}") is None:
             return path
-        return _JOBS + "/".join([f"{namespace}{JOINED}{name}", *below])
+        return _JOBS + "/".join([f"{namespace}{JOB_NAME_SEPARATOR}{name}", *below])
 
     async def _head(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Send only the headers of the `GET` response, and stop a stream after them."""

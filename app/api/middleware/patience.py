@@ -20,7 +20,7 @@ STALLED: Final = "chronos.stalled"
 _LOG: Final = structlog.get_logger("app.api")
 
 
-class Patience:
+class TimeoutMiddleware:
     """Middleware that stops a stalled client from holding a connection forever.
 
     Args:

@@ -8,18 +8,18 @@ from typing import Final
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from app.api.middleware.paths import redacted_path
-from app.audit.attempts import Noted
+from app.audit.attempts import AccessEvent
 from engine.guard.caller import address_of
 
-NOTED: Final = "chronos.noted"
+REFUSAL_AUDITED: Final = "chronos.noted"
 """ASGI scope key set when a request's refusal is already audited, with the missing permission."""
 _CODES: Final = {401: "UNAUTHENTICATED", 403: "FORBIDDEN", 429: "RATE_LIMITED"}
 
 
-class NoteRefusals:
+class AuditRefusalsMiddleware:
     """Middleware that passes 401, 403 and 429 responses to `note` for the audit log."""
 
-    def __init__(self, app: ASGIApp, *, note: Callable[[Noted], None]):
+    def __init__(self, app: ASGIApp, *, note: Callable[[AccessEvent], None]):
         self.app = app
         self._note = note
 
@@ -32,18 +32,18 @@ class NoteRefusals:
         async def send_seen(message: Message) -> None:
             if message["type"] == "http.response.start":
                 code = _CODES.get(message["status"])
-                if code is not None and NOTED not in scope:
-                    self._note(_refused(scope, code))
+                if code is not None and REFUSAL_AUDITED not in scope:
+                    self._note(_audit_entry(scope, code))
             await send(message)
 
         await self.app(scope, receive, send_seen)
 
 
-def _refused(scope: Scope, code: str) -> Noted:
+def _audit_entry(scope: Scope, code: str) -> AccessEvent:
     """Build the audit entry for a refused request. Anonymous ones are logged without a path."""
     actor = scope.get("chronos.actor", "")
     address = address_of(actor) or str((scope.get("client") or ("",))[0])
     route = getattr(scope.get("route"), "name", "")
     if not actor:
-        return Noted("authenticate", address=address, code=code)
-    return Noted(route or "call", str(actor), address, redacted_path(scope), code=code)
+        return AccessEvent("authenticate", address=address, code=code)
+    return AccessEvent(route or "call", str(actor), address, redacted_path(scope), code=code)

@@ -17,7 +17,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from app.api.problems import Refusal, from_chronos_error
 from engine.guard.access import Access
 from engine.guard.caller import Caller
-from engine.guard.giving import lacking
+from engine.guard.giving import first_missing_permission
 
 log = structlog.get_logger(__name__)
 
@@ -88,7 +88,9 @@ def _may_continue(before: Access, now: Access, *, is_stream: bool) -> bool:
     Every request ends if permissions are lost. A stream also ends if they are gained, so that it
     reopens and shows more.
     """
-    return now.has_same_grants(before) or (not is_stream and lacking(now, before) is None)
+    return now.has_same_grants(before) or (
+        not is_stream and first_missing_permission(now, before) is None
+    )
 
 
 class _Response:

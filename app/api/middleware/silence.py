@@ -7,23 +7,23 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 
-ORDERS: Final = "/internal/faults"
+FAULT_CONTROL_PATH: Final = "/internal/faults"
 """Path that stays available, so that the leader can end the injected fault."""
-LOOK_S: Final = 0.1
+POLL_INTERVAL_S: Final = 0.1
 
 
-class Silence:
+class SilenceMiddleware:
     """Middleware that delays requests while an injected fault silences this node."""
 
-    def __init__(self, app: ASGIApp, *, is_on: Lasting[bool]):
+    def __init__(self, app: ASGIApp, *, is_on: ExpiringValue[bool]):
         self.app = app
         self.is_on = is_on
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Wait until the injected fault has ended, then pass the request on."""
         # the fault expires by itself
-        while self.is_on.value and scope.get("path") != ORDERS:  # noqa: ASYNC110
-            await asyncio.sleep(LOOK_S)
+        while self.is_on.value and scope.get("path") != FAULT_CONTROL_PATH:  # noqa: ASYNC110
+            await asyncio.sleep(POLL_INTERVAL_S)
         await self.app(scope, receive, send)

@@ -18,7 +18,7 @@ _ID: Final = re.compile(r"[A-Za-z0-9._:-]{1,100}")
 _LOG = structlog.get_logger("app.api")
 
 
-class Trace:
+class RequestLogMiddleware:
     """Middleware that handles `X-Request-Id` and emits one metric and log line per request."""
 
     def __init__(self, app: ASGIApp, *, metrics: Metrics, clock: Clock):

@@ -8,16 +8,16 @@ from typing import Final
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.gate.policies import WARNED
+from app.gate.policies import REQUEST_WARNINGS
 from engine.guard.policy.rules import Violation
 
 HEADER: Final = "X-Chronos-Warnings"
 LENGTH_MAX: Final = 4_000
 """Maximum header length, because proxies reject long headers. Warnings beyond it are dropped."""
-_READING: Final = frozenset({"GET", "HEAD", "OPTIONS"})
+_READ_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
-class Warn:
+class PolicyWarningsMiddleware:
     """Middleware that adds a write's policy warnings to its response as a header."""
 
     def __init__(self, app: ASGIApp):
@@ -25,24 +25,24 @@ class Warn:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on and collect the policy warnings that it causes."""
-        if scope["type"] != "http" or scope["method"] in _READING:
+        if scope["type"] != "http" or scope["method"] in _READ_METHODS:
             await self.app(scope, receive, send)
             return
         gathered: dict[object, Violation] = {}
 
         async def send_warnings(message: Message) -> None:
             if message["type"] == "http.response.start" and gathered:
-                MutableHeaders(scope=message)[HEADER] = _text(list(gathered.values()))
+                MutableHeaders(scope=message)[HEADER] = _header_value(list(gathered.values()))
             await send(message)
 
-        token = WARNED.set(gathered)
+        token = REQUEST_WARNINGS.set(gathered)
         try:
             await self.app(scope, receive, send_warnings)
         finally:
-            WARNED.reset(token)
+            REQUEST_WARNINGS.reset(token)
 
 
-def _text(warnings: list[Violation]) -> str:
+def _header_value(warnings: list[Violation]) -> str:
     """Encode as many warnings as fit in the header, as an ASCII-only JSON list."""
     texts: list[str] = []
     length = 2

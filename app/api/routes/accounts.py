@@ -9,13 +9,13 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.middleware.authenticate import shown
+from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.api.routing import ApiRouter
 from app.api.schemas.auth import Credentials, LoggedIn, LoggedOut, NewPassword
-from app.api.schemas.envelope import Envelope, documents, takes
-from app.auth.passwords import check_new
-from app.auth.sessions import LENGTH_US, all_of
+from app.api.schemas.envelope import Envelope, documents, json_body
+from app.auth.passwords import validate_new_password
+from app.auth.sessions import SESSION_LIFETIME_US, all_sessions_key
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -31,12 +31,12 @@ TEXT_MAX: Final = 1_000
 @router.post(
     "/auth/login",
     responses=documents(200, Envelope[LoggedIn], 400, 401, 409, 429, 503),
-    openapi_extra=takes(Credentials),
+    openapi_extra=json_body(Credentials),
 )
 async def log_in(request: Request) -> Response:
     """Log in with a local account. Send the returned `token` in the same way as an API key."""
     services = node_services(request)
-    body = _texts(await read_object(request), "user", "password")
+    body = _required_strings(await read_object(request), "user", "password")
     if services.config.auth.type == "none":
         raise Refusal(
             "CONFLICT", "authentication is turned off on this node, so there is no need to log in"
@@ -45,14 +45,14 @@ async def log_in(request: Request) -> Response:
     token = await services.accounts.log_in(user, body["password"], _address(request))
     if token is None:
         raise Refusal("UNAUTHENTICATED", "the name or the password is wrong")
-    return logged_in(services, user, token)
+    return session_response(services, user, token)
 
 
 @router.post("/auth/logout", responses=documents(200, Envelope[LoggedOut], 409, 503))
 async def log_out(request: Request, key: Key, everywhere: bool = False) -> Response:
     """End the current session, or all of the user's sessions if `everywhere` is set."""
     services = node_services(request)
-    session = services.callers.sessions.read(shown(request.headers))
+    session = services.callers.sessions.read(presented_credential(request.headers))
     if session is None:
         problem = Problem("Authorization", "is a key", "to revoke an API key, disable or delete it")
         raise Refusal(
@@ -60,7 +60,10 @@ async def log_out(request: Request, key: Key, everywhere: bool = False) -> Respo
         )
     name, ends_us = session.name, session.ends_us
     if everywhere:
-        name, ends_us = all_of(session.user), services.clock.now_us() + LENGTH_US
+        name, ends_us = (
+            all_sessions_key(session.user),
+            services.clock.now_us() + SESSION_LIFETIME_US,
+        )
     await services.gate.ended_sessions.end(
         name, ends_us, actor=actor_of(request), request_id=str(key)
     )
@@ -70,7 +73,7 @@ async def log_out(request: Request, key: Key, everywhere: bool = False) -> Respo
 @router.put(
     "/users/{name}/-/password",
     responses=documents(200, Envelope[LoggedIn], 400, 404, 409, 429, 503),
-    openapi_extra=takes(NewPassword),
+    openapi_extra=json_body(NewPassword),
 )
 async def set_password(request: Request, name: str, key: Key) -> Response:
     """Set a user's password, which ends all of that user's sessions.
@@ -85,11 +88,11 @@ async def set_password(request: Request, name: str, key: Key) -> Response:
         raise not_found("user", name, "use your own name, or one listed by GET /api/v1/users")
     body = await read_object(request)
     old = body.pop("old_password", "")
-    body = _texts(body, "password")
-    new = check_new(body["password"], name)
+    body = _required_strings(body, "password")
+    new = validate_new_password(body["password"], name)
     if is_own and services.callers.password_of(name):
         is_text = isinstance(old, str) and len(old) <= TEXT_MAX
-        if not is_text or not await services.accounts.is_right(name, old, _address(request)):
+        if not is_text or not await services.accounts.verify_password(name, old, _address(request)):
             raise invalid(
                 "old_password",
                 "is not your password",
@@ -104,12 +107,12 @@ async def set_password(request: Request, name: str, key: Key) -> Response:
         token = await services.callers.sessions.begin(
             name, secret=services.callers.password_of(name)
         )
-    return logged_in(services, name, token)
+    return session_response(services, name, token)
 
 
-def logged_in(services: Services, user: str, token: str) -> Response:
+def session_response(services: Services, user: str, token: str) -> Response:
     """Return the user, token and expiry of a new session. An empty token means no session."""
-    ends = rfc3339(services.clock.now_us() + LENGTH_US) if token else None
+    ends = rfc3339(services.clock.now_us() + SESSION_LIFETIME_US) if token else None
     session = {"user": user, "token": token or None, "expires_at": ends}
     return answer(session, headers={"Cache-Control": "no-store"})
 
@@ -118,7 +121,7 @@ def _address(request: Request) -> str:
     return request.client.host if request.client else ""
 
 
-def _texts(body: Document, *names: str) -> dict[str, Any]:
+def _required_strings(body: Document, *names: str) -> dict[str, Any]:
     """Check that a body has exactly the given fields, each a short non-empty string."""
     problems = [
         Problem(name, "is missing, too long or not a string", "a text")

@@ -13,7 +13,7 @@ from starlette.responses import HTMLResponse
 
 from app.api.deps import node_services
 from app.api.page import page
-from app.notify.answering import PATH, invitation_of
+from app.notify.answering import PATH, parse_acknowledgement_token
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
@@ -27,7 +27,7 @@ _BUTTON: Final = '<form method="post"><button>I look after it</button></form>'
 @router.get(PATH + "{token}")
 async def ask(request: Request, token: str) -> HTMLResponse:
     """Show the incident, with a button to acknowledge it if nobody has yet."""
-    result = _unanswered(node_services(request), token)
+    result = _find_unacknowledged(node_services(request), token)
     if isinstance(result, HTMLResponse):
         return result
     incident, _ = result
@@ -38,7 +38,7 @@ async def ask(request: Request, token: str) -> HTMLResponse:
 async def acknowledge(request: Request, token: str) -> HTMLResponse:
     """Acknowledge the incident on behalf of the recipient of this link."""
     services = node_services(request)
-    result = _unanswered(services, token)
+    result = _find_unacknowledged(services, token)
     if isinstance(result, HTMLResponse):
         return result
     incident, channel = result
@@ -49,9 +49,9 @@ async def acknowledge(request: Request, token: str) -> HTMLResponse:
     return page("Thank you", f"Nobody else will be paged about this incident: {incident.title}")
 
 
-def _unanswered(services: Services, token: str) -> tuple[Incident, str] | HTMLResponse:
+def _find_unacknowledged(services: Services, token: str) -> tuple[Incident, str] | HTMLResponse:
     """Return a link's incident and channel, or a page on why it cannot be acknowledged."""
-    invitation = invitation_of(token, services.keyring)
+    invitation = parse_acknowledgement_token(token, services.keyring)
     incident = services.view.incident(invitation.incident) if invitation else None
     if incident is None or invitation is None:
         return page("This link is no longer valid", "Its incident ended long ago.", status=404)

@@ -14,19 +14,24 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.costs import seen_by
-from app.api.deps import Key, actor_of, confirm_read, services_of, shown_job
+from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
 from app.api.fires import effect_document
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.api.schemas.apply import Applied, ApplyRequest
-from app.api.schemas.envelope import Envelope, documents, takes
-from app.gate.policies import Violated, together
+from app.api.schemas.envelope import Envelope, documents, json_body
+from app.gate.policies import PolicyViolationError, merge_violations
 from app.gate.refused import Refused
 from app.services import Services
-from app.workbench.planned_costs import Planned, planned_costs
+from app.workbench.planned_costs import PlannedJobChange, planned_costs
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import part_of
-from engine.model.dependencies import FIELD, circle_through, circle_words, in_order
+from engine.core.ids import sub_request_id
+from engine.model.dependencies import (
+    FIELD,
+    cycle_message,
+    find_dependency_cycle,
+    sort_by_dependencies,
+)
 from engine.model.job import Document, Job
 from engine.timing.effect import effect_of
 
@@ -35,14 +40,14 @@ router = ApiRouter(
 )
 
 JOBS_MAX: Final = 1_000
-AT_ONCE: Final = 50
+MAX_CONCURRENT_UPDATES: Final = 50
 """Maximum number of job updates that wait for the Raft log concurrently."""
 
 
 @router.post(
     "/apply",
     responses=documents(200, Envelope[Applied], 400, 409, 503),
-    openapi_extra=takes(ApplyRequest),
+    openapi_extra=json_body(ApplyRequest),
 )
 async def apply_jobs(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
@@ -53,9 +58,9 @@ async def apply_jobs(
     and after the change.
     """
     services = services_of(request)
-    job_documents = _given(await read_object(request))
+    job_documents = _read_job_documents(await read_object(request))
     names = [f"jobs[{index}]" for index in range(len(job_documents))]
-    live, resulting = await planned(
+    live, resulting = await plan_job_changes(
         services, job_documents, names, actor_of(request), dry_run=dry_run
     )
     rows = [
@@ -64,7 +69,7 @@ async def apply_jobs(
     ]
     if dry_run and detail:
         changed = [
-            (row, Planned(before, after))
+            (row, PlannedJobChange(before, after))
             for row, before, after in zip(rows, live, resulting, strict=True)
             if row["result"] != "unchanged"
         ]
@@ -73,14 +78,16 @@ async def apply_jobs(
             planned_costs, seen_by(request), plans, services.clock.now_us()
         )
         for (row, plan), cost in zip(changed, costs, strict=True):
-            row.update(await run_in_threadpool(_shown, services, *plan) | {"cost": cost})
+            row.update(await run_in_threadpool(_change_details, services, *plan) | {"cost": cost})
     if not dry_run:
-        done = await carried_out(services, job_documents, live, resulting, actor_of(request), key)
+        done = await write_job_changes(
+            services, job_documents, live, resulting, actor_of(request), key
+        )
         rows = [row | result for row, result in zip(rows, done, strict=True)]
     return answer({"jobs": rows})
 
 
-async def planned(
+async def plan_job_changes(
     services: Services,
     given: Sequence[Document],
     names: Sequence[str],
@@ -99,12 +106,12 @@ async def planned(
     if None in live and not dry_run:  # catch up, in case another node just created them
         await services.gate.proposer.barrier()
         live = [services.view.job(_name(document)) for document in given]
-    resulting = await _checked(services, given, live, names, actor)
-    _refuse_circles(services, resulting, names)
+    resulting = await _dry_run_all(services, given, live, names, actor)
+    _reject_cycles(services, resulting, names)
     return live, resulting
 
 
-def _refuse_circles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:
+def _reject_cycles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:
     """Reject jobs that would form a dependency cycle, before any of them is written.
 
     Raises:
@@ -117,14 +124,14 @@ def _refuse_circles(services: Services, jobs: Sequence[Job], names: Sequence[str
         job = services.view.job(name)
         return job.spec.depends_on if job is not None else ()
 
-    if circle := circle_through(waits, known):
+    if circle := find_dependency_cycle(waits, known):
         path = next(paths[member] for member in circle if member in paths)
         raise InvalidDocument(
-            [Problem(f"{path}.{FIELD}", circle_words(circle), "remove one of these dependencies")]
+            [Problem(f"{path}.{FIELD}", cycle_message(circle), "remove one of these dependencies")]
         )
 
 
-async def carried_out(
+async def write_job_changes(
     services: Services,
     given: Sequence[Document],
     live: Sequence[Job | None],
@@ -137,10 +144,12 @@ async def carried_out(
     await proposer.claim(actor, key)
     ids = await _write(services, given, live, wanted, actor, key)
     await proposer.close(actor, key)
-    return [{"id": identity, "result": _written(services, key, identity)} for identity in ids]
+    return [
+        {"id": identity, "result": _applied_result(services, key, identity)} for identity in ids
+    ]
 
 
-def _given(body: Document) -> list[Document]:
+def _read_job_documents(body: Document) -> list[Document]:
     jobs = body.get("jobs")
     if set(body) != {"jobs"} or not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
         raise invalid("jobs", f"is not a list of 1 to {JOBS_MAX} jobs", 'send {"jobs": [...]}')
@@ -173,15 +182,17 @@ def result_of(before: Job | None, after: Job) -> str:
     return "unchanged" if after.version == before.version else "updated"
 
 
-def _written(services: Services, key: str, identity: str) -> str:
+def _applied_result(services: Services, key: str, identity: str) -> str:
     """Return what a request did to a job. A repeated request gets the same result."""
-    created = services.gate.proposer.accepted(part_of(key, "new"))
+    created = services.gate.proposer.accepted(sub_request_id(key, "new"))
     if created and identity in created.value:
         return "created"
-    return "updated" if services.gate.proposer.accepted(part_of(key, identity)) else "unchanged"
+    return (
+        "updated" if services.gate.proposer.accepted(sub_request_id(key, identity)) else "unchanged"
+    )
 
 
-async def _checked(
+async def _dry_run_all(
     services: Services,
     job_documents: Sequence[Document],
     live: Sequence[Job | None],
@@ -189,7 +200,7 @@ async def _checked(
     actor: str,
 ) -> list[Job]:
     problems: list[Problem] = []
-    broken: list[Violated] = []
+    broken: list[PolicyViolationError] = []
     resulting: list[Job] = []
     for index, (document, before) in enumerate(zip(job_documents, live, strict=True)):
         options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
@@ -203,7 +214,7 @@ async def _checked(
                 replace(problem, field=f"{names[index]}.{problem.field}")
                 for problem in error.problems
             ]
-        except Violated as error:
+        except PolicyViolationError as error:
             broken.append(
                 error.at(
                     replace(problem, field=f"{names[index]}.{problem.field}")
@@ -214,17 +225,17 @@ async def _checked(
     if problems:
         raise InvalidDocument(problems)
     if broken:
-        raise together(broken)
+        raise merge_violations(broken)
     return resulting
 
 
-def _shown(services: Services, before: Job | None, after: Job) -> Document:
+def _change_details(services: Services, before: Job | None, after: Job) -> Document:
     now, view = services.clock.now_us(), services.view
     fires = view.fires(before) if before and before.enabled else None
     coming = view.fires(after) if after.enabled else None
     return {
-        "before": shown_job(services, before) if before else None,
-        "after": shown_job(services, after),
+        "before": job_response(services, before) if before else None,
+        "after": job_response(services, after),
         "effect": effect_document(effect_of(fires, coming, now)) if before else None,
     }
 
@@ -242,7 +253,9 @@ async def _write(
     ids = [job.id for job in resulting]
     if new:
         created = await services.gate.jobs.create(
-            [job_documents[index] for index in new], actor=actor, request_id=part_of(key, "new")
+            [job_documents[index] for index in new],
+            actor=actor,
+            request_id=sub_request_id(key, "new"),
         )
         created_ids = {(job.namespace, job.name): job.id for job in created}
         for index in new:
@@ -255,7 +268,7 @@ async def _write(
             ids[index] = created_ids[name]
     if services.gate.proposer.is_closed(key):  # a repeat: any differences are later edits
         return ids
-    at_once = asyncio.Semaphore(AT_ONCE)
+    at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
 
     async def update(document: Document, before: Job) -> None:
         async with at_once:
@@ -263,7 +276,7 @@ async def _write(
                 before.id,
                 document,
                 actor=actor,
-                request_id=part_of(key, before.id),
+                request_id=sub_request_id(key, before.id),
                 if_version=before.version,
             )
 
@@ -276,7 +289,7 @@ async def _write(
     free = [edit for name, edit in edits.items() if not waits[name]]
     await asyncio.gather(*(update(*edit) for edit in free))
     # Update each job after its dependencies, so none hits a cycle that another update removes.
-    for full_name in in_order(waits)[0]:
+    for full_name in sort_by_dependencies(waits)[0]:
         if waits[full_name] and full_name in edits:
             await update(*edits[full_name])
     return ids

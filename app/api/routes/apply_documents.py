@@ -13,13 +13,13 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, invalid
 from app.api.resources import planned_change
-from app.api.routes.apply import carried_out, planned, result_of
+from app.api.routes.apply import plan_job_changes, result_of, write_job_changes
 from app.api.routing import ApiRouter
 from app.api.schemas.apply_documents import AppliedDocuments, DocumentsToApply
-from app.api.schemas.envelope import Envelope, documents, takes
-from app.gate.policies import Violated, together
+from app.api.schemas.envelope import Envelope, documents, json_body
+from app.gate.policies import PolicyViolationError, merge_violations
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.model import workflow_document
 from engine.model.document import job_document
 from engine.model.job import Document
@@ -28,16 +28,16 @@ from engine.model.reader import one_of, shown
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
 
-MOST: Final = 1_000
+DOCUMENTS_MAX: Final = 1_000
 JOB: Final = "job"
-JOBS: Final = (JOB, workflow_document.KIND)
+JOB_KINDS: Final = (JOB, workflow_document.KIND)
 """Document kinds that are stored as jobs."""
 
 
 @router.post(
     "/apply",
     responses=documents(200, Envelope[AppliedDocuments], 400, 409, 503),
-    openapi_extra=takes(DocumentsToApply),
+    openapi_extra=json_body(DocumentsToApply),
 )
 async def apply_documents(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
@@ -49,19 +49,21 @@ async def apply_documents(
     is shown before and after the change.
     """
     services, actor = services_of(request), actor_of(request)
-    submitted = _given(await read_object(request))
-    jobs = [index for index, document in enumerate(submitted) if document.get("kind", JOB) in JOBS]
+    submitted = _read_documents(await read_object(request))
+    jobs = [
+        index for index, document in enumerate(submitted) if document.get("kind", JOB) in JOB_KINDS
+    ]
     resource_indexes = [index for index in range(len(submitted)) if index not in set(jobs)]
     resources = [(KINDS[submitted[index]["kind"]], submitted[index]) for index in resource_indexes]
     job_documents = [_as_job(submitted[index]) for index in jobs]
     names = [f"documents[{index}]" for index in jobs]
     options: dict[str, Any] = {
         "actor": actor,
-        "request_id": part_of(key, "others"),
+        "request_id": sub_request_id(key, "others"),
         "jobs": [_job_name(submitted[index]) for index in jobs],
     }
     problems: list[Problem] = []
-    broken: list[Violated] = []
+    broken: list[PolicyViolationError] = []
     results = dict.fromkeys(range(len(submitted)), "")
     try:
         results |= zip(
@@ -70,20 +72,22 @@ async def apply_documents(
             strict=True,
         )
     except InvalidDocument as error:
-        problems += [_placed(problem, resource_indexes) for problem in error.problems]
-    except Violated as error:
-        broken.append(error.at(_placed(problem, resource_indexes) for problem in error.problems))
+        problems += [_with_document_index(problem, resource_indexes) for problem in error.problems]
+    except PolicyViolationError as error:
+        broken.append(
+            error.at(_with_document_index(problem, resource_indexes) for problem in error.problems)
+        )
     try:
-        live, after = await planned(services, job_documents, names, actor, dry_run=dry_run)
+        live, after = await plan_job_changes(services, job_documents, names, actor, dry_run=dry_run)
         results |= zip(jobs, map(result_of, live, after), strict=True)
     except InvalidDocument as error:
         problems += error.problems
-    except Violated as error:
+    except PolicyViolationError as error:
         broken.append(error)
     if problems:
         raise InvalidDocument(problems)
     if broken:
-        raise together(broken)
+        raise merge_violations(broken)
     if not dry_run:
         if resources:
             results |= zip(
@@ -92,12 +96,12 @@ async def apply_documents(
                 strict=True,
             )
         if jobs:
-            done = await carried_out(services, job_documents, live, after, actor, key)
+            done = await write_job_changes(services, job_documents, live, after, actor, key)
             results |= zip(jobs, (outcome["result"] for outcome in done), strict=True)
     rows = [
         {
             "kind": document.get("kind", JOB),
-            "name": _shown_name(document),
+            "name": _qualified_name(document),
             "result": results[index],
         }
         for index, document in enumerate(submitted)
@@ -126,22 +130,22 @@ def _job_name(document: Document) -> str:
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 
 
-def _shown_name(document: Document) -> str:
+def _qualified_name(document: Document) -> str:
     """Return a document's name, prefixed with its namespace unless its kind is global."""
     kind = KINDS.get(document.get("kind", JOB))
     prefix = [] if kind and kind.is_global else [document.get("namespace") or "default"]
     return "/".join([*prefix, _name(document)])
 
 
-def _given(body: Document) -> list[Document]:
+def _read_documents(body: Document) -> list[Document]:
     submitted = body.get("documents")
     if (
         set(body) != {"documents"}
         or not isinstance(submitted, list)
-        or not 1 <= len(submitted) <= MOST
+        or not 1 <= len(submitted) <= DOCUMENTS_MAX
     ):
         hint = 'send {"documents": [...]}'
-        raise invalid("documents", f"is not a list of 1 to {MOST} documents", hint)
+        raise invalid("documents", f"is not a list of 1 to {DOCUMENTS_MAX} documents", hint)
     problems, first_indexes = [], dict[tuple[object, ...], int]()
     for index, document in enumerate(submitted):
         path = f"documents[{index}]"
@@ -149,9 +153,9 @@ def _given(body: Document) -> list[Document]:
             problems.append(Problem(path, "is not an object", 'send {"kind": ..., "name": ...}'))
             continue
         kind = document.get("kind", JOB)
-        if kind not in (*JOBS, *KINDS):
+        if kind not in (*JOB_KINDS, *KINDS):
             reason = f"{shown(kind)} is not a kind"
-            problems.append(Problem(f"{path}.kind", reason, one_of(kind, [*JOBS, *KINDS])))
+            problems.append(Problem(f"{path}.kind", reason, one_of(kind, [*JOB_KINDS, *KINDS])))
         name = str(kind), document.get("namespace") or "default", str(_name(document))
         first = first_indexes.setdefault(name, index)
         if first != index:
@@ -168,7 +172,7 @@ def _name(document: Document) -> Any:
     return kind.name_in(document) if kind else document.get("name")
 
 
-def _placed(problem: Problem, indexes: list[int]) -> Problem:
+def _with_document_index(problem: Problem, indexes: list[int]) -> Problem:
     """Rewrite a resource problem's field to use the document's index in the whole request."""
     number, _, field = problem.field.removeprefix("[").partition("]")
     return replace(problem, field=f"documents[{indexes[int(number)]}]{field}")

@@ -7,12 +7,12 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
-from app.api.drafting import Asked, parsed
+from app.api.drafting import DraftRequest, draft_job_from_sentence
 from app.api.job_plans import plan_of
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.api.schemas.assistant import JobPlan, Parsed, ParseResult, Sentence, ToPlan
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job import Document
 from engine.model.reader import Reader
@@ -21,24 +21,24 @@ router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
 
 @router.post(
-    "/parse", responses=documents(200, Envelope[Parsed], 400), openapi_extra=takes(Sentence)
+    "/parse", responses=documents(200, Envelope[Parsed], 400), openapi_extra=json_body(Sentence)
 )
 async def parse_sentence(request: Request) -> Response:
     """Draft and plan the job that a natural-language sentence describes. Nothing is written."""
-    return answer(await _parsed(request))
+    return answer(await _draft_from_request(request))
 
 
 @router.post(
     "/parse-simple",
     responses=documents(200, Envelope[ParseResult], 400),
-    openapi_extra=takes(Sentence),
+    openapi_extra=json_body(Sentence),
 )
 async def parse_simply(request: Request) -> Response:
     """Parse a sentence into a schedule and the other job fields, each as plain text.
 
     This is a simplified form of `POST /api/v1/assistant/parse`.
     """
-    result = await _parsed(request)
+    result = await _draft_from_request(request)
     draft = result["draft"]
     return answer(
         {
@@ -52,10 +52,10 @@ async def parse_simply(request: Request) -> Response:
     )
 
 
-async def _parsed(request: Request) -> Document:
+async def _draft_from_request(request: Request) -> Document:
     problems: list[Problem] = []
     reader = Reader(await read_object(request), "", problems)
-    query = Asked(
+    query = DraftRequest(
         reader.text("input"),
         reader.text("timezone") or "UTC",
         reader.text("namespace") or "default",
@@ -64,11 +64,11 @@ async def _parsed(request: Request) -> Document:
         raise InvalidDocument(problems)
     if not query.sentence.strip():
         raise invalid("input", "is missing", "such as: call https://example.com every day at 6am")
-    return await parsed(request, query)
+    return await draft_job_from_sentence(request, query)
 
 
 @router.post(
-    "/plan", responses=documents(200, Envelope[JobPlan], 400, 404), openapi_extra=takes(ToPlan)
+    "/plan", responses=documents(200, Envelope[JobPlan], 400, 404), openapi_extra=json_body(ToPlan)
 )
 async def plan_job(request: Request) -> Response:
     """Preview what creating or changing a job would do. Nothing is written.

@@ -17,13 +17,13 @@ from app.api.deps import services_of
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.api.schemas.assistant import Question, Statement
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.services import Services
-from app.workbench.assistant.model import NoAnswer, ask_model
-from app.workbench.assistant.questions import asked_in
-from app.workbench.assistant.readings import SQL_TASK, question_of, tables_text
-from app.workbench.assistant.said import Unclear, Unknown
-from app.workbench.assistant.statements import statement
+from app.workbench.assistant.model import ModelResponseError, ask_model
+from app.workbench.assistant.questions import parse_question
+from app.workbench.assistant.readings import SQL_TASK, question_from_response, tables_text
+from app.workbench.assistant.said import UnclearPhrase, UnknownWords
+from app.workbench.assistant.statements import question_to_sql
 from app.workbench.query_shelf import all_queries
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -34,18 +34,18 @@ from engine.timing.zones import find_zone
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
 
-_PLAIN: Final = frozenset(
+_STOP_WORDS: Final = frozenset(
     {
         *("a", "all", "are", "by", "how", "is", "list", "me", "of", "show", "that", "the"),
         *("what", "which", "were", "with"),
     }
 )
-STEM: Final = 5
+STEM_LENGTH: Final = 5
 """Number of leading letters by which words are compared, so "failures" matches "failure"."""
 
 
 @router.post(
-    "/query", responses=documents(200, Envelope[Statement], 400), openapi_extra=takes(Question)
+    "/query", responses=documents(200, Envelope[Statement], 400), openapi_extra=json_body(Question)
 )
 async def ask_history(request: Request) -> Response:
     """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
@@ -59,21 +59,21 @@ async def ask_history(request: Request) -> Response:
         raise InvalidDocument(problems)
     zone = ZoneInfo(find_zone(timezone).name)
     now = datetime.fromtimestamp(services.clock.now_us() / 1e6, zone)
-    if saved := _saved(question, all_queries(services.view)):
-        return answer(_told("saved", saved.sql, query=saved.name))
+    if saved := _matching_saved_query(question, all_queries(services.view)):
+        return answer(_query_response("saved", saved.sql, query=saved.name))
     try:
-        parsed = asked_in(
+        parsed = parse_question(
             question, now, lambda name: services.view.job(f"default/{name}") is not None
         )
-    except Unclear as unclear:
-        response = _told("grammar", message=unclear.question, choices=unclear.choices)
-        if isinstance(unclear, Unknown) and services.config.assistant.url:
-            response = await _by_model(services, question, response)
+    except UnclearPhrase as unclear:
+        response = _query_response("grammar", message=unclear.question, choices=unclear.choices)
+        if isinstance(unclear, UnknownWords) and services.config.assistant.url:
+            response = await _sql_from_model(services, question, response)
         return answer(response)
-    return answer(_told("grammar", statement(question, parsed)))
+    return answer(_query_response("grammar", question_to_sql(question, parsed)))
 
 
-def _told(
+def _query_response(
     provider: str, sql: str = "", *, query: str = "", message: str = "", choices: Iterable[str] = ()
 ) -> Document:
     return {
@@ -85,17 +85,17 @@ def _told(
     }
 
 
-def _saved(question: str, queries: Iterable[SavedQuery]) -> SavedQuery | None:
+def _matching_saved_query(question: str, queries: Iterable[SavedQuery]) -> SavedQuery | None:
     """Return a saved query whose title contains all significant words of a question."""
-    keywords = {word for word in re.findall(r"[a-z]+", question.lower()) if word not in _PLAIN}
+    keywords = {word for word in re.findall(r"[a-z]+", question.lower()) if word not in _STOP_WORDS}
     for query in queries:
         title = " ".join(re.findall(r"[a-z]+", query.title.lower()))
-        if len(keywords) > 1 and all(f" {word[:STEM]}" in f" {title}" for word in keywords):
+        if len(keywords) > 1 and all(f" {word[:STEM_LENGTH]}" in f" {title}" for word in keywords):
             return query
     return None
 
 
-async def _by_model(services: Services, question: str, fallback: Document) -> Document:
+async def _sql_from_model(services: Services, question: str, fallback: Document) -> Document:
     """Ask a language model for SQL, and return it only if the sandbox would accept it.
 
     Otherwise, return the grammar's response or the reason for the rejection.
@@ -106,10 +106,10 @@ async def _by_model(services: Services, question: str, fallback: Document) -> Do
     prompt = {"question": question, "now": rfc3339(now) or ""}
     try:
         written = await ask_model(settings, route, task, prompt)
-    except NoAnswer as error:
+    except ModelResponseError as error:
         return fallback | {"message": f"{fallback['message']} ({settings.model}: {error})"}
-    if asked_back := question_of(written):
-        return _told(settings.model, message=asked_back)
+    if asked_back := question_from_response(written):
+        return _query_response(settings.model, message=asked_back)
     sql = written.get("sql")
     if not isinstance(sql, str) or not sql.strip():
         return fallback
@@ -117,5 +117,5 @@ async def _by_model(services: Services, question: str, fallback: Document) -> Do
         await run_in_threadpool(sandbox.query, sql, 1, explain="plan")
     except InvalidDocument as error:
         reason = f"{settings.model} wrote SQL that was rejected: {error.problems[0].reason}"
-        return _told("grammar", message=reason)
-    return _told(settings.model, sql)
+        return _query_response("grammar", message=reason)
+    return _query_response(settings.model, sql)

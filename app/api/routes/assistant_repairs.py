@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from analytics.advice.advisor import RUNS_MAX
 from analytics.advice.causes import cause_of
-from analytics.advice.repairs import Case, Repair, repairs
+from analytics.advice.repairs import FailingJob, Repair, repairs
 from analytics.models.runs import Runs
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
@@ -20,11 +20,11 @@ from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.api.schemas.assistant import Problem as ProblemShape
 from app.api.schemas.assistant import Repairs, Trouble
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.recoveries import Failed, failures_of
+from engine.history.recoveries import FailureRecovery, failures_of
 from engine.model.job import Document, Job
 from engine.model.reader import Reader
 
@@ -38,7 +38,7 @@ _CODE: Final = re.compile(r"\b[45]\d\d\b")
 _NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
 
 
-class Told(NamedTuple):
+class ReportedFailure(NamedTuple):
     """A failure as a user describes it. The text is only searched for known keywords."""
 
     error: str
@@ -48,7 +48,7 @@ class Told(NamedTuple):
 @router.post(
     "/troubleshoot",
     responses=documents(200, Envelope[Repairs], 400, 404),
-    openapi_extra=takes(Trouble),
+    openapi_extra=json_body(Trouble),
 )
 async def troubleshoot(request: Request) -> Response:
     """Suggest fixes for a failing job, each with the number of failures that support it.
@@ -59,7 +59,7 @@ async def troubleshoot(request: Request) -> Response:
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)
     error = f"{reader.text('error_type')} {reader.text('error_message')}".strip()
-    reported = Told(error, reader.number("status_code", 0, 0, 999, int))
+    reported = ReportedFailure(error, reader.number("status_code", 0, 0, 999, int))
     ref = reader.text("job_id")
     if not (ref or error or reported.status_code):
         reader.fault("job_id", "is missing", "send a job_id, an error_message or a status_code")
@@ -72,7 +72,7 @@ async def troubleshoot(request: Request) -> Response:
 @router.post(
     "/suggest-fix",
     responses=documents(200, Envelope[Repairs], 400),
-    openapi_extra=takes(ProblemShape),
+    openapi_extra=json_body(ProblemShape),
 )
 async def suggest_fix(request: Request) -> Response:
     """Suggest fixes for a problem described in free text.
@@ -91,7 +91,9 @@ async def suggest_fix(request: Request) -> Response:
     code = _CODE.search(text)
     job = _job_in(services, text)
     return answer(
-        await run_in_threadpool(_repairs, services, job, Told(text, int(code[0]) if code else 0))
+        await run_in_threadpool(
+            _repairs, services, job, ReportedFailure(text, int(code[0]) if code else 0)
+        )
     )
 
 
@@ -104,15 +106,15 @@ def _job_in(services: Services, text: str) -> Job | None:
     return None
 
 
-def _repairs(services: Services, job: Job | None, reported: Told) -> Document:
-    suggestions, failures = list[Repair](), list[Failed]()
+def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> Document:
+    suggestions, failures = list[Repair](), list[FailureRecovery]()
     if job is not None:
         since = services.clock.now_us() - DAYS * DAY_US
-        failures = failures_of(services.history, job.id, _host(job), since, FAILURES_MAX)
+        failures = failures_of(services.history, job.id, _host_prefix(job), since, FAILURES_MAX)
         runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
         suggestions = [
-            *_shared(services, job),
-            *repairs(Case(spec=job.spec, runs=runs, failures=failures)),
+            *_shared_incident_repairs(services, job),
+            *repairs(FailingJob(spec=job.spec, runs=runs, failures=failures)),
         ]
     cause = cause_of(reported.status_code, reported.error)
     if cause and all(repair.title != cause.title for repair in suggestions):
@@ -122,18 +124,18 @@ def _repairs(services: Services, job: Job | None, reported: Told) -> Document:
         "job": f"{job.namespace}/{job.name}" if job else "",
         "failures": len(failures),
         "days": DAYS,
-        "latest": _shown(failures[0]) if failures else None,
-        "suggestions": [_document(repair) for repair in suggestions],
+        "latest": _failure_document(failures[0]) if failures else None,
+        "suggestions": [_repair_document(repair) for repair in suggestions],
     }
 
 
-def _host(job: Job) -> str:
+def _host_prefix(job: Job) -> str:
     """Return the URL prefix shared by all jobs that call the same host as this job."""
     parts = urlsplit(job.spec.url)
     return f"{parts.scheme}://{parts.netloc}/" if parts.netloc else ""
 
 
-def _shared(services: Services, job: Job) -> list[Repair]:
+def _shared_incident_repairs(services: Services, job: Job) -> list[Repair]:
     """Point out open incidents that affect other jobs too, where the cause lies elsewhere."""
     return [
         Repair(
@@ -149,7 +151,7 @@ def _shared(services: Services, job: Job) -> list[Repair]:
     ]
 
 
-def _shown(failure: Failed) -> Document:
+def _failure_document(failure: FailureRecovery) -> Document:
     return {
         "execution_id": failure.id,
         "error": failure.error,
@@ -158,7 +160,7 @@ def _shown(failure: Failed) -> Document:
     }
 
 
-def _document(repair: Repair) -> dict[str, Any]:
+def _repair_document(repair: Repair) -> dict[str, Any]:
     return {
         "title": repair.title,
         "description": repair.description,

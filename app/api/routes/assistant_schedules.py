@@ -22,11 +22,11 @@ from app.api.schemas.assistant import (
     Suggested,
     WorkToSchedule,
 )
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.services import Services
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document import parse_timing
-from engine.model.job import Document, unsaved
+from engine.model.job import Document, unsaved_job
 from engine.model.reader import Reader
 from engine.timing.explain import explain
 from engine.timing.parse import Timing, is_reboot
@@ -34,7 +34,7 @@ from engine.timing.parse import Timing, is_reboot
 router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
 
-class Said(NamedTuple):
+class TextWithTimezone(NamedTuple):
     """A text field from a request, with the request's time zone."""
 
     text: str
@@ -44,24 +44,24 @@ class Said(NamedTuple):
 @router.post(
     "/explain-schedule",
     responses=documents(200, Envelope[ExplainedSchedule], 400),
-    openapi_extra=takes(Schedule),
+    openapi_extra=json_body(Schedule),
 )
 async def explain_schedule(request: Request) -> Response:
     """Describe a schedule in words, with its next ten fire times and daylight saving effects."""
-    query = await _said(request, "schedule", "25 2 * * MON-FRI")
-    return answer(_explained(services_of(request), query))
+    query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
+    return answer(_explain(services_of(request), query))
 
 
 @router.post(
     "/validate-schedule",
     responses=documents(200, Envelope[CheckedSchedule], 400),
-    openapi_extra=takes(Schedule),
+    openapi_extra=json_body(Schedule),
 )
 async def validate_schedule(request: Request) -> Response:
     """Validate a schedule, and explain what it means or what is wrong with it."""
-    query = await _said(request, "schedule", "25 2 * * MON-FRI")
+    query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
     try:
-        result = _explained(services_of(request), query)
+        result = _explain(services_of(request), query)
     except InvalidDocument as error:
         explanation = "; ".join(map(str, error.problems))
         return answer(
@@ -75,18 +75,20 @@ async def validate_schedule(request: Request) -> Response:
 @router.post(
     "/suggest-schedule",
     responses=documents(200, Envelope[Suggested], 400),
-    openapi_extra=takes(WorkToSchedule),
+    openapi_extra=json_body(WorkToSchedule),
 )
 async def suggest_schedule(request: Request) -> Response:
     """Suggest schedules for a described task, at minutes when few other jobs start."""
-    query = await _said(request, "description", "nightly backup of the orders database")
-    return answer(await run_in_threadpool(_suggested, services_of(request), query))
+    query = await _read_text_and_timezone(
+        request, "description", "nightly backup of the orders database"
+    )
+    return answer(await run_in_threadpool(_suggest, services_of(request), query))
 
 
-async def _said(request: Request, field: str, example: str) -> Said:
+async def _read_text_and_timezone(request: Request, field: str, example: str) -> TextWithTimezone:
     problems = list[Problem]()
     reader = Reader(await read_object(request), "", problems)
-    query = Said(reader.text(field), reader.text("timezone") or "UTC")
+    query = TextWithTimezone(reader.text(field), reader.text("timezone") or "UTC")
     if not query.text.strip():
         reader.fault(field, "is missing", f"such as: {example}")
     if problems:
@@ -94,14 +96,16 @@ async def _said(request: Request, field: str, example: str) -> Said:
     return query
 
 
-def _explained(services: Services, query: Said) -> Document:
+def _explain(services: Services, query: TextWithTimezone) -> Document:
     now = services.clock.now_us()
-    job = unsaved(parse_timing({"schedule": query.text, "timezone": query.timezone}, ""), at=now)
+    job = unsaved_job(
+        parse_timing({"schedule": query.text, "timezone": query.timezone}, ""), at=now
+    )
     preview = timing_document(job, services.view.fires(job), now, FIRES)
     return {"schedule": query.text, "explanation": preview["words"], "preview": preview}
 
 
-def _suggested(services: Services, query: Said) -> Document:
+def _suggest(services: Services, query: TextWithTimezone) -> Document:
     quiet = quiet_slots(services, query.text, query.timezone)
     return {
         "kind": quiet.kind,

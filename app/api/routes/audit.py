@@ -34,16 +34,16 @@ from app.api.schemas.audit import (
     PersonErased,
     ResolveAuditAlarm,
 )
-from app.api.schemas.envelope import Envelope, documents, takes
-from app.audit.attempts import Noted
-from app.audit.forms import FORMS, Form, public
+from app.api.schemas.envelope import Envelope, documents, json_body
+from app.audit.attempts import AccessEvent
+from app.audit.forms import EXPORT_FORMATS, ExportFormat, public_record
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
-from engine.core.ids import part_of
-from engine.guard.caller import OF_KEYS, access_of, address_of
-from engine.guard.sight import sight_of
-from engine.history.audit import Wanted, latest, pages
-from engine.history.audit_tree import Place
+from engine.core.ids import sub_request_id
+from engine.guard.caller import KEY_NAME_PREFIX, access_of, address_of
+from engine.guard.sight import visibility_of
+from engine.history.audit import AuditFilter, audit_record_pages, latest_audit_records
+from engine.history.audit_tree import AuditPosition
 from engine.model.job import Document
 from engine.model.kinds import KINDS
 from engine.proof.head import AuditHead, fingerprint
@@ -63,12 +63,12 @@ REASON_MAX: Final = 2_000
 RESOLVE_FLAGS: Final = ("restart_signing", "accept_old_erasures")
 ERASURES_MAX: Final = 20
 """Maximum number of erasure commands that one request proposes for one name."""
-PATIENCE_S: Final = 60.0
-_PLACE: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
-_LINES: Final = "application/x-ndjson"
+HISTORY_WAIT_S: Final = 60.0
+_RECORD_ID: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
+_NDJSON: Final = "application/x-ndjson"
 
 
-def wanted_records(
+def audit_filter(
     request: Request,
     user_id: Annotated[
         str, Query(description="Only records of actions by this user or API key.")
@@ -102,10 +102,10 @@ def wanted_records(
     q: Annotated[
         str, Query(max_length=500, description=("Only records that contain all of these words."))
     ] = "",
-) -> Wanted:
+) -> AuditFilter:
     """Build the audit record filter from a request's query parameters."""
     job = services_of(request).view.job(resource) if resource else None
-    return Wanted(
+    return AuditFilter(
         user=user_id,
         action=action,
         resource=job.id if job else resource,
@@ -118,23 +118,25 @@ def wanted_records(
     )
 
 
-Wants = Annotated[Wanted, Depends(wanted_records)]
+AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]
 
 
 @router.get("", responses=documents(200, Envelope[AuditRecords], 400, 403))
 async def list_audit(
-    request: Request, wanted: Wants, limit: Limit = 100, cursor: Cursor = None
+    request: Request, wanted: AuditFilterParameter, limit: Limit = 100, cursor: Cursor = None
 ) -> Response:
     """List audit records of changes, refusals and reads, newest first."""
     services = services_of(request)
     await run_in_threadpool(_catch_up, services)
-    before = _place(cursor, "cursor") if cursor else None
-    total, records = await run_in_threadpool(latest, services.history, wanted, before, limit + 1)
+    before = _parse_record_id(cursor, "cursor") if cursor else None
+    total, records = await run_in_threadpool(
+        latest_audit_records, services.history, wanted, before, limit + 1
+    )
     page = records[:limit]
     return fetched(
         request,
         {
-            "records": [public(record) for record in page],
+            "records": [public_record(record) for record in page],
             "total": total,
             "next_cursor": page[-1]["id"] if len(records) > limit else None,
         },
@@ -148,13 +150,13 @@ async def list_audit(
         **documents(200, None, 400, 403, 409),
         200: {
             "description": "The audit records, oldest first.",
-            "content": {_LINES: {}, "text/csv": {}},
+            "content": {_NDJSON: {}, "text/csv": {}},
         },
     },
 )
 async def export_audit(
     request: Request,
-    wanted: Wants,
+    wanted: AuditFilterParameter,
     format: Annotated[  # the parameter's public name
         str,
         Query(
@@ -177,11 +179,11 @@ async def export_audit(
     await run_in_threadpool(_catch_up, services)
     if format == PROOF:
         return await _proof(request, wanted, after)
-    form = FORMS.get(format)
+    form = EXPORT_FORMATS.get(format)
     if form is None:
-        formats = ", ".join((*FORMS, PROOF))
+        formats = ", ".join((*EXPORT_FORMATS, PROOF))
         raise invalid("format", f"{format[:60]!r} is not a format", f"one of {formats}")
-    return _file(_written(services, wanted, form), form.media, form.suffix)
+    return _download_response(_export_chunks(services, wanted, form), form.media, form.suffix)
 
 
 @router.get("/head", responses=documents(200, Envelope[AuditState]))
@@ -191,7 +193,7 @@ async def show_audit_head(request: Request) -> Response:
     grown = await run_in_threadpool(services.audit_tree.now)
     head = services.view.audit_head
     root = (await run_in_threadpool(grown.root, grown.size)).hex() if grown.size else ""
-    head_document = _head(head) if head else None
+    head_document = _head_document(head) if head else None
     return fetched(request, {"size": grown.size, "root": root, "head": head_document})
 
 
@@ -209,13 +211,15 @@ async def show_audit_status(
     ] = False,
 ) -> Response:
     """Show whether the audit log passes verification on all nodes, and the reason."""
-    return fetched(request, await run_in_threadpool(_verdict, node_services(request), thorough))
+    return fetched(
+        request, await run_in_threadpool(_verification_status, node_services(request), thorough)
+    )
 
 
 @router.post(
     "/resolve",
     responses=documents(200, Envelope[AuditVerdict], 400, 403, 409, 503),
-    openapi_extra=takes(ResolveAuditAlarm),
+    openapi_extra=json_body(ResolveAuditAlarm),
 )
 async def resolve_audit_alarm(request: Request, key: Key) -> Response:
     """Close the alarms about an altered audit log. It only verifies again once it is repaired."""
@@ -234,7 +238,7 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Response:
     restart, accepts = (body.get(flag, False) for flag in RESOLVE_FLAGS)
     services, actor = node_services(request), actor_of(request)
     await services.audit_keeper.look()
-    is_repeated = services.view.answer_to(key) is not None
+    is_repeated = services.view.result_of_request(key) is not None
     if restart and not is_repeated and services.audit_keeper.can_continue_signing():
         detail = "a node may still have the signed audit log"
         problem = Problem("restart_signing", detail, "repair the other nodes from that one")
@@ -245,15 +249,17 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Response:
     await services.gate.audit.resolve(
         reason, accepted, restart_signing=restart, actor=actor, request_id=key
     )
-    return answer(await run_in_threadpool(_verdict, services, accepts))
+    return answer(await run_in_threadpool(_verification_status, services, accepts))
 
 
 def _note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
     """Audit a refusal that never reaches the Raft log as a rejected command."""
-    services.attempts.note(Noted(action, str(actor), address_of(actor), target, code="CONFLICT"))
+    services.attempts.note(
+        AccessEvent(action, str(actor), address_of(actor), target, code="CONFLICT")
+    )
 
 
-def _verdict(services: Services, is_thorough: bool) -> Document:
+def _verification_status(services: Services, is_thorough: bool) -> Document:
     verified, reason = services.audit_keeper.status(is_thorough=is_thorough)
     return {"verified": verified, "reason": reason, "alarms": [*services.audit_keeper.alarms()]}
 
@@ -271,12 +277,12 @@ async def prove_inclusion(
     ] = None,
 ) -> Response:
     """Return a Merkle proof that a record is included in the audit log."""
-    from engine.history.audit_export import number_of  # rarely used
+    from engine.history.audit_export import record_number  # rarely used
 
     services = node_services(request)
     grown = await run_in_threadpool(services.audit_tree.now)
-    position = _place(record, "record")
-    number = await run_in_threadpool(number_of, services.history, grown, position)
+    position = _parse_record_id(record, "record")
+    number = await run_in_threadpool(record_number, services.history, grown, position)
     if number is None:
         raise not_found("record", record, "use an id listed by GET /api/v1/audit")
     head = services.view.audit_head
@@ -331,13 +337,13 @@ async def prove_consistency(
 @router.post(
     "/erase",
     responses=documents(200, Envelope[PersonErased], 400, 403, 409, 503),
-    openapi_extra=takes(ErasePerson),
+    openapi_extra=json_body(ErasePerson),
 )
 @needs("admin:users")
 async def erase_person(request: Request, key: Key) -> Response:
     """Erase a former user's name and addresses, and those of their API keys, from the audit."""
     from engine.history.erasure import count_mentions, keys_of  # rarely used
-    from engine.model.erasure import REMAINS  # rarely used
+    from engine.model.erasure import NOT_ERASED  # rarely used
 
     body = await read_object(request)
     name = body.get("person")
@@ -351,29 +357,31 @@ async def erase_person(request: Request, key: Key) -> Response:
         raise invalid(unknown, "is not a known field", "person")
     services, actor = node_services(request), actor_of(request)
     await services.attempts.flush(whole=True)
-    await _written_down(services)
+    await _wait_for_history(services)
     keys = await run_in_threadpool(keys_of, services.history, name)
     deleted_keys = [
-        OF_KEYS + key_name
+        KEY_NAME_PREFIX + key_name
         for key_name in keys
         if services.view.resource(KINDS["key"].key(key_name)) is None
     ]
     if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *deleted_keys]):
         message = f"the legal hold {hold.name} protects records that mention {name}"
         # With the account as its target, a later erasure covers this record too.
-        kind = "key" if name.startswith(OF_KEYS) else "user"
-        _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(OF_KEYS)}")
+        kind = "key" if name.startswith(KEY_NAME_PREFIX) else "user"
+        _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(KEY_NAME_PREFIX)}")
         raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
     matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
     person = await _erase(services, name, actor, key)
     for key_name in deleted_keys:  # keys that still exist have a new owner
-        await _erase(services, key_name, actor, part_of(key, key_name.removeprefix(OF_KEYS)))
+        await _erase(
+            services, key_name, actor, sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
+        )
     return answer(
         {
             "person": person,
             "matched_records": matched,
             "matched_keys": deleted_keys,
-            "remains": REMAINS,
+            "remains": NOT_ERASED,
         }
     )
 
@@ -383,16 +391,16 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
 
     An erasure changes only the records that it lists, and more may be written while it is proposed.
     """
-    from engine.history.erasure import Plan, plan  # rarely used
+    from engine.history.erasure import ErasurePlan, plan_erasure  # rarely used
 
     person = ""
     for number in range(ERASURES_MAX):
         previous = next(reversed([*services.view.erased()]), "")
-        await _written_down(services)
-        remaining = await run_in_threadpool(plan, services.history, name)
-        if person and remaining == Plan():
+        await _wait_for_history(services)
+        remaining = await run_in_threadpool(plan_erasure, services.history, name)
+        if person and remaining == ErasurePlan():
             return person
-        part = part_of(request_id, f"again {number}") if number else request_id
+        part = sub_request_id(request_id, f"again {number}") if number else request_id
         pseudonym = await services.gate.audit.erase(
             name, *remaining, previous=previous, actor=actor, request_id=part
         )
@@ -400,9 +408,9 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
     raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")
 
 
-async def _written_down(services: Services) -> None:
+async def _wait_for_history(services: Services) -> None:
     index = services.view.applied_index
-    if not await run_in_threadpool(services.history.wait_for, index, PATIENCE_S):
+    if not await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S):
         raise NotReady("this node's history is behind the log; try again, or use another node")
 
 
@@ -411,14 +419,14 @@ def _catch_up(services: Services) -> None:
     services.history.wait_for(services.view.applied_index, 2.0)
 
 
-def _place(text: str, field: str) -> Place:
-    match = _PLACE.fullmatch(text)
+def _parse_record_id(text: str, field: str) -> AuditPosition:
+    match = _RECORD_ID.fullmatch(text)
     if match is None:
         raise invalid(field, f"{text[:60]!r} is not the id of a record", "such as 120-0")
-    return Place(int(match[1]), int(match[2]))
+    return AuditPosition(int(match[1]), int(match[2]))
 
 
-def _head(head: AuditHead) -> Document:
+def _head_document(head: AuditHead) -> Document:
     return {
         "size": head.size,
         "root": head.root,
@@ -429,17 +437,19 @@ def _head(head: AuditHead) -> Document:
     }
 
 
-def _written(services: Services, record_filter: Wanted, form: Form) -> Iterator[bytes]:
+def _export_chunks(
+    services: Services, record_filter: AuditFilter, form: ExportFormat
+) -> Iterator[bytes]:
     yield form.head
-    for page in pages(services.history, record_filter):
+    for page in audit_record_pages(services.history, record_filter):
         yield form.write(page)
 
 
-async def _proof(request: Request, record_filter: Wanted, after: int) -> Response:
+async def _proof(request: Request, record_filter: AuditFilter, after: int) -> Response:
     """Export all records with their hashes, hiding the content that the caller may not see."""
     from engine.history.audit_export import proof_lines  # rarely used
 
-    if record_filter != Wanted():
+    if record_filter != AuditFilter():
         raise invalid("format", "a proof must contain all records", "leave out the filters")
     if after % BLOCK:
         raise invalid("after", f"{after} is not a whole number of blocks", f"a multiple of {BLOCK}")
@@ -454,18 +464,18 @@ async def _proof(request: Request, record_filter: Wanted, after: int) -> Respons
             f"{after} records were verified before, but this node has only {size}",
             [problem],
         )
-    visible = sight_of(access_of(actor_of(request))).audit
+    visible = visibility_of(access_of(actor_of(request))).audit
 
     def is_shown(namespace: str) -> bool:
         return namespace in visible if namespace else visible.is_everywhere
 
     head = services.view.audit_head
-    await _written_down(services)
+    await _wait_for_history(services)
     lines = proof_lines(services.history, services.audit_tree, after, is_shown, head)
-    return _file(lines, _LINES, "proof")
+    return _download_response(lines, _NDJSON, "proof")
 
 
-def _file(parts: Iterator[bytes], media: str, suffix: str) -> Response:
+def _download_response(parts: Iterator[bytes], media: str, suffix: str) -> Response:
     headers = {
         "Content-Disposition": f'attachment; filename="chronos-audit.{suffix}"',
         "Cache-Control": "no-store",

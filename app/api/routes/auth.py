@@ -15,7 +15,7 @@ from app.api.schemas.auth import CanI, WhoAmI, WhoCan
 from app.api.schemas.envelope import Envelope, documents
 from engine.guard.caller import access_of
 from engine.guard.need import Need
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.job import Document
 from engine.model.kinds.role import permissions
 
@@ -43,7 +43,7 @@ async def whoami(request: Request) -> Response:
         {
             "name": str(caller),
             "permissions": {
-                permission: _shown(scope) for permission, scope in scopes.items() if scope
+                permission: _scope_document(scope) for permission, scope in scopes.items() if scope
             },
         },
     )
@@ -52,7 +52,7 @@ async def whoami(request: Request) -> Response:
 @router.get("/can-i", responses=documents(200, Envelope[CanI], 400))
 async def can_i(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
     """Check whether the caller has a permission and, if not, list who can grant it."""
-    caller, need = actor_of(request), _need(permission, namespace)
+    caller, need = actor_of(request), _parse_permission(permission, namespace)
     is_allowed = access_of(caller).permits(need, caller)
     granters = [] if is_allowed else list(services_of(request).callers.directory.granters())
     return fetched(request, {"allowed": is_allowed, "ask": granters})
@@ -62,7 +62,10 @@ async def can_i(request: Request, permission: Permission, namespace: Namespace =
 @needs("admin:users")
 async def who_can(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
     """List the users and API keys that have a permission."""
-    directory, need = services_of(request).callers.directory, _need(permission, namespace)
+    directory, need = (
+        services_of(request).callers.directory,
+        _parse_permission(permission, namespace),
+    )
     keys = {
         api_key.name
         for api_key in directory.keys.values()
@@ -71,7 +74,7 @@ async def who_can(request: Request, permission: Permission, namespace: Namespace
     return fetched(request, {"users": directory.who_can(need), "keys": sorted(keys)})
 
 
-def _need(permission: str, namespace: str) -> Need:
+def _parse_permission(permission: str, namespace: str) -> Need:
     if permission not in permissions():
         reason = f"{permission[:60]!r} is not a permission"
         raise invalid(
@@ -80,7 +83,7 @@ def _need(permission: str, namespace: str) -> Need:
     return Need(permission, namespace)
 
 
-def _shown(scope: Places) -> Document:
+def _scope_document(scope: NamespaceSet) -> Document:
     """Represent a permission's scope as a list of namespaces, or as all except some."""
     names = sorted(scope.names)
     return {"everywhere": True, "except": names} if scope.others else {"namespaces": names}

@@ -22,14 +22,14 @@ from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.backfills import Backfill as BackfillShape
 from app.api.schemas.backfills import BackfillPreview, BackfillRequest, Backfills, Missed
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.services import Services
 from app.workbench.backfills import BackfillPlan, plan_backfill
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import Problem
 from engine.core.ids import backfill_id
-from engine.history.fire_times import missed_stretches, was_backfilled
+from engine.history.fire_times import missed_ranges, was_backfilled
 from engine.model.backfill import Backfill
 from engine.model.backfill_document import backfill_document, parse_backfill
 from engine.model.job import Document
@@ -48,7 +48,7 @@ router = ApiRouter(
     status_code=202,
     responses=documents(202, Envelope[BackfillShape], 400, 404, 409, 503)
     | documents(200, Envelope[BackfillPreview]),
-    openapi_extra=takes(BackfillRequest),
+    openapi_extra=json_body(BackfillRequest),
 )
 @needs("backfill:create")
 async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = False) -> Response:
@@ -64,7 +64,7 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
         backfill for backfill in services.view.backfills() if backfill.id == backfill_id(key)
     ]
     if existing and not dry_run:  # a repeated request
-        return answer(_shown(services, existing[0]), 202)
+        return answer(_backfill_response(services, existing[0]), 202)
     if not dry_run and await run_in_threadpool(was_backfilled, services.history, backfill_id(key)):
         reason = "this Idempotency-Key was already used for an earlier backfill"
         raise Refusal("CONFLICT", reason, [Problem("Idempotency-Key", reason, "send a new key")])
@@ -82,7 +82,7 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
     await services.gate.backfills.start(
         plan.backfill, generation=job.generation, actor=actor, request_id=key
     )
-    return answer(_shown(services, _find(services, plan.backfill.id)), 202)
+    return answer(_backfill_response(services, _find(services, plan.backfill.id)), 202)
 
 
 @router.get("/backfills", responses=documents(200, Envelope[Backfills], 404))
@@ -96,7 +96,7 @@ async def list_backfills(
     services = services_of(request)
     job_id = find_job(services, job).id if job else None
     backfills = [
-        _shown(services, backfill)
+        _backfill_response(services, backfill)
         for backfill in reversed(services.view.backfills())
         if job_id in (None, backfill.job_id)
     ]
@@ -107,7 +107,7 @@ async def list_backfills(
 async def read_backfill(request: Request, identity: str) -> Response:
     """Show a backfill's progress."""
     services = services_of(request)
-    return fetched(request, _shown(services, _find(services, identity)))
+    return fetched(request, _backfill_response(services, _find(services, identity)))
 
 
 @router.delete("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404, 503))
@@ -116,7 +116,7 @@ async def cancel_backfill(request: Request, identity: str, key: Key) -> Response
     """Cancel a backfill. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     await services.gate.backfills.cancel(identity, actor=actor_of(request), request_id=key)
-    return answer(_shown(services, _find(services, identity)))
+    return answer(_backfill_response(services, _find(services, identity)))
 
 
 @router.get("/missed", responses=documents(200, Envelope[Missed], 400, 404))
@@ -142,7 +142,7 @@ async def list_missed(
     since_us = instant(since, "since") if since else now - MISSED_DAYS * DAY_US
     job_id = find_job(services, job).id if job else None
     rows = await run_in_threadpool(
-        missed_stretches, services.history, since_us, job_id, MISSED_MAX + 1
+        missed_ranges, services.history, since_us, job_id, MISSED_MAX + 1
     )
     page = rows[:MISSED_MAX]
     return fetched(
@@ -175,20 +175,22 @@ def _find(services: Services, identity: str) -> Backfill:
     raise not_found("backfill", identity, "use an id listed by GET /api/v1/backfills")
 
 
-def _shown(services: Services, backfill: Backfill) -> Document:
+def _backfill_response(services: Services, backfill: Backfill) -> Document:
     job = services.view.job(backfill.job_id)
     return backfill_document(backfill, f"{job.namespace}/{job.name}" if job else "")
 
 
 def _preview(services: Services, plan: BackfillPlan) -> Document:
-    return _shown(services, plan.backfill) | {
+    return _backfill_response(services, plan.backfill) | {
         "first": [rfc3339(fire) for fire in plan.first],
         "usual_ms": plan.usual_ms,
-        "lasts": None if plan.lasts_us is None else format_duration(_rounded(plan.lasts_us)),
+        "lasts": None
+        if plan.lasts_us is None
+        else format_duration(_round_up_estimate(plan.lasts_us)),
     }
 
 
-def _rounded(duration_us: int) -> int:
+def _round_up_estimate(duration_us: int) -> int:
     """Round an estimated duration up to whole seconds, or milliseconds if it is short."""
     step = 1_000_000 if duration_us > 1_000_000 else 1_000
     return -(-duration_us // step) * step

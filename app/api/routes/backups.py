@@ -30,7 +30,7 @@ router = ApiRouter(
 async def list_backup_states(request: Request) -> Response:
     """Show the status of every backup."""
     services = services_of(request)
-    statuses = [_shown(services, backup) for backup in services.view.resources(BACKUP)]
+    statuses = [_status_document(services, backup) for backup in services.view.resources(BACKUP)]
     return fetched(request, {"backups": statuses, "total": len(statuses)})
 
 
@@ -38,7 +38,7 @@ async def list_backup_states(request: Request) -> Response:
 async def backup_status(request: Request, ref: str) -> Response:
     """Show a backup's status and the period that it covers."""
     services = services_of(request)
-    return fetched(request, _shown(services, find_resource(services, KINDS[BACKUP], ref)))
+    return fetched(request, _status_document(services, find_resource(services, KINDS[BACKUP], ref)))
 
 
 @router.post(
@@ -52,10 +52,10 @@ async def run_backup(request: Request, ref: str, key: Key) -> Response:
     backup = find_resource(services, KINDS[BACKUP], ref)
     write_service = node_services(request).gate
     await write_service.backups.ask(backup.name, actor=actor_of(request), request_id=key)
-    return answer(_shown(services, backup), 202)
+    return answer(_status_document(services, backup), 202)
 
 
-def _shown(services: Services, backup: Resource) -> Document:
+def _status_document(services: Services, backup: Resource) -> Document:
     archived = services.view.archived(backup.name)
     if not backup.body.get("enabled", True):
         state = "off"

@@ -11,26 +11,26 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from analytics.advice.balance import HERD_LEAST, Balance, Counts, Move, Planned, balance
+from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Counts, Move, balance
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.advice import BalanceDone, BalancePlan, BalanceRequest, BalanceUndo
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.operate.balancing import (
-    NOTE,
-    Done,
+    COMMENT_PREFIX,
+    BatchResult,
     apply_moves,
     batch_name,
     batches_of,
-    told_again,
+    result_from_versions,
     undo_moves,
 )
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
-from engine.history.habits import noted_versions, usual_durations
+from engine.history.habits import usual_durations, versions_with_comment
 from engine.model.job import Document, Job, WindowStart
 from engine.timing.shift import DAY_US, MINUTE_US
 
@@ -62,7 +62,7 @@ async def read_balance(
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     peak = int(plan.before.argmax()) if plan.peak_before else 0
     day = peak // _DAY * _DAY
-    noted = await run_in_threadpool(noted_versions, services.history, NOTE)
+    noted = await run_in_threadpool(versions_with_comment, services.history, COMMENT_PREFIX)
     return fetched(
         request,
         {
@@ -70,11 +70,11 @@ async def read_balance(
             "jobs": plan.jobs,
             "windows": plan.windows,
             "steady_per_minute": plan.steady,
-            "why": _why(plan),
+            "why": _no_moves_reason(plan),
             "day": rfc3339(plan.start_us + day * MINUTE_US),
-            "before": _peak(plan.before, plan.load_before, day, plan.start_us),
-            "after": _peak(plan.after, plan.load_after, day, plan.start_us),
-            "moves": [_move(services, move) for move in plan.moves],
+            "before": _peak_document(plan.before, plan.load_before, day, plan.start_us),
+            "after": _peak_document(plan.after, plan.load_after, day, plan.start_us),
+            "moves": [_move_document(services, move) for move in plan.moves],
             "batches": [
                 {
                     "batch": batch.name,
@@ -92,23 +92,23 @@ async def read_balance(
 @router.post(
     "/apply",
     responses=documents(200, Envelope[BalanceDone], 400, 503),
-    openapi_extra=takes(BalanceRequest),
+    openapi_extra=json_body(BalanceRequest),
 )
 async def apply_balance(request: Request, key: Key) -> Response:
     """Apply the planned moves to all jobs or the given ones, skipping jobs that have changed."""
     services = services_of(request)
     document = await read_object(request)
-    _known_fields(document, ("jobs", "switched_off", "namespace"))
-    named = _named(document.get("jobs"))
+    _reject_unknown_fields(document, ("jobs", "switched_off", "namespace"))
+    named = _parse_selected_jobs(document.get("jobs"))
     switched_off, namespace = document.get("switched_off", False), document.get("namespace")
     if not isinstance(switched_off, bool):
         raise invalid("switched_off", f"{switched_off!r} is not a boolean", "true or false")
     if namespace is not None and not isinstance(namespace, str):
         raise invalid("namespace", f"{namespace!r} is not a string", "put it in quotes")
     await _catch_up(services)
-    repeated = f"{NOTE}{batch_name(key)}: "
-    if before := await run_in_threadpool(noted_versions, services.history, repeated):
-        return answer(_done(told_again(batch_name(key), before)))
+    repeated = f"{COMMENT_PREFIX}{batch_name(key)}: "
+    if before := await run_in_threadpool(versions_with_comment, services.history, repeated):
+        return answer(_result_document(result_from_versions(batch_name(key), before)))
     plan = await run_in_threadpool(_plan, services, switched_off, namespace)
     moves = [move for move in plan.moves if named is None or move.job.id in named]
     versions = {name: version for name, version in (named or {}).items() if version is not None}
@@ -125,19 +125,19 @@ async def apply_balance(request: Request, key: Key) -> Response:
         if name not in moved:
             reason = "no move is suggested for it now"
             done.skipped.append({"job_id": name, "job": name, "reason": reason})
-    return answer(_done(done))
+    return answer(_result_document(done))
 
 
 @router.post(
     "/undo",
     responses=documents(200, Envelope[BalanceDone], 400, 404, 503),
-    openapi_extra=takes(BalanceUndo),
+    openapi_extra=json_body(BalanceUndo),
 )
 async def undo_balance(request: Request, key: Key) -> Response:
     """Undo a batch of moves. Jobs that were edited since then are skipped."""
     services = services_of(request)
     document = await read_object(request)
-    _known_fields(document, ("batch",))
+    _reject_unknown_fields(document, ("batch",))
     batch = document.get("batch")
     if not isinstance(batch, str) or not _BATCH.fullmatch(batch):
         raise invalid(
@@ -146,7 +146,9 @@ async def undo_balance(request: Request, key: Key) -> Response:
             "use the bal_... id that apply returned",
         )
     await _catch_up(services)
-    noted = await run_in_threadpool(noted_versions, services.history, f"{NOTE}{batch}: ")
+    noted = await run_in_threadpool(
+        versions_with_comment, services.history, f"{COMMENT_PREFIX}{batch}: "
+    )
     if not noted:
         raise not_found("batch", batch, "use one of the `batches` listed by GET /api/v1/balance")
     done = await undo_moves(
@@ -157,10 +159,10 @@ async def undo_balance(request: Request, key: Key) -> Response:
         actor=actor_of(request),
         request_id=key,
     )
-    return answer(_done(done))
+    return answer(_result_document(done))
 
 
-def _room(job: Job) -> int:
+def _movable_window_us(job: Job) -> int:
     """Return how far the balancer may delay a job: 0 with a random start or a calendar."""
     spec = job.spec
     is_fixed = spec.window_start is WindowStart.FIXED and not spec.calendar
@@ -171,12 +173,12 @@ def _plan(services: Services, switched_off: bool, namespace: str | None) -> Bala
     now = services.clock.now_us()
     usual = usual_durations(services.history, now - USUAL_DAYS * DAY_US)
     jobs = [
-        Planned(
+        BalancedJob(
             id=job.id,
             name=f"{job.namespace}/{job.name}",
             version=job.version,
             timing=job.spec.timing,
-            window_us=_room(job) if namespace in (None, job.namespace) else 0,
+            window_us=_movable_window_us(job) if namespace in (None, job.namespace) else 0,
             usual_us=usual.get(job.id, 0.0) * 1000,
         )
         for job in services.view.jobs()
@@ -185,18 +187,18 @@ def _plan(services: Services, switched_off: bool, namespace: str | None) -> Bala
     return balance(jobs, (now // DAY_US + 1) * DAY_US)
 
 
-def _why(plan: Balance) -> str:
+def _no_moves_reason(plan: Balance) -> str:
     """Explain why a balance plan has no moves, or return "" if it has some."""
     if plan.moves:
         return ""
-    if plan.peak_before < HERD_LEAST:
-        return f"no minute has {HERD_LEAST} starts, so none is crowded"
+    if plan.peak_before < HERD_MIN_STARTS:
+        return f"no minute has {HERD_MIN_STARTS} starts, so none is crowded"
     if not plan.windows:
         return "no job has a start window, so none can be moved"
     return "no move within the start windows would reduce a crowded minute"
 
 
-def _peak(starts: Counts, load: Counts, day: int, start_us: int) -> Document:
+def _peak_document(starts: Counts, load: Counts, day: int, start_us: int) -> Document:
     peak_minute = int(starts.argmax()) if starts.any() else None
     return {
         "starts": int(starts.max(initial=0)),
@@ -206,7 +208,7 @@ def _peak(starts: Counts, load: Counts, day: int, start_us: int) -> Document:
     }
 
 
-def _move(services: Services, move: Move) -> Document:
+def _move_document(services: Services, move: Move) -> Document:
     job = services.view.job(move.job.id)
     return {
         "job_id": move.job.id,
@@ -221,17 +223,17 @@ def _move(services: Services, move: Move) -> Document:
     }
 
 
-def _done(done: Done) -> Document:
+def _result_document(done: BatchResult) -> Document:
     return {"batch": done.batch, "changed": done.changed, "skipped": done.skipped}
 
 
-def _known_fields(document: Document, names: tuple[str, ...]) -> None:
+def _reject_unknown_fields(document: Document, names: tuple[str, ...]) -> None:
     for name in document:
         if name not in names:
             raise invalid(name, "is not a known field", "one of " + ", ".join(names))
 
 
-def _named(value: object) -> dict[str, int | None] | None:
+def _parse_selected_jobs(value: object) -> dict[str, int | None] | None:
     """Parse the jobs that a caller selected, each with the version that the caller saw."""
     if value is None:
         return None

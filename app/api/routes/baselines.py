@@ -14,10 +14,10 @@ from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.fleet import BaselinePlan, BaselineStatus, Push
 from app.fleet.baselines import plan
-from app.fleet.calls import Unread
+from app.fleet.calls import ClusterRequestError
 from app.fleet.pushes import last_push, next_push
 from app.fleet.shown import baseline_status_of
 from engine.core.errors import ChronosError
@@ -31,8 +31,8 @@ router = ApiRouter(
     tags=["fleet"],
     dependencies=[Depends(confirm_read)],
 )
-PLAN_S: Final = 20.0
-AT_ONCE: Final = 50
+PLAN_TIMEOUT_S: Final = 20.0
+MAX_CONCURRENT_CLUSTERS: Final = 50
 
 
 @router.get("/plan", responses=documents(200, Envelope[BaselinePlan], 404))
@@ -47,22 +47,25 @@ async def plan_baseline(request: Request, ref: str) -> Response:
         raise Refusal(
             "FORBIDDEN", "a plan lists clusters, which requires the permission cluster:read"
         )
-    at_once = asyncio.Semaphore(AT_ONCE)
+    at_once = asyncio.Semaphore(MAX_CONCURRENT_CLUSTERS)
 
     async def ask(cluster: Resource) -> Document:
         results, error_text, is_refused = dict[str, str](), "", False
         try:
             async with (
                 at_once,
-                asyncio.timeout(PLAN_S),
+                asyncio.timeout(PLAN_TIMEOUT_S),
                 await services.dialer.calls(cluster) as calls,
             ):
                 changes_found = await plan(calls, view, cluster, push)
             results = changes_found.differing | dict.fromkeys(changes_found.obsolete, "deleted")
         except TimeoutError:
-            error_text = f"no answer within {PLAN_S:g} s"
+            error_text = f"no answer within {PLAN_TIMEOUT_S:g} s"
         except (ChronosError, ValueError) as error:
-            error_text, is_refused = str(error), isinstance(error, Unread) and error.is_refusal
+            error_text, is_refused = (
+                str(error),
+                isinstance(error, ClusterRequestError) and error.is_refusal,
+            )
         changes = [{"thing": resource, "result": result} for resource, result in results.items()]
         return {
             "cluster": cluster.name,
@@ -79,7 +82,7 @@ async def plan_baseline(request: Request, ref: str) -> Response:
     "/push",
     status_code=202,
     responses=documents(202, Envelope[BaselineStatus], 400, 404, 409, 503),
-    openapi_extra=takes(Push),
+    openapi_extra=json_body(Push),
 )
 @needs("baseline:update")
 async def push_baseline(request: Request, ref: str, key: Key) -> Response:

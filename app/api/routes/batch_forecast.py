@@ -15,11 +15,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from analytics.models.batch_finish import JOBS_MAX, BatchFinish, BatchJob, JobEnd, batch_finish
-from analytics.models.batch_fires import HOUR_US, runs_all_day, some_fires
+from analytics.models.batch_fires import HOUR_US, batch_fire_times, runs_all_day
 from app.api.deps import confirm_read, find_job, instant, services_of
 from app.api.problems import fetched, invalid
-from app.api.routes.forecasts import runs_of
-from app.api.routes.models import named
+from app.api.routes.forecasts import latest_runs_by_job
+from app.api.routes.models import job_identity
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.forecasts import BatchForecast
@@ -38,7 +38,7 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-RUNS_DRAWN_FROM: Final = 500
+SAMPLED_RUNS: Final = 500
 SPAN_US_MAX: Final = 7 * 24 * HOUR_US
 SPAN_US: Final = 12 * HOUR_US
 _HOURS: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)-([01]?\d|2[0-3]):([0-5]\d)\Z")
@@ -92,35 +92,39 @@ async def forecast_batch(
         raise invalid("hours", "cannot be combined with since or until", "give either")
     now_us = services.clock.now_us()
     if hours:
-        since_us, until_us = night_of(hours, timezone, now_us)
+        since_us, until_us = current_or_next_window(hours, timezone, now_us)
     else:
         since_us = instant(since, "since") if since else now_us
         until_us = instant(until, "until") if until else since_us + SPAN_US
     by_us = instant(by, "by") if by else None
     if not since_us < until_us <= since_us + SPAN_US_MAX:
         raise invalid("until", "must be within a week after since", "at most 7d later")
-    chosen = _chosen(services, tag or (), namespace, job or ())
+    chosen = _select_jobs(services, tag or (), namespace, job or ())
     on = [candidate for candidate in chosen if candidate.enabled or disabled]
-    steady = [] if all_day or job else await run_in_threadpool(_steady, services, on, since_us)
+    steady = (
+        [] if all_day or job else await run_in_threadpool(_all_day_jobs, services, on, since_us)
+    )
     # If every job runs all day, the caller meant those jobs, so keep them.
     left_out = steady if len(steady) < len(on) else []
     included = [candidate for candidate in on if candidate not in left_out]
     if len(included) > JOBS_MAX:
         reason = f"{len(included)} jobs are too many to simulate"
         raise invalid("tag", reason, f"choose a tag or namespace with at most {JOBS_MAX} jobs")
-    finish, fresh = await run_in_threadpool(_finish, services, included, since_us, until_us, by_us)
+    finish, fresh = await run_in_threadpool(
+        _forecast_finish, services, included, since_us, until_us, by_us
+    )
     data = {
         "since": rfc3339(since_us),
         "until": rfc3339(until_us),
         "by": rfc3339(by_us),
         "switched_off": sum(not candidate.enabled for candidate in chosen),
-        "all_day": [named(excluded.id, excluded) for excluded in left_out],
+        "all_day": [job_identity(excluded.id, excluded) for excluded in left_out],
         **_document(services, finish, fresh),
     }
     return fetched(request, data)
 
 
-def night_of(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Instant]:
+def current_or_next_window(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Instant]:
     """Return the current or next occurrence of a daily window, which may span midnight.
 
     Raises:
@@ -143,10 +147,10 @@ def night_of(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Insta
     raise invalid("hours", f"{hours} does not occur today or tomorrow", "choose other hours")
 
 
-def _chosen(
+def _select_jobs(
     services: Services, tags: Sequence[str], namespace: str | None, refs: Sequence[str]
 ) -> list[Job]:
-    required_tags = dict(_tag(text) for text in tags)
+    required_tags = dict(_parse_tag(text) for text in tags)
     named_jobs = {find_job(services, ref).id for ref in refs}
     return [
         job
@@ -157,18 +161,18 @@ def _chosen(
     ]
 
 
-def _tag(text: str) -> tuple[str, str]:
+def _parse_tag(text: str) -> tuple[str, str]:
     key, value = split_tag(text)
     if value is None or not key:
         raise invalid("tag", f"{text[:60]!r} is not a tag", "key:value, such as team:data")
     return key, value
 
 
-def _steady(services: Services, jobs: Sequence[Job], since_us: Instant) -> list[Job]:
+def _all_day_jobs(services: Services, jobs: Sequence[Job], since_us: Instant) -> list[Job]:
     return [job for job in jobs if runs_all_day(services.view.fires(job), since_us)]
 
 
-def _finish(
+def _forecast_finish(
     services: Services,
     jobs: Sequence[Job],
     since_us: Instant,
@@ -180,9 +184,9 @@ def _finish(
     due = {
         job_id: fires
         for job_id, schedule in schedules.items()
-        if (fires := some_fires(schedule, since_us - 1, until_us - 1))
+        if (fires := batch_fire_times(schedule, since_us - 1, until_us - 1))
     }
-    runs = runs_of(services, [job for job in jobs if job.id in due], RUNS_DRAWN_FROM)
+    runs = latest_runs_by_job(services, [job for job in jobs if job.id in due], SAMPLED_RUNS)
     drawn = [
         BatchJob(
             job_id=job.id,
@@ -201,7 +205,7 @@ def _finish(
 
 
 def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job]) -> Document:
-    never_ran = [named(job.id, job) for job in fresh]
+    never_ran = [job_identity(job.id, job) for job in fresh]
     if found is None:
         return {
             "p50": None,
@@ -225,11 +229,11 @@ def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job
         "jobs": found.jobs,
         "fires": found.fires,
         "deciders": [
-            {**named(decider.job_id, view.job(decider.job_id)), "share": decider.share}
+            {**job_identity(decider.job_id, view.job(decider.job_id)), "share": decider.share}
             for decider in found.deciders
         ],
-        "unknown": [named(job_id, view.job(job_id)) for job_id in found.unknown] + never_ran,
-        "ends": [_end(job_end, view.job(job_end.job_id)) for job_end in found.ends],
+        "unknown": [job_identity(job_id, view.job(job_id)) for job_id in found.unknown] + never_ran,
+        "ends": [_job_end_document(job_end, view.job(job_end.job_id)) for job_end in found.ends],
         "why": (
             "simulated from each job's earlier runs at the same hour, taking dependencies "
             "between jobs into account"
@@ -237,9 +241,9 @@ def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job
     }
 
 
-def _end(job_end: JobEnd, job: Job | None) -> Document:
+def _job_end_document(job_end: JobEnd, job: Job | None) -> Document:
     return {
-        **named(job_end.job_id, job),
+        **job_identity(job_end.job_id, job),
         "begins": rfc3339(job_end.begins),
         "p50": rfc3339(job_end.p50),
         "p90": rfc3339(job_end.p90),

@@ -20,14 +20,14 @@ from app.api.merge import merged
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.api.schemas.bulk import BulkBatches, BulkDone, BulkRequest
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.gate.refused import Refused
 from app.operate.balancing import batch_name, batches_of, undo_moves
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
-from engine.core.ids import JobId, part_of
-from engine.history.habits import noted_versions
+from engine.core.ids import JobId, sub_request_id
+from engine.history.habits import versions_with_comment
 from engine.model.document import job_document
 from engine.model.job import Document, Job
 from engine.model.job_references import deletion_order
@@ -46,7 +46,7 @@ INVERSE: Final = {"enable": "disable", "disable": "enable"}
 _SET_BY_CHRONOS: Final = ("version", "updated_at", "updated_by", "next_run")
 _EXAMPLE: Final = '{"do": "change", "jobs": ["job_..."], "change": {"timezone": "Europe/Berlin"}}'
 
-Act = Callable[[Job, str], Awaitable[Document]]
+BulkAction = Callable[[Job, str], Awaitable[Document]]
 
 
 @router.get("", responses=documents(200, Envelope[BulkBatches]))
@@ -54,7 +54,7 @@ async def list_batches(request: Request) -> Response:
     """List the bulk changes that can be undone, newest first."""
     services = services_of(request)
     await _catch_up(services)
-    noted = await run_in_threadpool(noted_versions, services.history, NOTE)
+    noted = await run_in_threadpool(versions_with_comment, services.history, NOTE)
     notes = {
         version.comment.split(": ")[0]: version.comment.partition(": ")[2] for version in noted
     }
@@ -75,7 +75,7 @@ async def list_batches(request: Request) -> Response:
 @router.post(
     "",
     responses=documents(200, Envelope[BulkDone], 400, 404, 503),
-    openapi_extra=takes(BulkRequest),
+    openapi_extra=json_body(BulkRequest),
 )
 async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Response:
     """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
@@ -89,22 +89,22 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Resp
         batch, actor = body.get("batch"), actor_of(request)
         return answer(await _undo(services, batch, actor, key, dry_run=dry_run))
     actor, proposer = actor_of(request), services.gate.proposer
-    act = _act(services, body, actor, key, dry_run=dry_run)
+    act = _bulk_action(services, body, actor, key, dry_run=dry_run)
     refs = _refs(body.get("jobs"))
     if not dry_run:
         await proposer.claim(actor, key)
     is_repeat = not dry_run and proposer.is_closed(key)
-    preview = _act(services, body, actor, key, dry_run=True)
-    jobs, skipped = _chosen(services, refs)
+    preview = _bulk_action(services, body, actor, key, dry_run=True)
+    jobs, skipped = _resolve_jobs(services, refs)
     if skipped and not dry_run:  # catch up, in case another node just created them
         await proposer.barrier()
-        jobs, skipped = _chosen(services, refs)
-    changed = await _deleted_before(services, skipped, key) if do == "delete" else []
+        jobs, skipped = _resolve_jobs(services, refs)
+    changed = await _previously_deleted(services, skipped, key) if do == "delete" else []
     if do == "delete":
-        jobs = _users_first(jobs)
+        jobs = _in_deletion_order(jobs)
     for ref, job in jobs:
-        name, part = f"{job.namespace}/{job.name}", part_of(key, ref)
-        was_left = is_repeat and services.view.answer_to(part) is None
+        name, part = f"{job.namespace}/{job.name}", sub_request_id(key, ref)
+        was_left = is_repeat and services.view.result_of_request(part) is None
         try:
             result = await (preview if was_left else act)(job, part)
         except (Refused, InvalidDocument) as error:
@@ -120,12 +120,14 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Resp
             changed.append(row | result)
     if not dry_run:
         await proposer.close(actor, key)
-    undo = None if dry_run or not changed else _way_back(str(do), changed, key)
+    undo = None if dry_run or not changed else _undo_request(str(do), changed, key)
     rows = [{name: row[name] for name in row if name != "pause"} for row in changed]
     return answer({"changed": rows, "skipped": skipped, "undo": undo})
 
 
-def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: bool) -> Act:
+def _bulk_action(
+    services: Services, body: Document, actor: str, key: str, *, dry_run: bool
+) -> BulkAction:
     """Return the function that applies a bulk request's action to one job.
 
     Raises:
@@ -137,7 +139,7 @@ def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: b
         if done := write_service.proposer.accepted(request_id):
             await _catch_up(services)
             versions = done.value - 1, done.value
-            differences = await run_in_threadpool(_between, services, job.id, *versions)
+            differences = await run_in_threadpool(_version_differences, services, job.id, *versions)
             return {"version": done.value, "differences": differences}
         before = job_document(job)
         note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or ', '.join(body['change'])}"
@@ -155,7 +157,10 @@ def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: b
             return {"is_same": True}
         if not dry_run:
             edited = await edit()
-        return {"version": edited.version, "differences": _apart(before, job_document(edited))}
+        return {
+            "version": edited.version,
+            "differences": _field_differences(before, job_document(edited)),
+        }
 
     async def switch(job: Job, request_id: str) -> Document:
         enabled = do == "enable"
@@ -175,7 +180,7 @@ def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: b
     async def pause(job: Job, request_id: str) -> Document:
         if dry_run:
             return {}
-        document = {**_pause(body), "scope": f"job:{job.id}"}
+        document = {**_pause_options(body), "scope": f"job:{job.id}"}
         created = await write_service.pauses.pause(document, actor=actor, request_id=request_id)
         return {"pause": created.id}
 
@@ -184,7 +189,7 @@ def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: b
             await write_service.jobs.delete(job.id, actor=actor, request_id=request_id)
         return {}
 
-    acts: dict[Any, Act] = {
+    acts: dict[Any, BulkAction] = {
         "change": change,
         "enable": switch,
         "disable": switch,
@@ -197,11 +202,11 @@ def _act(services: Services, body: Document, actor: str, key: str, *, dry_run: b
     if do == "change" and not (isinstance(body.get("change"), dict) and body["change"]):
         raise invalid("change", "is missing or not an object", _EXAMPLE)
     if do == "pause":
-        parse_pause({**_pause(body), "scope": "all"}, "", actor, services.clock.now_us())
+        parse_pause({**_pause_options(body), "scope": "all"}, "", actor, services.clock.now_us())
     return acts[do]
 
 
-def _pause(body: Document) -> Document:
+def _pause_options(body: Document) -> Document:
     """Return a bulk pause's duration and note. Its scope comes from the list of jobs."""
     options = body.get("pause")
     if options is None:
@@ -213,7 +218,7 @@ def _pause(body: Document) -> Document:
     return options
 
 
-def _apart(before: Document, after: Document) -> list[Document]:
+def _field_differences(before: Document, after: Document) -> list[Document]:
     return [
         {"field": name, "before": before.get(name), "after": after.get(name)}
         for name in dict.fromkeys([*before, *after])
@@ -221,10 +226,12 @@ def _apart(before: Document, after: Document) -> list[Document]:
     ]
 
 
-def _between(services: Services, job_id: JobId, first: int, then: int) -> list[Document]:
+def _version_differences(
+    services: Services, job_id: JobId, first: int, then: int
+) -> list[Document]:
     """Return the fields that differ between two recorded versions of a job."""
     before, after = (services.queries.version(job_id, number) for number in (first, then))
-    return _apart(before["config"], after["config"]) if before and after else []
+    return _field_differences(before["config"], after["config"]) if before and after else []
 
 
 def _refs(value: object) -> list[Any]:
@@ -233,7 +240,9 @@ def _refs(value: object) -> list[Any]:
     return value
 
 
-def _chosen(services: Services, refs: list[Any]) -> tuple[list[tuple[str, Job]], list[Document]]:
+def _resolve_jobs(
+    services: Services, refs: list[Any]
+) -> tuple[list[tuple[str, Job]], list[Document]]:
     """Resolve job references to unique (reference, job) pairs, and list the unknown ones."""
     by_id: dict[JobId, tuple[str, Job]] = {}
     skipped: list[Document] = []
@@ -247,17 +256,19 @@ def _chosen(services: Services, refs: list[Any]) -> tuple[list[tuple[str, Job]],
     return list(by_id.values()), skipped
 
 
-def _users_first(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
+def _in_deletion_order(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
     """Sort (reference, job) pairs into the order in which the jobs can be deleted."""
     refs = {job.id: ref for ref, job in jobs}
     return [(refs[job.id], job) for job in deletion_order(job for _, job in jobs)]
 
 
-async def _deleted_before(services: Services, skipped: list[Document], key: str) -> list[Document]:
+async def _previously_deleted(
+    services: Services, skipped: list[Document], key: str
+) -> list[Document]:
     """For a repeated request, move the jobs that it already deleted out of `skipped`."""
     deleted = []
     for row in list(skipped):
-        if done := services.gate.proposer.accepted(part_of(key, row["job_id"])):
+        if done := services.gate.proposer.accepted(sub_request_id(key, row["job_id"])):
             await _catch_up(services)
             last = (await run_in_threadpool(services.queries.versions, done.value))[0]
             name = f"{last['config']['namespace']}/{last['config']['name']}"
@@ -269,7 +280,7 @@ async def _deleted_before(services: Services, skipped: list[Document], key: str)
     return deleted
 
 
-def _way_back(do: str, changed: list[Document], key: str) -> Document | None:
+def _undo_request(do: str, changed: list[Document], key: str) -> Document | None:
     """Return the request that undoes a bulk action, or None if it cannot be undone."""
     if do == "change":
         return {"do": "undo", "batch": batch_name(key, KIND)}
@@ -290,7 +301,7 @@ async def _undo(
         return await _resume(services, batch.split(","), actor, key, dry_run=dry_run)
     await _catch_up(services)
     prefix = f"{NOTE}{batch}: "
-    noted = await run_in_threadpool(noted_versions, services.history, prefix)
+    noted = await run_in_threadpool(versions_with_comment, services.history, prefix)
     if not noted:
         raise not_found("batch", str(batch)[:60], "one of GET /api/v1/bulk")
     done = await undo_moves(
@@ -306,7 +317,7 @@ async def _undo(
     for entry in noted if dry_run else ():
         versions = entry.version, entry.version - 1
         differences[entry.job_id] = await run_in_threadpool(
-            _between, services, entry.job_id, *versions
+            _version_differences, services, entry.job_id, *versions
         )
     changed = [
         {name: row[name] for name in ("job_id", "job", "version")}
@@ -323,7 +334,7 @@ async def _resume(
     for identity in pauses[:JOBS_MAX]:
         try:
             ended = await services.gate.pauses.resume(
-                identity, actor=actor, request_id=part_of(key, identity), dry_run=dry_run
+                identity, actor=actor, request_id=sub_request_id(key, identity), dry_run=dry_run
             )
         except Refused as error:
             skipped.append({"job_id": identity, "job": identity, "reason": error.message})

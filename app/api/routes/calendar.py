@@ -18,7 +18,7 @@ from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.views import Calendar
 from engine.core.clock import to_datetime
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.calendar import Year
+from engine.history.calendar import CalendarScope
 from engine.timing.zones import find_zone
 
 router = ApiRouter(
@@ -48,7 +48,7 @@ async def read_year(
         raise InvalidDocument(problems) from None
     now: datetime = to_datetime(services.clock.now_us()).astimezone(ZoneInfo(zone))
     job = services.view.job(job_id) if job_id else None
-    selection = Year(
+    selection = CalendarScope(
         year=year or now.year,
         zone=zone,
         job_id=job.id if job else job_id,

@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.merge import merged, until_it_holds
+from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.calendars import (
@@ -21,7 +21,7 @@ from app.api.schemas.calendars import (
     CalendarRequest,
     Countries,
 )
-from app.api.schemas.envelope import Envelope, documents, takes, takes_part
+from app.api.schemas.envelope import Envelope, documents, json_body, patch_body
 from app.services import Services
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
@@ -44,7 +44,10 @@ router = ApiRouter(
 async def list_calendars(request: Request) -> Response:
     """List business calendars by name, without their closed periods."""
     services = services_of(request)
-    calendars = [_shown(services, calendar, whole=False) for calendar in services.view.calendars()]
+    calendars = [
+        _calendar_response(services, calendar, whole=False)
+        for calendar in services.view.calendars()
+    ]
     return fetched(request, {"calendars": calendars, "total": len(calendars)})
 
 
@@ -68,14 +71,14 @@ async def list_countries(request: Request) -> Response:
     responses=documents(
         201, Envelope[BusinessCalendar], 400, 409, 503, dry_run=Envelope[BusinessCalendar]
     ),
-    openapi_extra=takes(CalendarRequest),
+    openapi_extra=json_body(CalendarRequest),
 )
 @needs("calendar:update")
 async def create_calendar(request: Request, key: Key, dry_run: bool = False) -> Response:
     """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
-    calendar = await _resolved(request, await read_object(request))
+    calendar = await _parse_and_resolve(request, await read_object(request))
     if dry_run:
-        return answer(_shown(services_of(request), calendar))
+        return answer(_calendar_response(services_of(request), calendar))
     saved = await _save(request, calendar, 0, key)
     return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
 
@@ -85,13 +88,13 @@ async def read_calendar(request: Request, name: str) -> Response:
     """Show a business calendar, its closed periods and the jobs that use it."""
     services = services_of(request)
     calendar = _find(services, name)
-    return fetched(request, _shown(services, calendar), version=calendar.version)
+    return fetched(request, _calendar_response(services, calendar), version=calendar.version)
 
 
 @router.put(
     "/{name}",
     responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
-    openapi_extra=takes(CalendarRequest),
+    openapi_extra=json_body(CalendarRequest),
 )
 @needs("calendar:update")
 async def update_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
@@ -103,7 +106,7 @@ async def update_calendar(request: Request, name: str, key: Key, if_version: IfV
 @router.patch(
     "/{name}",
     responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
-    openapi_extra=takes_part(CalendarRequest),
+    openapi_extra=patch_body(CalendarRequest),
 )
 @needs("calendar:update")
 async def patch_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
@@ -115,13 +118,13 @@ async def patch_calendar(request: Request, name: str, key: Key, if_version: IfVe
         patched = merged(calendar_document(stored), patch)
         return await _replace(request, name, patched, if_version or stored.version, attempt)
 
-    return await until_it_holds(edit, key, if_version)
+    return await retry_on_version_conflict(edit, key, if_version)
 
 
 async def _replace(
     request: Request, name: str, document: Document, version: int | None, key: str
 ) -> Response:
-    calendar = await _resolved(request, document)
+    calendar = await _parse_and_resolve(request, document)
     if calendar.name != name:
         reason = f"is {calendar.name}, but the path says {name}"
         problem = Problem("name", reason, "use the same name; a calendar cannot be renamed")
@@ -134,12 +137,12 @@ async def _replace(
 async def delete_calendar(request: Request, name: str, key: Key) -> Response:
     """Delete a business calendar that no job uses."""
     services = services_of(request)
-    deleted = _shown(services, _find(services, name))
+    deleted = _calendar_response(services, _find(services, name))
     await services.gate.calendars.delete(name, actor=actor_of(request), request_id=key)
     return answer(deleted)
 
 
-async def _resolved(request: Request, document: Document) -> Calendar:
+async def _parse_and_resolve(request: Request, document: Document) -> Calendar:
     from app.workbench.calendars import resolve
 
     calendar = parse_calendar(document)
@@ -152,7 +155,7 @@ async def _save(request: Request, calendar: Calendar, version: int | None, key: 
     await services.gate.calendars.save(
         calendar, if_version=version, actor=actor_of(request), request_id=key
     )
-    return _shown(services, _find(services, calendar.name))
+    return _calendar_response(services, _find(services, calendar.name))
 
 
 def _find(services: Services, name: str) -> Calendar:
@@ -162,10 +165,10 @@ def _find(services: Services, name: str) -> Calendar:
     return calendar
 
 
-def _shown(services: Services, calendar: Calendar, *, whole: bool = True) -> Document:
+def _calendar_response(services: Services, calendar: Calendar, *, whole: bool = True) -> Document:
     document = calendar_document(calendar)
     if not whole:
-        document = {name: value for name, value in document.items() if name not in _LONG}
+        document = {name: value for name, value in document.items() if name not in _DETAIL_FIELDS}
     document["jobs"] = [
         f"{job.namespace}/{job.name}"
         for job in services.view.jobs()
@@ -174,4 +177,4 @@ def _shown(services: Services, calendar: Calendar, *, whole: bool = True) -> Doc
     return document
 
 
-_LONG = ("ics", "closed", "spans")
+_DETAIL_FIELDS = ("ics", "closed", "spans")

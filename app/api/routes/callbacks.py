@@ -13,13 +13,13 @@ from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_object, text_of
 from app.api.deps import node_services
-from app.api.middleware.authenticate import shown
+from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, answer, invalid
 from app.api.routes.executions import catch_up, find_execution
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.workers import Completion, Noted, Words
-from app.leases.callbacks import Attempt, attempt_of
+from app.leases.callbacks import AttemptRef, attempt_of
 from app.services import Services
 from engine.core.errors import Problem
 from engine.dispatch.later import TOKEN_HEADER
@@ -27,7 +27,7 @@ from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.job import Document
 from engine.state.messages.workers import Said
-from engine.state.rules.pings import SAID_MAX
+from engine.state.rules.pings import RUN_OUTPUT_MAX
 
 router = ApiRouter(prefix="/api/v1/executions", needs="", tags=["executions"])
 
@@ -35,8 +35,8 @@ READ_MAX: Final = 1 << 20
 _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.FAILED}
 
 
-def _optional(model: Any) -> dict[str, Any]:
-    extra = takes(model)
+def _optional_body(model: Any) -> dict[str, Any]:
+    extra = json_body(model)
     extra["requestBody"]["required"] = False
     return extra
 
@@ -44,12 +44,12 @@ def _optional(model: Any) -> dict[str, Any]:
 @router.post(
     "/{execution_id}/complete",
     responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
-    openapi_extra=_optional(Completion),
+    openapi_extra=_optional_body(Completion),
 )
 async def complete_execution(request: Request, execution_id: str) -> Response:
     """Report that an asynchronous attempt has finished. An empty body means success."""
-    services, attempt = node_services(request), _attempt(request, execution_id)
-    report = await _told(request, "output", ("status", "error", "output"))
+    services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
+    report = await _read_report(request, "output", ("status", "error", "output"))
     status = report.get("status") or ("failed" if report.get("error") else "success")
     if status not in _OUTCOMES:
         raise invalid("status", f"{str(status)[:60]!r} is unknown", "success or failed")
@@ -60,15 +60,17 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
         outcome=_OUTCOMES[status],
         started_us=0,
         finished_us=0,
-        error=(report.get("error") or "the target reported a failure")[:SAID_MAX] if failed else "",
-        response=report.get("output", "")[-SAID_MAX:],
+        error=(report.get("error") or "the target reported a failure")[:RUN_OUTPUT_MAX]
+        if failed
+        else "",
+        response=report.get("output", "")[-RUN_OUTPUT_MAX:],
     )
     execution = services.view.execution(execution_id)
     if execution is None or execution.captures_output:  # a follower may not know the run yet
         result = with_output(result, reply_output(report.get("output", "")))
     if await services.target_reports.take(result, _token(request)):
-        return _noted(attempt, status)
-    return await _late(services, attempt, status)
+        return _report_response(attempt, status)
+    return await _late_report_response(services, attempt, status)
 
 
 @router.post(
@@ -76,35 +78,35 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
 )
 async def note_heartbeat(request: Request, execution_id: str) -> Response:
     """Report that an asynchronous attempt is still running."""
-    return await _say(request, execution_id, "")
+    return await _report_progress(request, execution_id, "")
 
 
 @router.post(
     "/{execution_id}/log",
     responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
-    openapi_extra=takes(Words),
+    openapi_extra=json_body(Words),
 )
 async def log_execution(request: Request, execution_id: str) -> Response:
     """Append text to the live log of a running attempt."""
-    _attempt(request, execution_id)  # authenticate before reading the body
-    report = await _told(request, "text", ("text",))
-    return await _say(request, execution_id, report.get("text", "")[-SAID_MAX:])
+    _authenticate_attempt(request, execution_id)  # authenticate before reading the body
+    report = await _read_report(request, "text", ("text",))
+    return await _report_progress(request, execution_id, report.get("text", "")[-RUN_OUTPUT_MAX:])
 
 
-async def _say(request: Request, execution_id: str, text: str) -> Response:
-    services, attempt = node_services(request), _attempt(request, execution_id)
+async def _report_progress(request: Request, execution_id: str, text: str) -> Response:
+    services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
     if await services.target_reports.take(
         Said(execution_id, attempt.number, text), _token(request)
     ):
-        return _noted(attempt, "running")
-    return await _late(services, attempt, "")
+        return _report_response(attempt, "running")
+    return await _late_report_response(services, attempt, "")
 
 
 def _token(request: Request) -> str:
-    return request.headers.get(TOKEN_HEADER) or shown(Headers(scope=request.scope))
+    return request.headers.get(TOKEN_HEADER) or presented_credential(Headers(scope=request.scope))
 
 
-def _attempt(request: Request, execution_id: str) -> Attempt:
+def _authenticate_attempt(request: Request, execution_id: str) -> AttemptRef:
     """Return the attempt that a callback request's token was issued for.
 
     Raises:
@@ -123,7 +125,7 @@ def _attempt(request: Request, execution_id: str) -> Attempt:
     return attempt
 
 
-async def _told(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
+async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
     """Read a callback body: JSON with the allowed fields, or plain text for the field `alone`."""
     body = await body_of(request, READ_MAX)
     if not body.strip():
@@ -139,7 +141,7 @@ async def _told(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[
     return report
 
 
-def _noted(attempt: Attempt, status: str, *, repeated: bool = False) -> Response:
+def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False) -> Response:
     return answer(
         {
             "execution_id": attempt.execution_id,
@@ -150,7 +152,7 @@ def _noted(attempt: Attempt, status: str, *, repeated: bool = False) -> Response
     )
 
 
-async def _late(services: Services, attempt: Attempt, status: str) -> Response:
+async def _late_report_response(services: Services, attempt: AttemptRef, status: str) -> Response:
     """Handle a report for an attempt that has already ended. Repeating its result is allowed.
 
     Raises:
@@ -163,7 +165,7 @@ async def _late(services: Services, attempt: Attempt, status: str) -> Response:
         None,
     )
     if ended is not None and ended["outcome"] == status:
-        return _noted(attempt, status, repeated=True)
+        return _report_response(attempt, status, repeated=True)
     became = f"ended as {ended['outcome']}" if ended else "is over"
     if ended and ended["error"]:
         became += f": {ended['error']}"

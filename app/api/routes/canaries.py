@@ -7,20 +7,20 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from analytics.stats.canary import Interval, Side, compare
+from analytics.stats.canary import Interval, VersionStatistics, compare
 from app.api.body import body_of, read_object
-from app.api.deps import Key, actor_of, confirm_read, find_job, services_of, shown_job
+from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
 from app.api.merge import merged
 from app.api.problems import Refusal, answer, fetched
 from app.api.routes.versions import catch_up
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.canaries import Canary, CanaryMove, CanaryRequest
-from app.api.schemas.envelope import Envelope, documents, may_take, takes
+from app.api.schemas.envelope import Envelope, documents, json_body, optional_body
 from app.api.schemas.jobs import Job
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.canaries import tried_runs
+from engine.history.canaries import canary_version_runs
 from engine.model.canary_document import COMMENT_BYTES_MAX, parse_canary
 from engine.model.document import job_document
 from engine.model.job import Document
@@ -38,7 +38,7 @@ router = ApiRouter(
     "",
     status_code=201,
     responses=documents(201, Envelope[Job], 400, 404, 409, 503),
-    openapi_extra=takes(CanaryRequest),
+    openapi_extra=json_body(CanaryRequest),
 )
 @needs("job:update")
 async def start_canary(request: Request, ref: str, key: Key) -> Response:
@@ -58,7 +58,7 @@ async def start_canary(request: Request, ref: str, key: Key) -> Response:
         said=options.changes,
         canary=options.rule,
     )
-    return answer(shown_job(services, changed), 201)
+    return answer(job_response(services, changed), 201)
 
 
 @router.get("", responses=documents(200, Envelope[Canary], 404, 409))
@@ -73,7 +73,7 @@ async def read_canary(request: Request, ref: str) -> Response:
         reason = f"{job.name} has no canary in progress"
         raise Refusal("CONFLICT", reason, [Problem("canary", reason, hint)])
     await catch_up(request)
-    runs = await run_in_threadpool(tried_runs, services.history, job.id, canary)
+    runs = await run_in_threadpool(canary_version_runs, services.history, job.id, canary)
     comparison = await run_in_threadpool(compare, canary, runs)
     rule = canary.rule
     return fetched(
@@ -88,8 +88,8 @@ async def read_canary(request: Request, ref: str) -> Response:
             "after": format_duration(rule.after_us) if rule.after_us else "",
             "roll_back": rule.rolls_back,
             "may_take": rule.may_take,
-            "before": _side(canary.base, comparison.before),
-            "new": _side(canary.version, comparison.new),
+            "before": _version_document(canary.base, comparison.before),
+            "new": _version_document(canary.version, comparison.new),
             "is_worse": bool(comparison.worse),
             "words": comparison.words,
         },
@@ -99,51 +99,51 @@ async def read_canary(request: Request, ref: str) -> Response:
 @router.post(
     "/next",
     responses=documents(200, Envelope[Job], 400, 404, 409, 503),
-    openapi_extra=may_take(CanaryMove),
+    openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
 async def raise_canary(request: Request, ref: str, key: Key) -> Response:
     """Advance a canary to its next share of runs now, without waiting for its rule."""
     services = services_of(request)
-    reason, job = await _reason(request), find_job(services, ref)
+    reason, job = await _read_reason(request), find_job(services, ref)
     raised = await services.gate.canaries.go_on(
         job.id, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(shown_job(services, raised))
+    return answer(job_response(services, raised))
 
 
 @router.post(
     "/promote",
     responses=documents(200, Envelope[Job], 400, 404, 409, 503),
-    openapi_extra=may_take(CanaryMove),
+    openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
 async def promote_canary(request: Request, ref: str, key: Key) -> Response:
     """Promote a canary, so that the new version of the job handles all runs."""
-    return await _end(request, ref, key, is_promoted=True)
+    return await _end_canary(request, ref, key, is_promoted=True)
 
 
 @router.post(
     "/rollback",
     responses=documents(200, Envelope[Job], 400, 404, 409, 503),
-    openapi_extra=may_take(CanaryMove),
+    openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
 async def roll_back_canary(request: Request, ref: str, key: Key) -> Response:
     """Roll back a canary. The previous version becomes the newest and handles all runs."""
-    return await _end(request, ref, key, is_promoted=False)
+    return await _end_canary(request, ref, key, is_promoted=False)
 
 
-async def _end(request: Request, ref: str, key: str, *, is_promoted: bool) -> Response:
+async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Response:
     services = services_of(request)
-    reason, job = await _reason(request), find_job(services, ref)
+    reason, job = await _read_reason(request), find_job(services, ref)
     ended = await services.gate.canaries.end(
         job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(shown_job(services, ended))
+    return answer(job_response(services, ended))
 
 
-async def _reason(request: Request) -> str:
+async def _read_reason(request: Request) -> str:
     """Read the optional `reason` from a request body."""
     problems: list[Problem] = []
     body = await read_object(request) if await body_of(request) else {}
@@ -155,15 +155,15 @@ async def _reason(request: Request) -> str:
     return reason
 
 
-def _side(version: int, side: Side) -> Document:
+def _version_document(version: int, side: VersionStatistics) -> Document:
     return {
         "version": version,
         "runs": side.runs,
         "failed": side.failed,
-        "success_rate": _interval(side.success),
-        "median_ms": _interval(side.median_ms),
+        "success_rate": _interval_document(side.success),
+        "median_ms": _interval_document(side.median_ms),
     }
 
 
-def _interval(interval: Interval | None) -> Document | None:
+def _interval_document(interval: Interval | None) -> Document | None:
     return interval._asdict() if interval else None

@@ -16,17 +16,24 @@ from analytics.advice.capacity.planning import Strategy
 from app.api.deps import confirm_read, services_of
 from app.api.problems import fetched
 from app.api.resources import find_resource
-from app.api.routes.models import named
+from app.api.routes.models import job_identity
 from app.api.routing import ApiRouter
 from app.api.schemas.capacity import CapacityBacktest, CapacityPlan
 from app.api.schemas.envelope import Envelope, documents
 from app.operate.worker_process import WorkerProcess
 from app.scaling.deciding import scope_of
-from app.scaling.foreseeing import DAY_US, HOUR_US, Foreseen, Scope, foresee, past_of
-from app.scaling.judging import JUDGE, Answer, question_of
+from app.scaling.foreseeing import (
+    DAY_US,
+    HOUR_US,
+    AutoscalerScope,
+    CapacityForecast,
+    forecast_capacity,
+    past_of,
+)
+from app.scaling.judging import BACKTEST_TASK, BacktestResult, backtest_request
 from app.services import Services
 from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
-from engine.history.workload import runs as latest_runs
+from engine.history.workload import recent_runs_overall as latest_runs
 from engine.model.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.scaler import ScalerSpec
@@ -36,7 +43,7 @@ STEP_MIN: Final = 5
 HOURS: Final = 24
 RUNS_MAX: Final = 300_000
 LEARNED_DAYS: Final = 14
-TOO_YOUNG: Final = (
+NOT_ENOUGH_HISTORY: Final = (
     "not enough data: a whole day is needed, with at least one day of history before it"
 )
 
@@ -48,7 +55,7 @@ router = ApiRouter(
 )
 
 
-class Asked:
+class CapacityQuery:
     """Query parameters that select an existing autoscaler or describe an ad hoc one."""
 
     def __init__(
@@ -92,32 +99,38 @@ class Asked:
             "max_workers": max_workers,
         }
 
-    def scope(self, services: Services) -> Scope:
+    def scope(self, services: Services) -> AutoscalerScope:
         """Return the settings of the named autoscaler, or of the one that the query describes."""
         if self.scaler is not None:
             return scope_of(find_resource(services, KINDS[SCALER], self.scaler))
         written = KINDS[SCALER].read({"name": "asked"} | self.said)
-        return Scope(ScalerSpec.model_validate(written.body), "default")
+        return AutoscalerScope(ScalerSpec.model_validate(written.body), "default")
 
 
 @router.get("/plan", responses=documents(200, Envelope[CapacityPlan], 400, 404))
-async def capacity_plan(request: Request, asked: Annotated[Asked, Depends()]) -> Response:
+async def capacity_plan(request: Request, asked: Annotated[CapacityQuery, Depends()]) -> Response:
     """Forecast how many workers are needed in the next 24 hours, and for which jobs."""
     services = services_of(request)
     scope, now_us = asked.scope(services), services.clock.now_us()
-    forecast = await run_in_threadpool(foresee, services.view, services.history, scope, now_us)
+    forecast = await run_in_threadpool(
+        forecast_capacity, services.view, services.history, scope, now_us
+    )
     data = {"scaler": asked.scaler, "strategy": scope.spec.strategy}
-    return fetched(request, data | _plan(services, scope, forecast, now_us))
+    return fetched(request, data | _plan_document(services, scope, forecast, now_us))
 
 
-def _plan(services: Services, scope: Scope, forecast: Foreseen, now_us: int) -> Document:
+def _plan_document(
+    services: Services, scope: AutoscalerScope, forecast: CapacityForecast, now_us: int
+) -> Document:
     since_us = now_us // HOUR_US * HOUR_US
     first = forecast.minute(since_us)
     plan = forecast.plan
     needs = {"mean": plan.mean, "low": plan.low, "high": plan.high}
     workers = plan.workers[first : first + HOURS * 60]
     hours = float(workers.sum()) / 60
-    begins = [_hour(services, forecast, since_us + hour * HOUR_US) for hour in range(HOURS)]
+    begins = [
+        _hour_document(services, forecast, since_us + hour * HOUR_US) for hour in range(HOURS)
+    ]
     return {
         "since": rfc3339(since_us),
         "step_minutes": STEP_MIN,
@@ -142,7 +155,7 @@ def _plan(services: Services, scope: Scope, forecast: Foreseen, now_us: int) -> 
     }
 
 
-def _hour(services: Services, forecast: Foreseen, at_us: int) -> Document:
+def _hour_document(services: Services, forecast: CapacityForecast, at_us: int) -> Document:
     begins, minute = forecast.hours.get(at_us // HOUR_US), forecast.minute(at_us)
     return {
         "at": rfc3339(at_us),
@@ -150,7 +163,7 @@ def _hour(services: Services, forecast: Foreseen, at_us: int) -> Document:
         "runs": begins.runs if begins else 0,
         "jobs": [
             {
-                **named(job.job_id, services.view.job(job.job_id)),
+                **job_identity(job.job_id, services.view.job(job.job_id)),
                 "runs": job.runs,
                 "busy_minutes": round(job.busy_min, 2),
             }
@@ -162,7 +175,7 @@ def _hour(services: Services, forecast: Foreseen, at_us: int) -> Document:
 @router.get("/backtest", responses=documents(200, Envelope[CapacityBacktest], 400, 404))
 async def capacity_backtest(
     request: Request,
-    asked: Annotated[Asked, Depends()],
+    asked: Annotated[CapacityQuery, Depends()],
     days: Annotated[
         int, Query(ge=1, le=14, description=("Maximum number of full days to simulate."))
     ] = 7,
@@ -176,25 +189,31 @@ async def capacity_backtest(
     jobs = [job.id for job in scope.jobs(services.view)]
     since_us = services.clock.now_us() - (days + LEARNED_DAYS) * DAY_US
     table = await run_in_threadpool(latest_runs, services.history, jobs, since_us, RUNS_MAX)
-    question = question_of(past_of(table, jobs), strategy, scope.bounds, scope.wait_s, days)
+    question = backtest_request(past_of(table, jobs), strategy, scope.bounds, scope.wait_s, days)
     # Run one backtest at a time, because each occupies a CPU for seconds.
-    async with request.app.state.judging, WorkerProcess(JUDGE, Answer, Path()) as worker:
+    async with (
+        request.app.state.judging,
+        WorkerProcess(BACKTEST_TASK, BacktestResult, Path()) as worker,
+    ):
         results = [result async for batch in worker.ask(question) for result in batch]
-    return fetched(request, {"scaler": asked.scaler, "strategy": strategy} | _judged(results))
+    return fetched(
+        request, {"scaler": asked.scaler, "strategy": strategy} | _backtest_document(results)
+    )
 
 
-def _judged(results: Sequence[Answer]) -> Document:
+def _backtest_document(results: Sequence[BacktestResult]) -> Document:
     if not results:
-        return {"days": [], "runs": 0, "reactive": None, "planned": None, "why": TOO_YOUNG}
+        return {"days": [], "runs": 0, "reactive": None, "planned": None, "why": NOT_ENOUGH_HISTORY}
     *days, total = results
     saved = 1 - total.planned.worker_hours / max(1e-9, total.reactive.worker_hours)
     return {
         "days": [
-            {"day": str(rfc3339(day.begin_s * SECOND_US))[:10], "runs": day.runs} | _both(day)
+            {"day": str(rfc3339(day.begin_s * SECOND_US))[:10], "runs": day.runs}
+            | _strategy_results(day)
             for day in days
         ],
         "runs": total.runs,
-        **_both(total),
+        **_strategy_results(total),
         "why": (
             f"{abs(saved):.0%} {'fewer' if saved >= 0 else 'more'} worker-hours than with "
             f"reactive scaling; {total.planned.late:.1%} of the runs late instead of "
@@ -203,7 +222,7 @@ def _judged(results: Sequence[Answer]) -> Document:
     }
 
 
-def _both(result: Answer) -> dict[str, Any]:
+def _strategy_results(result: BacktestResult) -> dict[str, Any]:
     return {
         "reactive": {name: round(value, 4) for name, value in asdict(result.reactive).items()},
         "planned": {name: round(value, 4) for name, value in asdict(result.planned).items()},

@@ -26,7 +26,7 @@ from app.api.deps import (
 )
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
-from app.api.resources import find_resource, shown_resource
+from app.api.resources import find_resource, resource_response
 from app.api.routing import ApiRouter, check, needs
 from app.api.schemas.captures import (
     CaptureDifferences,
@@ -40,16 +40,16 @@ from app.api.schemas.captures import (
     TestResponse,
     TurnedCapture,
 )
-from app.api.schemas.envelope import Envelope, documents, may_take, takes
+from app.api.schemas.envelope import Envelope, documents, json_body, optional_body
 from app.api.schemas.resources import shapes_of
-from app.audit.attempts import Noted
-from app.gate.resources import new_key
-from app.studio.asked import asked_of
+from app.audit.attempts import AccessEvent
+from app.gate.resources import new_bin_key
+from app.studio.asked import preview_job_request
 from app.studio.capture import Capture
 from app.studio.comparing import compare
-from app.studio.sending import TIMEOUT_US, Wanted, again
-from app.studio.studio import SINCE, Found
-from app.studio.turned import FORMS, Aim
+from app.studio.sending import TIMEOUT_US, ResendOptions, build_resend_request
+from app.studio.studio import SINCE, CaptureList
+from app.studio.turned import CAPTURE_CONVERTERS, ConversionOptions
 from app.visible.capabilities import may_fill
 from engine.core.errors import NotReady
 from engine.guard.caller import address_of
@@ -65,14 +65,14 @@ router = ApiRouter(
     tags=["bins"],
     dependencies=[Depends(confirm_read)],
 )
-trying = ApiRouter(prefix="/api/v1/webhooks", needs="capture:send", tags=["bins"])
+test_request_router = ApiRouter(prefix="/api/v1/webhooks", needs="capture:send", tags=["bins"])
 
 _URL: Final = re.compile(r"https?://\S+")
 LATEST: Final = "latest"
 """Alias for the ID of a bin's newest captured request."""
 TIMEOUT_NS_MAX: Final = 300_000_000_000
 _METHOD: Final = re.compile(r"[A-Za-z]{1,40}")
-_ONE: Final = "/{ref:jobref}/-/captures/{capture}"
+_CAPTURE_PATH: Final = "/{ref:jobref}/-/captures/{capture}"
 Revealed = Annotated[
     bool,
     Query(description=("Show credentials instead of redacting them. Requires capture:reveal.")),
@@ -98,31 +98,31 @@ async def list_captures(
     ] = "0s",
 ) -> Response:
     """List the requests that a bin captured on any node, newest first or after given IDs."""
-    request_bin = _bin(request, ref)
+    request_bin = _find_bin(request, ref)
     studio = services_of(request).studio
     if after is None:
         result = await studio.latest(request_bin, limit)
     else:
         result = await studio.after(request_bin, after, limit, timeout_us(wait) / 1e6)
-    return fetched(request, _listed(result))
+    return fetched(request, _list_document(result))
 
 
-def _listed(result: Found) -> Document:
+def _list_document(result: CaptureList) -> Document:
     summaries = [capture.summary() for capture in result.captures]
     return {"captures": summaries, "missing": result.missing}
 
 
-@router.get(_ONE, responses=documents(200, Envelope[CaptureDocument], 404, 503))
+@router.get(_CAPTURE_PATH, responses=documents(200, Envelope[CaptureDocument], 404, 503))
 async def read_capture(
     request: Request, ref: str, capture: str, revealed: Revealed = False
 ) -> Response:
     """Show a request that a request bin captured."""
-    captured = await _capture(request, ref, capture, revealed=revealed)
+    captured = await _find_capture(request, ref, capture, revealed=revealed)
     return fetched(request, captured.document(revealed=revealed))
 
 
 @router.get(
-    f"{_ONE}/raw",
+    f"{_CAPTURE_PATH}/raw",
     response_class=Response,
     responses={
         **documents(200, None, 404, 503),
@@ -142,14 +142,15 @@ async def read_capture_bytes(
     part: Annotated[Literal["all", "head", "body"], Query()] = "all",
 ) -> Response:
     """Download a captured request exactly as it arrived, without any chunked encoding."""
-    captured = await _capture(request, ref, capture, revealed=True)
+    captured = await _find_capture(request, ref, capture, revealed=True)
     data = {"all": captured.raw, "head": captured.head, "body": captured.body}[part]
     headers = {"Content-Disposition": f'attachment; filename="{captured.at_us}.{part}"'}
     return Response(data, 200, headers, media_type="application/octet-stream")
 
 
 @router.get(
-    f"{_ONE}/differences", responses=documents(200, Envelope[CaptureDifferences], 400, 404, 503)
+    f"{_CAPTURE_PATH}/differences",
+    responses=documents(200, Envelope[CaptureDifferences], 400, 404, 503),
 )
 async def compare_captures(
     request: Request,
@@ -159,14 +160,16 @@ async def compare_captures(
     revealed: Revealed = False,
 ) -> Response:
     """Compare two captured requests by request line, headers and body."""
-    left = await _capture(request, ref, capture, revealed=revealed)
-    right = await _capture(request, ref, other, revealed=revealed)
+    left = await _find_capture(request, ref, capture, revealed=revealed)
+    right = await _find_capture(request, ref, other, revealed=revealed)
     differences = await run_in_threadpool(compare, left, right, revealed=revealed)
     both = {"left": left.summary(), "right": right.summary()}
     return fetched(request, both | {"differences": differences})
 
 
-@router.get(f"{_ONE}/as/{{form}}", responses=documents(200, Envelope[TurnedCapture], 400, 404, 503))
+@router.get(
+    f"{_CAPTURE_PATH}/as/{{form}}", responses=documents(200, Envelope[TurnedCapture], 400, 404, 503)
+)
 async def turn_capture(
     request: Request,
     ref: str,
@@ -184,33 +187,33 @@ async def turn_capture(
     job: Annotated[str, Query(description="Job that a generated trigger starts.")] = "",
 ) -> Response:
     """Convert a captured request to a job, trigger, curl command or test. Nothing is saved."""
-    request_bin = _bin(request, ref)
-    captured = await _capture(request, ref, capture)
+    request_bin = _find_bin(request, ref)
+    captured = await _find_capture(request, ref, capture)
     address = (
         BinSpec.address(request_bin)
         if may_fill(services_of(request).access, request_bin)
         else "/BIN"
     )
-    aim = Aim(
+    aim = ConversionOptions(
         name=name or request_bin.name,
         namespace=request_bin.namespace,
-        url=url or _base(request) + address + captured.path,
+        url=url or _base_url(request) + address + captured.path,
         job=job,
         sender=str(request_bin.body.get("webhook", "")),
     )
-    return fetched(request, FORMS[form](captured, aim)._asdict())
+    return fetched(request, CAPTURE_CONVERTERS[form](captured, aim)._asdict())
 
 
 @router.post(
-    f"{_ONE}/diagnosis",
+    f"{_CAPTURE_PATH}/diagnosis",
     responses=documents(200, Envelope[SignatureDiagnosis], 400, 404, 503),
-    openapi_extra=may_take(DiagnosisRequest),
+    openapi_extra=optional_body(DiagnosisRequest),
 )
 async def diagnose_capture(request: Request, ref: str, capture: str) -> Response:
     """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
     fields = await read_fields(request, (*DiagnosisRequest.model_fields,))
-    request_bin = _bin(request, ref)
-    captured = await _capture(request, ref, capture)
+    request_bin = _find_bin(request, ref)
+    captured = await _find_capture(request, ref, capture)
     services = node_services(request)
     sender, secret = (
         fields.get("sender") or request_bin.body.get("webhook", ""),
@@ -252,22 +255,22 @@ async def diagnose_capture(request: Request, ref: str, capture: str) -> Response
 
 
 @router.post(
-    f"{_ONE}/send",
+    f"{_CAPTURE_PATH}/send",
     responses=documents(200, Envelope[TestResponse], 400, 404, 503),
-    openapi_extra=takes(SendRequest),
+    openapi_extra=json_body(SendRequest),
 )
 @needs("capture:send")
 async def send_capture(request: Request, ref: str, capture: str) -> Response:
     """Resend a captured request, optionally with changes and a new signature."""
     fields = await read_fields(request, (*SendRequest.model_fields,))
-    request_bin = _bin(request, ref)
+    request_bin = _find_bin(request, ref)
     check(request, "capture:send", request_bin.namespace)
-    captured = await _capture(request, ref, capture)
-    headers = _map(fields.get("headers"))
+    captured = await _find_capture(request, ref, capture)
+    headers = _parse_headers(fields.get("headers"))
     body = fields.get("body")
-    overrides = Wanted(
-        url=_url(fields),
-        method=_method(fields.get("method") or captured.method),
+    overrides = ResendOptions(
+        url=_parse_url(fields),
+        method=_parse_method(fields.get("method") or captured.method),
         headers=headers,
         body=None if body is None else str(body).encode(),
     )
@@ -283,7 +286,7 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
     if sender and not secret:
         raise invalid("secret", "is missing", "send a secret, because the bin has none")
     try:
-        webhook, lines = again(
+        webhook, lines = build_resend_request(
             captured, overrides, sender=sender, secret=secret, now=services.clock.now_us()
         )
     except ValueError as error:
@@ -292,20 +295,20 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
     return answer(await services.capture_sender.send(request_bin.namespace, webhook, lines))
 
 
-@trying.post(
+@test_request_router.post(
     "/test",
     responses=documents(200, Envelope[TestResponse], 400),
-    openapi_extra=takes(TestRequest),
+    openapi_extra=json_body(TestRequest),
 )
 async def send_test_request(request: Request) -> Response:
     """Send a test HTTP request as a job in the namespace would, and return the response."""
     fields = await read_fields(request, (*TestRequest.model_fields,))
     namespace = str(fields.get("namespace") or "default")
     check(request, "capture:send", namespace)
-    headers = _map(fields.get("headers"))
+    headers = _parse_headers(fields.get("headers"))
     webhook = Webhook(
-        url=_url(fields),
-        method=_method(fields.get("method") or "GET"),
+        url=_parse_url(fields),
+        method=_parse_method(fields.get("method") or "GET"),
         headers={name: text for name, text in headers.items() if text is not None},
         body=str(fields.get("body") or ""),
         follow_redirects=bool(fields.get("follow_redirects")),
@@ -324,7 +327,7 @@ async def send_test_request(request: Request) -> Response:
     "/{ref:jobref}/-/captures",
     status_code=201,
     responses=documents(201, Envelope[CaptureDocument], 400, 404, 503),
-    openapi_extra=takes(JobToAsk),
+    openapi_extra=json_body(JobToAsk),
 )
 @needs("bin:update")
 async def capture_job_request(request: Request, ref: str) -> Response:
@@ -333,13 +336,13 @@ async def capture_job_request(request: Request, ref: str) -> Response:
     Nothing leaves the node, and secret references are not resolved.
     """
     fields = await read_object(request)
-    request_bin = _bin(request, ref)
+    request_bin = _find_bin(request, ref)
     check(request, "bin:update", request_bin.namespace)
     services = services_of(request)
     job = find_job(services, str(fields.get("job") or ""))
-    capture = asked_of(
+    capture = preview_job_request(
         job,
-        _base(request),
+        _base_url(request),
         BinSpec.address(request_bin),
         services.clock.now_us(),
         str(actor_of(request)),
@@ -356,17 +359,19 @@ async def capture_job_request(request: Request, ref: str) -> Response:
 @needs("bin:update")
 async def clear_bin(request: Request, ref: str, key: Key) -> Response:
     """Delete all requests that a bin has captured so far, on all nodes."""
-    return await _keep(request, ref, key, {SINCE: services_of(request).clock.now_us()}, "emptied")
+    return await _update_bin(
+        request, ref, key, {SINCE: services_of(request).clock.now_us()}, "emptied"
+    )
 
 
 @router.post("/{ref:jobref}/-/renew", responses=documents(200, shapes_of(KINDS[BIN]).one, 404))
 @needs("bin:update")
 async def renew_bin_address(request: Request, ref: str, key: Key) -> Response:
     """Give a request bin a new URL. The old URL stops accepting requests."""
-    return await _keep(request, ref, key, {KEY: new_key()}, "another address")
+    return await _update_bin(request, ref, key, {KEY: new_bin_key()}, "another address")
 
 
-async def _keep(
+async def _update_bin(
     request: Request, ref: str, key: str, private_fields: Document, comment: str
 ) -> Response:
     services = services_of(request)
@@ -378,28 +383,30 @@ async def _keep(
         request_id=key,
         comment=comment,
     )
-    return answer(shown_resource(services, KINDS[BIN], updated, {}))
+    return answer(resource_response(services, KINDS[BIN], updated, {}))
 
 
 # ---- helpers ------------------------------------------------------------------------------------
 
 
-def _bin(request: Request, ref: str) -> Resource:
+def _find_bin(request: Request, ref: str) -> Resource:
     """Return a request bin, checking that the caller may read its captured requests."""
     request_bin = find_resource(services_of(request), KINDS[BIN], ref)
     check(request, "capture:read", request_bin.namespace)
     return request_bin
 
 
-async def _capture(request: Request, ref: str, identity: str, *, revealed: bool = False) -> Capture:
+async def _find_capture(
+    request: Request, ref: str, identity: str, *, revealed: bool = False
+) -> Capture:
     """Return a captured request with its body. Revealing its credentials is audited."""
-    request_bin = _bin(request, ref)
+    request_bin = _find_bin(request, ref)
     if revealed:
         check(request, "capture:reveal", request_bin.namespace)
         caller = actor_of(request)
         services = node_services(request)
         services.attempts.note(
-            Noted(
+            AccessEvent(
                 "reveal_capture",
                 str(caller),
                 address_of(caller),
@@ -424,24 +431,24 @@ async def _capture(request: Request, ref: str, identity: str, *, revealed: bool 
     return captured
 
 
-def _base(request: Request) -> str:
+def _base_url(request: Request) -> str:
     return str(request.base_url).rstrip("/")
 
 
-def _url(fields: Document) -> str:
+def _parse_url(fields: Document) -> str:
     url = str(fields.get("url") or "")
     if not _URL.fullmatch(url):
         raise invalid("url", "is no URL", "such as http://127.0.0.1:3000/hook")
     return url
 
 
-def _method(text: Any) -> str:
+def _parse_method(text: Any) -> str:
     if not _METHOD.fullmatch(str(text)):
         raise invalid("method", f"{str(text)[:40]!r} is not an HTTP method", "such as POST")
     return str(text)
 
 
-def _map(value: Any) -> dict[str, str | None]:
+def _parse_headers(value: Any) -> dict[str, str | None]:
     if value is None:
         return {}
     if not isinstance(value, dict):

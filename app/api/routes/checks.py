@@ -23,33 +23,33 @@ from app.api.checks import (
     Asked,
     Ping,
     check_document,
-    is_meant,
+    format_whole_seconds,
     job_of,
     kind_of,
+    matches_unique,
     ping_document,
     pings_of,
     read_check,
-    second,
     slug_of,
+    tag_words,
     unique_key_of,
-    words_of,
 )
 from app.api.deps import Key, actor_of, services_of
-from app.api.merge import TRIES, until_it_holds
+from app.api.merge import MAX_EDIT_ATTEMPTS, retry_on_version_conflict
 from app.api.problems import Refusal, encode, not_found
 from app.api.routing import GuardedRouter, needs
 from app.gate.refused import Refused
 from app.services import Services
 from engine.core.clock import SECOND_US
-from engine.core.ids import part_of
-from engine.history.reported import Reported, reported, reported_runs, turns
+from engine.core.ids import sub_request_id
+from engine.history.reported import PingSummary, ping_summaries, pinged_runs, status_flips
 from engine.model.job import Document, Job
 from engine.state.view import View
 
 router = GuardedRouter(prefix="/api/v3", needs="execution:read", include_in_schema=False)
 
 PINGS_MAX: Final = 1_000
-FRESH_S: Final = 1.0
+HISTORY_WAIT_S: Final = 1.0
 """How long a response waits for the history to include a ping that was just received."""
 FOREVER_S: Final = 1 << 40
 
@@ -67,38 +67,43 @@ async def list_checks(
     def found() -> list[Document]:
         jobs = [
             job
-            for job in _jobs(services.view)
-            if slug in (None, job.name) and required_tags.issubset(words_of(job))
+            for job in _heartbeat_jobs(services.view)
+            if slug in (None, job.name) and required_tags.issubset(tag_words(job))
         ]
-        return _shown(services, jobs, _base(request))
+        return _check_documents(services, jobs, _base_url(request))
 
-    return _answer({"checks": await run_in_threadpool(found)})
+    return _json_response({"checks": await run_in_threadpool(found)})
 
 
 @router.post("/checks")
 @needs("job:create")
 async def create_check(request: Request, key: Key) -> Response:
     """Create a check, or update the one that matches in all fields listed in `unique`."""
-    services, check = services_of(request), await _asked(request)
+    services, check = services_of(request), await _read_check(request)
     if check.unique and check.model_fields_set.issuperset(check.unique):
         await services.gate.proposer.barrier()  # catch up, in case another node just created it
-        jobs = await run_in_threadpool(_jobs, services.view)
-        same = [job for job in jobs if is_meant(check, job)]
+        jobs = await run_in_threadpool(_heartbeat_jobs, services.view)
+        same = [job for job in jobs if matches_unique(check, job)]
         if same:
             oldest = min(same, key=lambda job: job.created_at)
-            return await _told(request, await _update(request, oldest.id, check, key))
+            return await _check_response(request, await _update(request, oldest.id, check, key))
     job = await _create(request, check, key)
     document = check_document(
-        job, services.view, services.access, services.clock.now_us(), Reported(), _base(request)
+        job,
+        services.view,
+        services.access,
+        services.clock.now_us(),
+        PingSummary(),
+        _base_url(request),
     )
-    return _answer(document, 201)
+    return _json_response(document, 201)
 
 
 @router.get("/checks/{code}")
 @needs("job:read")
 async def show_check(request: Request, code: str) -> Response:
     """Return a check by its UUID or `unique_key`."""
-    return await _told(request, await _find_for_reading(request, code))
+    return await _check_response(request, await _find_for_reading(request, code))
 
 
 @router.post("/checks/{code:uuid}")
@@ -106,7 +111,9 @@ async def show_check(request: Request, code: str) -> Response:
 async def update_check(request: Request, code: UUID, key: Key) -> Response:
     """Update the given fields of a check, leaving the others unchanged."""
     job = await _find(request, code)
-    return await _told(request, await _update(request, job.id, await _asked(request), key))
+    return await _check_response(
+        request, await _update(request, job.id, await _read_check(request), key)
+    )
 
 
 @router.delete("/checks/{code:uuid}")
@@ -114,16 +121,16 @@ async def update_check(request: Request, code: UUID, key: Key) -> Response:
 async def delete_check(request: Request, code: UUID, key: Key) -> Response:
     """Delete a check and return its last state."""
     services, job = services_of(request), await _find(request, code)
-    (document,) = await run_in_threadpool(_shown, services, [job], _base(request))
+    (document,) = await run_in_threadpool(_check_documents, services, [job], _base_url(request))
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
-    return _answer(document)
+    return _json_response(document)
 
 
 @router.post("/checks/{code:uuid}/pause")
 @needs("job:disable")
 async def pause_check(request: Request, code: UUID, key: Key) -> Response:
     """Pause a check, so that no pings are expected until it is resumed."""
-    return await _switch(request, await _find(request, code), key, enabled=False)
+    return await _set_enabled(request, await _find(request, code), key, enabled=False)
 
 
 @router.post("/checks/{code:uuid}/resume")
@@ -139,16 +146,16 @@ async def resume_check(request: Request, code: UUID, key: Key) -> Response:
             else "not paused"
         )
         raise Refusal("CONFLICT", f"the check is {reason}")
-    return await _switch(request, job, key, enabled=True)
+    return await _set_enabled(request, job, key, enabled=True)
 
 
 @router.get("/checks/{code:uuid}/pings")
 async def list_pings(request: Request, code: UUID) -> Response:
     """List a check's latest pings, newest first."""
     job = await _find(request, code)
-    url = f"{_base(request)}/api/v3/checks/{code}"
+    url = f"{_base_url(request)}/api/v3/checks/{code}"
     pings = await run_in_threadpool(_pings, services_of(request), job)
-    return _answer({"pings": [ping_document(ping, number, url) for number, ping in pings]})
+    return _json_response({"pings": [ping_document(ping, number, url) for number, ping in pings]})
 
 
 @router.get("/checks/{code:uuid}/pings/{number:int}/body")
@@ -175,10 +182,13 @@ async def list_flips(
 
     def found() -> list[Document]:
         _catch_up(services)
-        flips = turns(services.history, job.id, since, until)
-        return [{"timestamp": second(instant), "up": int(is_up)} for instant, is_up in flips]
+        flips = status_flips(services.history, job.id, since, until)
+        return [
+            {"timestamp": format_whole_seconds(instant), "up": int(is_up)}
+            for instant, is_up in flips
+        ]
 
-    return _answer({"flips": await run_in_threadpool(found)})
+    return _json_response({"flips": await run_in_threadpool(found)})
 
 
 @router.get("/channels")
@@ -194,7 +204,7 @@ async def list_channels(request: Request) -> Response:
         for channel in services_of(request).view.resources("channel")
         if channel.namespace == NAMESPACE
     ]
-    return _answer({"channels": channels})
+    return _json_response({"channels": channels})
 
 
 @router.get("/status")
@@ -210,19 +220,19 @@ async def status(request: Request) -> Response:
 # ---- helpers ------------------------------------------------------------------------------------
 
 
-def _answer(document: Document, status: int = 200) -> Response:
+def _json_response(document: Document, status: int = 200) -> Response:
     return Response(encode(document), status, media_type="application/json")
 
 
-def _base(request: Request) -> str:
+def _base_url(request: Request) -> str:
     return str(request.base_url).rstrip("/")
 
 
-def _jobs(view: View) -> list[Job]:
+def _heartbeat_jobs(view: View) -> list[Job]:
     return [job for job in view.jobs() if job.namespace == NAMESPACE and job.spec.runs_elsewhere]
 
 
-async def _asked(request: Request) -> Asked:
+async def _read_check(request: Request) -> Asked:
     """Parse a check from the request body. An empty body means all defaults."""
     return read_check(await read_object(request) if (await body_of(request)).strip() else {})
 
@@ -244,7 +254,7 @@ async def _find_for_reading(request: Request, code: str) -> Job:
     """Return the job with this UUID or `unique_key`."""
     with contextlib.suppress(ValueError):
         return await _find(request, UUID(code))
-    for job in await run_in_threadpool(_jobs, services_of(request).view):
+    for job in await run_in_threadpool(_heartbeat_jobs, services_of(request).view):
         if unique_key_of(job) == code:
             return job
     raise not_found(
@@ -257,7 +267,7 @@ async def _create(request: Request, check: Asked, key: str) -> Job:
     services = services_of(request)
     slug = check.slug or slug_of(check.name)
     name, number = slug, 1
-    for attempt in range(TRIES):
+    for attempt in range(MAX_EDIT_ATTEMPTS):
         while not check.slug and services.view.job(f"{NAMESPACE}/{name}"):
             number += 1
             name = f"{slug}-{number}"
@@ -265,7 +275,7 @@ async def _create(request: Request, check: Asked, key: str) -> Job:
             (job,) = await services.gate.jobs.create(
                 [job_of(check, None, name)],
                 actor=actor_of(request),
-                request_id=part_of(key, attempt) if attempt else key,
+                request_id=sub_request_id(key, attempt) if attempt else key,
             )
         except Refused as error:  # another request just took the name
             if check.slug or error.code != "CONFLICT":
@@ -292,31 +302,33 @@ async def _update(request: Request, job_id: str, check: Asked, key: str) -> Job:
             if_version=job.version,
         )
 
-    return await until_it_holds(edit, key, None)
+    return await retry_on_version_conflict(edit, key, None)
 
 
-async def _switch(request: Request, job: Job, key: str, *, enabled: bool) -> Response:
+async def _set_enabled(request: Request, job: Job, key: str, *, enabled: bool) -> Response:
     changed = await services_of(request).gate.jobs.set_enabled(
         job.id, enabled, actor=actor_of(request), request_id=key
     )
-    return await _told(request, changed)
+    return await _check_response(request, changed)
 
 
-async def _told(request: Request, job: Job) -> Response:
-    (document,) = await run_in_threadpool(_shown, services_of(request), [job], _base(request))
-    return _answer(document)
+async def _check_response(request: Request, job: Job) -> Response:
+    (document,) = await run_in_threadpool(
+        _check_documents, services_of(request), [job], _base_url(request)
+    )
+    return _json_response(document)
 
 
 def _catch_up(services: Services) -> None:
     """Wait briefly for the history, so that a client sees the ping that it just sent."""
-    services.history.wait_for(services.view.applied_index, FRESH_S)
+    services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
 
 
-def _shown(services: Services, jobs: Sequence[Job], base: str) -> list[Any]:
+def _check_documents(services: Services, jobs: Sequence[Job], base: str) -> list[Any]:
     """Represent jobs as checks, using a single history query."""
     _catch_up(services)
-    summaries = reported(services.history, [job.id for job in jobs]) if jobs else {}
-    now, nothing = services.clock.now_us(), Reported()
+    summaries = ping_summaries(services.history, [job.id for job in jobs]) if jobs else {}
+    now, nothing = services.clock.now_us(), PingSummary()
     return [
         check_document(
             job, services.view, services.access, now, summaries.get(job.id, nothing), base
@@ -329,7 +341,7 @@ def _pings(services: Services, job: Job) -> list[tuple[int, Ping]]:
     """Return a job's latest pings with their numbers, newest first."""
     _catch_up(services)
     begun = services.view.open_executions(job.id)
-    runs = reported_runs(services.history, job.id, PINGS_MAX)
-    summary = reported(services.history, [job.id]).get(job.id, Reported())
+    runs = pinged_runs(services.history, job.id, PINGS_MAX)
+    summary = ping_summaries(services.history, [job.id]).get(job.id, PingSummary())
     total = summary.pings + sum(bool(execution.started_us) for execution in begun)
     return [(total - index, ping) for index, ping in enumerate(pings_of(runs, begun)[:PINGS_MAX])]

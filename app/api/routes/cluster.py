@@ -10,7 +10,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.present import coming_runs, count_open
+from app.api.present import count_open, upcoming_runs
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.cluster import (
@@ -21,9 +21,9 @@ from app.api.schemas.cluster import (
     Transfer,
     Transferred,
 )
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.gate.refused import Refused
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.guard.caller import access_of
 
 router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["cluster"])
@@ -38,7 +38,7 @@ async def cluster_status(request: Request) -> Response:
     services = services_of(request)
     view = services.view
     running, pending = count_open(view)
-    runs = await run_in_threadpool(coming_runs, view, NEXT_RUNS_MAX)
+    runs = await run_in_threadpool(upcoming_runs, view, NEXT_RUNS_MAX)
     status: dict[str, Any] = {
         "jobs_total": view.count_jobs()[0],
         "running": running,
@@ -68,7 +68,7 @@ async def set_time_back(request: Request, key: Key) -> Response:
 @router.post(
     "/transfer",
     responses=documents(200, Envelope[Transferred], 400, 409, 503),
-    openapi_extra=takes(Transfer),
+    openapi_extra=json_body(Transfer),
 )
 async def transfer_leadership(request: Request) -> Response:
     """Transfer leadership to the named node, or to the most up-to-date one.
@@ -94,7 +94,7 @@ async def transfer_leadership(request: Request) -> Response:
 @router.post(
     "/release",
     responses=documents(200, Envelope[Released], 400, 409, 503),
-    openapi_extra=takes(Release),
+    openapi_extra=json_body(Release),
 )
 async def release_node(request: Request, key: Key) -> Response:
     """Release a standby node, started with `--held`, so that it begins to run jobs.
@@ -117,7 +117,7 @@ async def release_node(request: Request, key: Key) -> Response:
         await services.gate.pauses.pass_over(note=note, actor=actor, request_id=key)
     for execution in cancelled:
         await services.gate.executions.cancel(
-            execution.id, actor=actor, request_id=part_of(key, execution.id)
+            execution.id, actor=actor, request_id=sub_request_id(key, execution.id)
         )
     services.node.release()
     return answer({"held": False, "cancelled": len(cancelled)})

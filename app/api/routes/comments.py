@@ -11,13 +11,13 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.merge import until_it_holds
+from app.api.merge import retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routes.executions import find_execution
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.comments import Comments, NewComment, Said
-from app.api.schemas.envelope import Envelope, documents, takes
-from app.gate.discussions import About, comments_of
+from app.api.schemas.envelope import Envelope, documents, json_body
+from app.gate.discussions import CommentSubject, comments_of
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.model.job import Document
@@ -29,63 +29,65 @@ router = ApiRouter(
     tags=["comments"],
     dependencies=[Depends(confirm_read)],
 )
-Asked = Annotated[str, Query(description="job/ID, run/ID or finding/ID.")]
+AboutParameter = Annotated[str, Query(description="job/ID, run/ID or finding/ID.")]
 
 
 @router.get("", responses=documents(200, Envelope[Comments], 400, 404))
-async def list_comments(request: Request, about: Asked) -> Response:
+async def list_comments(request: Request, about: AboutParameter) -> Response:
     """List the comments on a job, run or anomaly, oldest first."""
     services = services_of(request)
-    return fetched(request, _shown(services, await _about(services, about)))
+    return fetched(request, _comments_document(services, await _resolve_subject(services, about)))
 
 
 @router.post(
     "",
     status_code=201,
     responses=documents(201, Envelope[Said], 400, 404, 409, 429, 503),
-    openapi_extra=takes(NewComment),
+    openapi_extra=json_body(NewComment),
 )
 @needs("discussion:create")
 async def add_comment(request: Request, key: Key) -> Response:
     """Add a comment, and notify the users who are mentioned as @NAME."""
     services, body = services_of(request), await read_object(request)
-    text = _text(body, "text")
-    about = await _about(services, _text(body, "about"))
+    text = _required_string(body, "text")
+    about = await _resolve_subject(services, _required_string(body, "about"))
     identity = f"com_{hashlib.blake2b(key.encode(), digest_size=10).hexdigest()}"
     discussions = services.gate.discussions
 
     async def attempted(attempt: str) -> None:
         await discussions.say(about, text, actor=actor_of(request), request_id=attempt, id=identity)
 
-    await until_it_holds(attempted, str(key), None)
-    nobody = {"not_reached": discussions.nobody(text, about.namespace)}
-    return answer(_shown(node_services(request), about) | nobody, 201)
+    await retry_on_version_conflict(attempted, str(key), None)
+    nobody = {"not_reached": discussions.unknown_mentions(text, about.namespace)}
+    return answer(_comments_document(node_services(request), about) | nobody, 201)
 
 
 @router.delete("/{comment_id}", responses=documents(200, Envelope[Comments], 403, 404, 409, 503))
 @needs("discussion:create")
-async def remove_comment(request: Request, comment_id: str, about: Asked, key: Key) -> Response:
+async def remove_comment(
+    request: Request, comment_id: str, about: AboutParameter, key: Key
+) -> Response:
     """Delete one of your own comments, or any comment if you have `discussion:delete`."""
     services = services_of(request)
-    subject = await _about(services, about)
+    subject = await _resolve_subject(services, about)
 
     async def attempted(attempt: str) -> None:
         await services.gate.discussions.take_back(
             subject, comment_id, actor=actor_of(request), request_id=attempt
         )
 
-    await until_it_holds(attempted, str(key), None)
-    return answer(_shown(node_services(request), subject))
+    await retry_on_version_conflict(attempted, str(key), None)
+    return answer(_comments_document(node_services(request), subject))
 
 
-def _text(body: Document, name: str) -> str:
+def _required_string(body: Document, name: str) -> str:
     text: Any = body.get(name)
     if not isinstance(text, str):
         raise invalid(name, "is not a string" if name in body else "is missing", f"{name}: ...")
     return text
 
 
-async def _about(services: Services, name: str) -> About:
+async def _resolve_subject(services: Services, name: str) -> CommentSubject:
     """Resolve the job, run or anomaly that comments are about, if the caller may see it.
 
     Raises:
@@ -100,17 +102,17 @@ async def _about(services: Services, name: str) -> About:
             "job/ID, run/ID or finding/ID",
         )
     if subject_type == "job" and (job := services.view.job(ref)) is not None:
-        return About(f"job/{job.id}", job.namespace, job.id)
+        return CommentSubject(f"job/{job.id}", job.namespace, job.id)
     if subject_type == "finding" and (finding := services.view.finding(ref)) is not None:
         job = services.view.job(finding.job_id)
-        return About(name, job.namespace if job else finding.namespace, finding.job_id)
+        return CommentSubject(name, job.namespace if job else finding.namespace, finding.job_id)
     if subject_type == "run":
         run = await find_execution(services, ref)
-        return About(name, run["namespace"], run["job_id"])
+        return CommentSubject(name, run["namespace"], run["job_id"])
     raise not_found(subject_type, ref, "use the id of a job, run or anomaly that you may see")
 
 
-def _shown(services: Services, about: About) -> Document:
+def _comments_document(services: Services, about: CommentSubject) -> Document:
     comments = [
         {
             "id": comment["id"],

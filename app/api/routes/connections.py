@@ -15,7 +15,7 @@ from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.protocols import WorkingConnection
 from app.room_settings import worker_limits
 from engine.core.errors import ChronosError
-from engine.dispatch.checking import try_server
+from engine.dispatch.checking import check_server_connection
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION
 
@@ -42,7 +42,7 @@ async def test_connection(request: Request, ref: str) -> Response:
     except ChronosError as error:
         raise Refusal("CONFLICT", f"{name} does not work: {error}") from error
     limits = worker_limits(services.config, 1)
-    tried = await run_in_threadpool(try_server, server, limits, services.clock, route)
+    tried = await run_in_threadpool(check_server_connection, server, limits, services.clock, route)
     node = services.config.cluster.node_id
     if tried.fault:
         raise Refusal("CONFLICT", f"{name} does not work from {node}: {tried.fault}")

@@ -27,22 +27,24 @@ from app.api.schemas.costs import (
     Savings,
 )
 from app.api.schemas.envelope import Envelope, documents
-from app.workbench.budgets import alerts_of, budget_document, standings
-from app.workbench.calibration import calibrated
+from app.workbench.budgets import budget_alerts, budget_document, budget_statuses
+from app.workbench.calibration import calibrate_price
 from app.workbench.cost_export import focus_csv
 from app.workbench.costs import (
-    Asked,
+    CostComparison,
     chargeback,
-    compared,
-    cost_of,
-    report_of,
-    seen_by_node,
-    so_far,
+    compare_with_previous_period,
+    explain_cost_change,
+    job_cost_report,
+    node_cost_source,
+    run_cost_report,
     summary,
-    why,
 )
-from app.workbench.price_books import services as priced_services
-from app.workbench.savings import savings
+from app.workbench.costs import (
+    period_costs as so_far,
+)
+from app.workbench.price_books import cloud_services as priced_services
+from app.workbench.savings import recommend_savings
 from engine.model.kinds import KINDS
 
 router = ApiRouter(
@@ -68,9 +70,11 @@ Zone = Annotated[
 ]
 
 
-async def _compared(request: Request, period: str, zone: str) -> Asked:
+async def _compare_periods(request: Request, period: str, zone: str) -> CostComparison:
     now = services_of(request).clock.now_us()
-    return await run_in_threadpool(compared, seen_by(request), period, zone, now)
+    return await run_in_threadpool(
+        compare_with_previous_period, seen_by(request), period, zone, now
+    )
 
 
 @router.get("/summary", responses=documents(200, Envelope[CostSummary], 400))
@@ -78,7 +82,7 @@ async def cost_summary(
     request: Request, period: PeriodText = "month", zone: Zone = "UTC"
 ) -> Response:
     """Show the total cost of a period and its breakdown."""
-    return fetched(request, summary(await _compared(request, period, zone)))
+    return fetched(request, summary(await _compare_periods(request, period, zone)))
 
 
 @router.get("/reasons", responses=documents(200, Envelope[CostReasons], 400))
@@ -91,7 +95,9 @@ async def cost_reasons(
     ] = 10,
 ) -> Response:
     """Explain why a period cost more or less than the same part of the previous period."""
-    return fetched(request, why(await _compared(request, period, zone), limit))
+    return fetched(
+        request, explain_cost_change(await _compare_periods(request, period, zone), limit)
+    )
 
 
 @router.get("/chargeback", responses=documents(200, Envelope[ChargebackReport], 400))
@@ -133,8 +139,10 @@ async def list_prices(request: Request) -> Response:
 async def list_budget_states(request: Request) -> Response:
     """Show each budget's spending, and the day on which it is forecast to be exceeded."""
     services = node_services(request)
-    cost_data, now = seen_by_node(services.view, services.history), services.clock.now_us()
-    budgets = await run_in_threadpool(lambda: [*map(budget_document, standings(cost_data, now))])
+    cost_data, now = node_cost_source(services.view, services.history), services.clock.now_us()
+    budgets = await run_in_threadpool(
+        lambda: [*map(budget_document, budget_statuses(cost_data, now))]
+    )
     return fetched(request, {"budgets": budgets, "total": len(budgets)})
 
 
@@ -153,9 +161,9 @@ async def calibrate_rate(
     services, now = node_services(request), services_of(request).clock.now_us()
     find_resource(services, KINDS["rate"], rate)
     begins, ends = instant(since, "since"), min(instant(until, "until"), now)
-    cost_data = seen_by_node(services.view, services.history)
+    cost_data = node_cost_source(services.view, services.history)
     return fetched(
-        request, await run_in_threadpool(calibrated, cost_data, rate, billed, begins, ends)
+        request, await run_in_threadpool(calibrate_price, cost_data, rate, billed, begins, ends)
     )
 
 
@@ -163,7 +171,7 @@ async def calibrate_rate(
 async def list_savings(request: Request) -> Response:
     """List suggested cost savings. Each was backtested on later runs."""
     now = services_of(request).clock.now_us()
-    suggestions = await run_in_threadpool(savings, seen_by(request), now)
+    suggestions = await run_in_threadpool(recommend_savings, seen_by(request), now)
     return fetched(request, suggestions)
 
 
@@ -194,7 +202,7 @@ async def execution_cost(request: Request, execution_id: str) -> Response:
     execution = await run_in_threadpool(services.queries.execution, execution_id)
     if execution is None:
         raise not_found("execution", execution_id, "the run may still be in progress")
-    return fetched(request, await run_in_threadpool(cost_of, seen_by(request), execution))
+    return fetched(request, await run_in_threadpool(run_cost_report, seen_by(request), execution))
 
 
 @router.get("/jobs/{ref:jobref}/report", responses=documents(200, Envelope[JobCost], 400, 404))
@@ -204,7 +212,7 @@ async def job_cost(
     """Show a job's cost in a period and its breakdown."""
     services = services_of(request)
     job, now = find_job(services, ref), services.clock.now_us()
-    report = await run_in_threadpool(report_of, seen_by(request), job, period, zone, now)
+    report = await run_in_threadpool(job_cost_report, seen_by(request), job, period, zone, now)
     return fetched(request, report)
 
 
@@ -218,8 +226,8 @@ async def list_cost_alerts(
 ) -> Response:
     """List budget alerts. They are incidents, and are acknowledged like any other incident."""
     services = node_services(request)
-    cost_data, now = seen_by_node(services.view, services.history), services.clock.now_us()
-    alerts = await run_in_threadpool(alerts_of, cost_data, now)
+    cost_data, now = node_cost_source(services.view, services.history), services.clock.now_us()
+    alerts = await run_in_threadpool(budget_alerts, cost_data, now)
     if unacknowledged:
         alerts = [alert for alert in alerts if not alert["acknowledged"]]
     return fetched(request, {"alerts": alerts, "total": len(alerts)})

@@ -17,17 +17,22 @@ from app.api.routes.executions import catch_up
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.dead_letters import DeadLetters, RedriveRequest, Redrives
 from app.api.schemas.dead_letters import Redrive as RedriveShape
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.gate.refused import values_not_stored
 from app.services import Services
-from app.workbench.dead_letters import Letter, find_letters, within_a_week
+from app.workbench.dead_letters import DeadLetterEntry, default_to_last_week, find_dead_letters
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import redrive_id
 from engine.model.inputs import lacks_values
 from engine.model.job import Document
 from engine.model.redrive import Redrive
-from engine.model.redrive_document import MINUTE_US, Chosen, parse_redrive, redrive_document
+from engine.model.redrive_document import (
+    MINUTE_US,
+    DeadLetterSelection,
+    parse_redrive,
+    redrive_document,
+)
 
 router = ApiRouter(
     prefix="/api/v1",
@@ -68,7 +73,7 @@ async def list_dead_letters(
 ) -> Response:
     """List permanently failed runs that were not rerun, newest first, with totals by target."""
     services = services_of(request)
-    selection = Chosen(
+    selection = DeadLetterSelection(
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
         target=target,
@@ -76,11 +81,11 @@ async def list_dead_letters(
         job=job,
         recovered=recovered,
     )
-    chosen = within_a_week(selection, services.clock.now_us())
-    letters, has_more = await _find(services, chosen)
+    chosen = default_to_last_week(selection, services.clock.now_us())
+    letters, has_more = await _find_dead_letters(services, chosen)
     result = {
-        "targets": _by_target(letters),
-        "dead_letters": [_shown(letter) for letter in letters[:limit]],
+        "targets": _summarize_by_target(letters),
+        "dead_letters": [_dead_letter_document(letter) for letter in letters[:limit]],
         "total": len(letters),
         "more": has_more,
         "since": rfc3339(chosen.since_us),
@@ -93,7 +98,7 @@ async def list_dead_letters(
     status_code=202,
     responses=documents(202, Envelope[RedriveShape], 400, 404, 409, 503)
     | documents(200, Envelope[RedriveShape]),
-    openapi_extra=takes(RedriveRequest),
+    openapi_extra=json_body(RedriveRequest),
 )
 @needs("execution:replay")
 async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Response:
@@ -107,7 +112,9 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     existing = [candidate for candidate in services.view.redrives() if candidate.id == identity]
     if existing and not dry_run:  # a repeated request
         return answer(redrive_document(existing[0]), 202)
-    letters, _ = await _find(services, within_a_week(options.chosen, services.clock.now_us()))
+    letters, _ = await _find_dead_letters(
+        services, default_to_last_week(options.chosen, services.clock.now_us())
+    )
     if not letters:
         reason = "no dead letters match the selection"
         raise Refusal(
@@ -134,7 +141,7 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     if dry_run:
         return answer(redrive_document(redrive))
     await services.gate.redrives.start(redrive, actor=actor, request_id=key)
-    return answer(redrive_document(_known(services, identity)), 202)
+    return answer(redrive_document(_find_redrive(services, identity)), 202)
 
 
 @router.get("/redrives", responses=documents(200, Envelope[Redrives]))
@@ -151,27 +158,29 @@ async def list_redrives(request: Request) -> Response:
 async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
     """Cancel a redrive. No more runs are started, and runs in progress continue."""
     services = services_of(request)
-    _known(services, identity)
+    _find_redrive(services, identity)
     await services.gate.redrives.cancel(identity, actor=actor_of(request), request_id=key)
-    return answer(redrive_document(_known(services, identity)))
+    return answer(redrive_document(_find_redrive(services, identity)))
 
 
-async def _find(services: Services, chosen: Chosen) -> tuple[list[Letter], bool]:
+async def _find_dead_letters(
+    services: Services, chosen: DeadLetterSelection
+) -> tuple[list[DeadLetterEntry], bool]:
     """Find the matching dead letters, including runs that ended a moment ago."""
     await catch_up(services)
-    return await run_in_threadpool(find_letters, services.history, services.view, chosen)
+    return await run_in_threadpool(find_dead_letters, services.history, services.view, chosen)
 
 
-def _known(services: Services, identity: str) -> Redrive:
+def _find_redrive(services: Services, identity: str) -> Redrive:
     for redrive in services.view.redrives():
         if redrive.id == identity:
             return redrive
     raise not_found("redrive", identity, "use an id listed by GET /api/v1/redrives")
 
 
-def _by_target(letters: list[Letter]) -> list[Document]:
+def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[Document]:
     """Summarize dead letters by target, starting with the target that has the most."""
-    groups: defaultdict[str, list[Letter]] = defaultdict(list)
+    groups: defaultdict[str, list[DeadLetterEntry]] = defaultdict(list)
     for letter in letters:
         groups[letter.target].append(letter)
     return [
@@ -187,7 +196,7 @@ def _by_target(letters: list[Letter]) -> list[Document]:
     ]
 
 
-def _shown(letter: Letter) -> Document:
+def _dead_letter_document(letter: DeadLetterEntry) -> Document:
     run, job = letter.run, letter.job
     return {
         "execution_id": run.id,

@@ -21,7 +21,7 @@ from app.config import HttpServerSettings, split_address
 from app.files.document import parse
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.model.job import Document
 from engine.model.job_references import deletion_order
 
@@ -47,12 +47,12 @@ async def load_demo(
 ) -> Response:
     """Create the demo jobs that do not exist yet, in the namespace `demo`."""
     services = services_of(request)
-    days = _days(history) if history is not None else 0
+    days = _parse_history_days(history) if history is not None else 0
     base_url = _own_url(services.config.server.http)
     job_documents = demo_jobs(base_url)
     if days:
         job_documents += history_jobs(base_url)
-        _refuse_foreign(services)
+        _reject_name_conflicts(services)
     missing = [
         job for job in job_documents if services.view.job(f"{NAMESPACE}/{job['name']}") is None
     ]
@@ -73,7 +73,7 @@ async def clear_demo(request: Request, key: Key) -> Response:
     jobs = [job for job in services.view.jobs() if job.spec.tags.get(label) == value]
     for job in deletion_order(jobs):
         await services.gate.jobs.delete(
-            job.id, actor=actor_of(request), request_id=part_of(key, job.id)
+            job.id, actor=actor_of(request), request_id=sub_request_id(key, job.id)
         )
     return answer({"deleted": len(jobs), "history": "stays"})
 
@@ -93,20 +93,20 @@ async def _load_history(services: Services, days: int, actor: str, key: str) -> 
     imported = 0
     for start in range(0, len(runs), BATCH):
         done = await services.gate.imports.take(
-            label, runs[start : start + BATCH], actor=actor, request_id=part_of(key, start)
+            label, runs[start : start + BATCH], actor=actor, request_id=sub_request_id(key, start)
         )
         imported += done.imported
     return {"label": label, "days": days, "executions": len(runs), "imported": imported}
 
 
-def _days(text: str) -> int:
+def _parse_history_days(text: str) -> int:
     length = parse_duration(text, "history")
     if not DAY_US <= length <= facts.DAYS * DAY_US:
         raise invalid("history", f"{text!r} is out of range", f"1d to {facts.DAYS}d")
     return length // DAY_US
 
 
-def _refuse_foreign(services: Services) -> None:
+def _reject_name_conflicts(services: Services) -> None:
     """Refuse to load synthetic history if a user's own job has the name of a demo job."""
     label, value = LABEL
     for demo_job in facts.JOBS:

@@ -30,7 +30,7 @@ router = ApiRouter(
 async def list_depot_states(request: Request) -> Response:
     """Show the status of every cold storage location and how much history it holds."""
     services = services_of(request)
-    statuses = [_shown(services, depot) for depot in services.view.resources(DEPOT)]
+    statuses = [_status_document(services, depot) for depot in services.view.resources(DEPOT)]
     return fetched(request, {"depots": statuses, "total": len(statuses)})
 
 
@@ -38,10 +38,10 @@ async def list_depot_states(request: Request) -> Response:
 async def depot_status(request: Request, ref: str) -> Response:
     """Show the status of a cold storage location and how much history it holds."""
     services = services_of(request)
-    return fetched(request, _shown(services, find_resource(services, KINDS[DEPOT], ref)))
+    return fetched(request, _status_document(services, find_resource(services, KINDS[DEPOT], ref)))
 
 
-def _shown(services: Services, depot: Resource) -> Document:
+def _status_document(services: Services, depot: Resource) -> Document:
     elsewhere = services.history.elsewhere
     days = [day for day in elsewhere.days().values() if day.depot == depot.name and day.pieces]
     error = elsewhere.faults.get(depot.name, "")

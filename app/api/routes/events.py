@@ -16,17 +16,17 @@ from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.views import Events
-from app.live import KINDS, Happening, LiveHub, Place
+from app.live import KINDS, EventPosition, LiveEvent, LiveHub
 from app.visible.events import is_visible
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
-from engine.guard.sight import sight_of
+from engine.guard.sight import visibility_of
 from engine.model.job import Document
 
 router = ApiRouter(prefix="/api/v1/events", needs="", tags=["events"])
 
-FOLLOWERS_MAX: Final = 200
-FOLLOWERS_EACH: Final = 100
+STREAMS_MAX: Final = 200
+STREAMS_PER_CALLER_MAX: Final = 100
 """Maximum streams per authenticated caller, so that one caller cannot use them all."""
 HEARTBEAT_S: Final = 10.0
 RETRY_MS: Final = 2_000
@@ -39,10 +39,10 @@ After = Annotated[
 ]
 
 
-Wanted = Callable[[Document], bool]
+EventFilter = Callable[[Document], bool]
 
 
-def wanted_events(
+def event_filter(
     request: Request,
     kind: Annotated[
         list[str] | None,
@@ -56,7 +56,7 @@ def wanted_events(
     q: Annotated[
         str | None, Query(description=("Only events with these words in the job name or the text."))
     ] = None,
-) -> Wanted:
+) -> EventFilter:
     """Build a filter for the events that the caller may see and that match all parameters."""
     names = [name.strip() for text in kind or [] for name in text.split(",") if name.strip()]
     problems = [
@@ -69,7 +69,7 @@ def wanted_events(
     kinds = frozenset(names)
     terms = (q or "").casefold().split()
 
-    sight = sight_of(access_of(actor_of(request)))
+    sight = visibility_of(access_of(actor_of(request)))
 
     def matches(document: Document) -> bool:
         if not is_visible(document, sight):
@@ -84,7 +84,7 @@ def wanted_events(
     return matches
 
 
-Wants = Annotated[Wanted, Depends(wanted_events)]
+EventFilterParameter = Annotated[EventFilter, Depends(event_filter)]
 
 
 @router.get(
@@ -100,7 +100,7 @@ Wants = Annotated[Wanted, Depends(wanted_events)]
 )
 async def follow_events(
     request: Request,
-    wants: Wants,
+    wants: EventFilterParameter,
     after: After = None,
     last_event_id: Annotated[
         str | None,
@@ -109,19 +109,19 @@ async def follow_events(
 ) -> Response:
     """Stream events as they happen, starting now or after a given event ID."""
     hub = services_of(request).live
-    if hub.followers >= FOLLOWERS_MAX:
+    if hub.followers >= STREAMS_MAX:
         problem = Problem(
-            "events", f"{FOLLOWERS_MAX} event streams are already open", "use another node"
+            "events", f"{STREAMS_MAX} event streams are already open", "use another node"
         )
         raise Refusal(
             "RATE_LIMITED", "this node has reached its limit of open event streams", [problem]
         )
     caller = actor_of(request)
     has_logins = services_of(request).config.auth.type != "none"
-    if has_logins and hub.followers_of(caller) >= FOLLOWERS_EACH:
+    if has_logins and hub.followers_of(caller) >= STREAMS_PER_CALLER_MAX:
         problem = Problem(
             "events",
-            f"{caller} already has {FOLLOWERS_EACH} event streams open",
+            f"{caller} already has {STREAMS_PER_CALLER_MAX} event streams open",
             "close some of them",
         )
         raise Refusal(
@@ -129,7 +129,7 @@ async def follow_events(
             "you have reached the limit of open event streams for one caller",
             [problem],
         )
-    position = _place(last_event_id or after) or hub.newest
+    position = _parse_event_id(last_event_id or after) or hub.newest
     headers = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
     return StreamingResponse(
         _stream(request, hub, position, wants), media_type=_STREAM, headers=headers
@@ -139,7 +139,7 @@ async def follow_events(
 @router.get("/recent", responses=documents(200, Envelope[Events], 400))
 async def recent_events(
     request: Request,
-    wants: Wants,
+    wants: EventFilterParameter,
     after: After = None,
     limit: Annotated[
         int,
@@ -150,10 +150,12 @@ async def recent_events(
 ) -> Response:
     """List the most recent events in this node's buffer, newest first."""
     hub = services_of(request).live
-    position = _place(after)
-    happenings, missed = hub.after(position or Place(0, 0))
+    position = _parse_event_id(after)
+    happenings, missed = hub.after(position or EventPosition(0, 0))
     matching = [event.document for event in happenings if wants(event.document)]
-    newest = happenings[-1].place if happenings else max(position or Place(0, 0), hub.horizon)
+    newest = (
+        happenings[-1].place if happenings else max(position or EventPosition(0, 0), hub.horizon)
+    )
     return answer(
         {
             "events": matching[: -limit - 1 : -1],
@@ -163,17 +165,17 @@ async def recent_events(
     )
 
 
-def _place(text: str | None) -> Place | None:
+def _parse_event_id(text: str | None) -> EventPosition | None:
     if not text:
         return None
     try:
-        return Place.parse(text)
+        return EventPosition.parse(text)
     except ValueError:
         raise invalid("after", f"{text[:60]!r} is not an event id", 'such as "120-0"') from None
 
 
 async def _stream(
-    request: Request, hub: LiveHub, position: Place, wants: Wanted
+    request: Request, hub: LiveHub, position: EventPosition, wants: EventFilter
 ) -> AsyncIterator[bytes]:
     """Stream the events after a position. A reader that falls behind gets a gap event."""
     yield b"retry: %d\n\n" % RETRY_MS
@@ -192,5 +194,5 @@ async def _stream(
                 yield b": nothing new\nid: %b\n\n" % str(position).encode()
 
 
-def _frame(event: Happening) -> bytes:
+def _frame(event: LiveEvent) -> bytes:
     return b"id: %b\ndata: %b\n\n" % (str(event.place).encode(), event.json)

@@ -27,7 +27,7 @@ from app.api.deps import (
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, may_take
+from app.api.schemas.envelope import Envelope, documents, optional_body
 from app.api.schemas.executions import (
     CancelledExecution,
     ExecutionDetail,
@@ -107,7 +107,7 @@ async def list_executions(
     page = await _page(
         services,
         job_id=job.id if job else job_id,
-        statuses=_statuses(status),
+        statuses=_parse_statuses(status),
         namespace=namespace,
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
@@ -148,7 +148,7 @@ async def page_of_job(
     return await _page(
         services,
         job_id=job_id,
-        statuses=_statuses(status),
+        statuses=_parse_statuses(status),
         namespace=None,
         since_us=None,
         until_us=None,
@@ -158,7 +158,7 @@ async def page_of_job(
     )
 
 
-def _statuses(values: list[str] | None) -> list[str] | None:
+def _parse_statuses(values: list[str] | None) -> list[str] | None:
     if not values:
         return None
     names = [name.strip() for text in values for name in text.split(",") if name.strip()]
@@ -258,7 +258,7 @@ async def read_execution(request: Request, execution_id: str) -> Response:
     """Show a run with its attempts and their recorded steps."""
     services = services_of(request)
     execution = await find_execution(services, execution_id)
-    return fetched(request, await _linked(services, execution))
+    return fetched(request, await _with_related_runs(services, execution))
 
 
 @router.get(
@@ -316,11 +316,11 @@ async def read_output(
 async def read_job_execution(request: Request, ref: str, execution_id: str) -> Response:
     """Show one of a job's runs with its attempts and their recorded steps."""
     services = services_of(request)
-    execution = await find_of_job(services, ref, execution_id)
-    return fetched(request, await _linked(services, execution))
+    execution = await find_job_execution(services, ref, execution_id)
+    return fetched(request, await _with_related_runs(services, execution))
 
 
-async def find_of_job(services: Services, ref: str, execution_id: str) -> Document:
+async def find_job_execution(services: Services, ref: str, execution_id: str) -> Document:
     """Return an open or finished run of a given job.
 
     Raises:
@@ -330,7 +330,7 @@ async def find_of_job(services: Services, ref: str, execution_id: str) -> Docume
     execution = await find_execution(services, execution_id)
     # The runs of a deleted job can still be found by its former ID.
     if execution["job_id"] != (job.id if job else ref):
-        raise _no_execution(execution_id)
+        raise _execution_not_found(execution_id)
     return execution
 
 
@@ -340,17 +340,17 @@ async def find_execution(services: Services, execution_id: str) -> Document:
     Raises:
         Refusal: NOT_FOUND if the run does not exist.
     """
-    execution = await _look(services, execution_id)
+    execution = await _load_execution(services, execution_id)
     if execution is None:
         # The run may have just finished and not be in the history yet.
         await catch_up(services)
-        execution = await _look(services, execution_id)
+        execution = await _load_execution(services, execution_id)
     if execution is None:
-        raise _no_execution(execution_id)
+        raise _execution_not_found(execution_id)
     return execution
 
 
-async def _linked(services: Services, execution: Document) -> Document:
+async def _with_related_runs(services: Services, execution: Document) -> Document:
     """Add a run's replays, differences from its original, trace link, workflow and progress."""
     identity, change = execution["id"], execution["change"]
     replays = await run_in_threadpool(services.queries.replays_of, identity, REPLAYS_MAX)
@@ -366,8 +366,8 @@ async def _linked(services: Services, execution: Document) -> Document:
     ]
     request_changes: list[Document] = []
     if change is not None:
-        original = await _look(services, execution["replay_of"])
-        request_changes = requests_apart(services, execution, original)
+        original = await _load_execution(services, execution["replay_of"])
+        request_changes = request_differences(services, execution, original)
     step_of = await _step_of(services, execution)
     root = await _root_run(services, step_of["run_id"]) if step_of else ""
     trace = TraceLinks(services.config.traces).shown(execution, root)
@@ -414,7 +414,7 @@ async def _step_of(services: Services, execution: Document) -> Document | None:
     return {"run_id": run, "step": step}
 
 
-def requests_apart(
+def request_differences(
     services: Services, execution: Document, original: Document | None
 ) -> list[Document]:
     """Return how a modified replay's request differs from the original, without secrets."""
@@ -431,7 +431,7 @@ def requests_apart(
     return [difference.document() for difference in differences(before, after)]
 
 
-async def _look(services: Services, execution_id: str) -> Document | None:
+async def _load_execution(services: Services, execution_id: str) -> Document | None:
     open_one = services.view.execution(execution_id)
     if open_one is None:
         return await run_in_threadpool(services.queries.execution, execution_id)
@@ -447,7 +447,7 @@ async def catch_up(services: Services) -> None:
         await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
 
 
-def _no_execution(execution_id: str) -> Exception:
+def _execution_not_found(execution_id: str) -> Exception:
     return not_found("execution", execution_id, "use an id listed by GET /api/v1/executions")
 
 
@@ -456,7 +456,7 @@ def _no_execution(execution_id: str) -> Exception:
     status_code=202,
     responses=documents(202, Envelope[ExecutionShape], 400, 404, 409, 503)
     | documents(200, Envelope[ExecutionDetail]),
-    openapi_extra=may_take(RunInputs),
+    openapi_extra=optional_body(RunInputs),
 )
 @needs("job:trigger")
 async def trigger_job(
@@ -492,7 +492,7 @@ async def trigger_job(
         job.id,
         actor=actor_of(request),
         request_id=key,
-        inputs=await inputs_in(request),
+        inputs=await read_inputs(request),
         version=version,
         traceparent=request.headers.get(TRACEPARENT),
     )
@@ -505,7 +505,7 @@ async def trigger_job(
     return answer(execution_document(execution, job), 202, headers)
 
 
-async def inputs_in(request: Request) -> Document:
+async def read_inputs(request: Request) -> Document:
     """Read a run's inputs from the optional request body.
 
     Raises:

@@ -15,7 +15,7 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.experiments import ExperimentStates, ExperimentStatus, ExperimentTimeline
-from app.operate.experiments import is_asked, spec_of
+from app.operate.experiments import is_start_requested, spec_of
 from app.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
@@ -29,7 +29,7 @@ from engine.model.trial import RUNS, Measured, Trial
 
 STEP_US: Final = SECOND_US
 BEGINS: Final = "begins"
-POINTS: Final = 120
+TIMELINE_POINTS_MAX: Final = 120
 """Maximum number of points in a chaos experiment's timeline."""
 
 router = ApiRouter(
@@ -43,7 +43,7 @@ router = ApiRouter(
 @router.get("/-/status", responses=documents(200, Envelope[ExperimentStates]))
 async def list_experiment_states(request: Request) -> Response:
     """Show the result of the latest run of every chaos experiment."""
-    return fetched(request, await run_in_threadpool(_all, services_of(request)))
+    return fetched(request, await run_in_threadpool(_all_statuses, services_of(request)))
 
 
 @router.post(
@@ -54,7 +54,7 @@ async def stop_all_experiments(request: Request, key: Key) -> Response:
     """Stop all chaos experiments immediately."""
     write_service = node_services(request).gate
     await write_service.experiments.end("", actor=actor_of(request), request_id=key)
-    return answer(await run_in_threadpool(_all, services_of(request)), 202)
+    return answer(await run_in_threadpool(_all_statuses, services_of(request)), 202)
 
 
 @router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ExperimentStatus], 404))
@@ -62,7 +62,7 @@ async def experiment_status(request: Request, ref: str) -> Response:
     """Show the result of a chaos experiment's latest run."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
-    return fetched(request, await run_in_threadpool(_shown, services, experiment))
+    return fetched(request, await run_in_threadpool(_status_document, services, experiment))
 
 
 @router.get("/{ref:jobref}/-/timeline", responses=documents(200, Envelope[ExperimentTimeline], 404))
@@ -87,7 +87,7 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Response:
     await write_service.experiments.begin(
         _name(experiment), actor=actor_of(request), request_id=key
     )
-    return answer(await run_in_threadpool(_shown, services, experiment), 202)
+    return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 
 @router.post(
@@ -102,34 +102,36 @@ async def stop_experiment(request: Request, ref: str, key: Key) -> Response:
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
     write_service = node_services(request).gate
     await write_service.experiments.end(_name(experiment), actor=actor_of(request), request_id=key)
-    return answer(await run_in_threadpool(_shown, services, experiment), 202)
+    return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 
 def _name(experiment: Resource) -> str:
     return experiment.key.partition("/")[2]
 
 
-def _all(services: Services) -> Document:
-    statuses = [_shown(services, experiment) for experiment in services.view.resources(EXPERIMENT)]
+def _all_statuses(services: Services) -> Document:
+    statuses = [
+        _status_document(services, experiment) for experiment in services.view.resources(EXPERIMENT)
+    ]
     return {"experiments": statuses, "total": len(statuses)}
 
 
-def _shown(services: Services, experiment: Resource) -> Document:
+def _status_document(services: Services, experiment: Resource) -> Document:
     trial = services.view.trial(_name(experiment))
     state = trial.verdict or ("new" if experiment.body.get("enabled", True) else "off")
     return {
         "experiment": _name(experiment),
-        "state": BEGINS if state != RUNS and is_asked(trial) else state,
+        "state": BEGINS if state != RUNS and is_start_requested(trial) else state,
         "begun_at": rfc3339(trial.begun_us or None),
         "ends_at": rfc3339(trial.until_us or None),
         "ended_at": rfc3339(trial.ended_us or None),
-        "before": _measured(trial.before),
-        "during": _measured(_during(services, experiment, trial)),
+        "before": _counts_document(trial.before),
+        "during": _counts_document(_counts_during(services, experiment, trial)),
         "notes": [{"at": rfc3339(note.at_us), "text": note.text} for note in trial.notes],
     }
 
 
-def _during(services: Services, experiment: Resource, trial: Trial) -> Measured:
+def _counts_during(services: Services, experiment: Resource, trial: Trial) -> Measured:
     """Return the run counts during an experiment: final, or current while it is running."""
     if trial.verdict != RUNS:
         return trial.during
@@ -155,7 +157,7 @@ def _timeline(services: Services, experiment: Resource) -> Document:
     length_us, now = parse_duration(spec.duration), services.clock.now_us()
     since = trial.begun_us - length_us
     until = min(now, (trial.ended_us or now) + STEP_US) if trial.begun_us else since
-    step_us = max(STEP_US, (until - since) // POINTS // STEP_US * STEP_US)
+    step_us = max(STEP_US, (until - since) // TIMELINE_POINTS_MAX // STEP_US * STEP_US)
     points = _due_runs(services, experiment, since, until).points(step_us)
     ended_us = trial.begun_us if FAULTS[spec.fault].once else trial.until_us
     return {
@@ -185,7 +187,7 @@ def _timeline(services: Services, experiment: Resource) -> Document:
     }
 
 
-def _measured(counts: Measured) -> Document:
+def _counts_document(counts: Measured) -> Document:
     return {
         "runs": counts.runs,
         "failed": counts.failed,

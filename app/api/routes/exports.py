@@ -9,7 +9,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, services_of, tags_wanted
+from app.api.deps import confirm_read, parse_tag_filters, services_of
 from app.api.problems import not_found
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import documents
@@ -54,7 +54,7 @@ async def export_jobs(
         exporter = exporters.get(form)
     except UnknownName as error:
         raise not_found("form", form, str(error)) from None
-    tag_filters = tags_wanted(tag or [])
+    tag_filters = parse_tag_filters(tag or [])
     jobs = [
         job
         for job in view.jobs_by_name()

@@ -12,11 +12,11 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from analytics.models.detector import detectors, runs_of
+from analytics.models.detector import detectors, lookback_runs
 from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import LASTING, back_test, detectors_for
-from analytics.watch import RUNS_MAX, runs_needed, seed_of, words_of
+from analytics.models.selection import SUSTAINED_DETECTORS, back_test, detectors_for
+from analytics.watch import RUNS_MAX, describe_detector, runs_needed, seed_of
 from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, find_job, services_of
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
@@ -69,8 +69,8 @@ async def list_findings(
 ) -> Response:
     """List the retained anomalies, newest first."""
     services = services_of(request)
-    states = _states(state)
-    only = await run_in_threadpool(_identity, services, job_id) if job_id else None
+    states = _parse_states(state)
+    only = await run_in_threadpool(_resolve_job_id, services, job_id) if job_id else None
     matching = [
         finding
         for finding in services.view.findings()
@@ -88,14 +88,14 @@ async def list_findings(
     )
 
 
-def _identity(services: Services, ref: str) -> str:
+def _resolve_job_id(services: Services, ref: str) -> str:
     """Return the ID of a job that exists in the cluster or only in imported history."""
     if services.view.job(ref) is None and (name := services.queries.imported_job(ref)):
         return name.id
     return find_job(services, ref).id
 
 
-def _states(text: str | None) -> set[str] | None:
+def _parse_states(text: str | None) -> set[str] | None:
     if not text:
         return None
     valid = [state.value for state in FindingState]
@@ -108,7 +108,7 @@ def _states(text: str | None) -> set[str] | None:
 
 def finding_document(finding: Finding, job: Job | None) -> Document:
     """Return an anomaly's API representation."""
-    title, explanation = words_of(finding.detector)
+    title, explanation = describe_detector(finding.detector)
     return {
         "id": finding.id,
         "job_id": finding.job_id,
@@ -139,10 +139,10 @@ def finding_document(finding: Finding, job: Job | None) -> Document:
 @router.get("/findings/{finding_id}", responses=documents(200, Envelope[FindingShape], 404))
 async def read_finding(request: Request, finding_id: str) -> Response:
     """Show an anomaly."""
-    return fetched(request, _shown(request, finding_id))
+    return fetched(request, _finding_by_id(request, finding_id))
 
 
-def _shown(request: Request, finding_id: str) -> Document:
+def _finding_by_id(request: Request, finding_id: str) -> Document:
     view = services_of(request).view
     if (finding := view.finding(finding_id)) is not None:
         return finding_document(finding, view.job(finding.job_id))
@@ -167,7 +167,7 @@ async def judge_finding(
     await services_of(request).gate.findings.judge(
         finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key
     )
-    return answer(_shown(request, finding_id))
+    return answer(_finding_by_id(request, finding_id))
 
 
 @router.get("/jobs/{ref:jobref}/anomalies", responses=documents(200, Envelope[Anomalies], 400, 404))
@@ -214,8 +214,8 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
             "detector", str(error), "omit it to use the detector that suits the job best"
         ) from None
     name = name or watching[0]
-    if name in LASTING:
-        past = Runs.of_table(queries.job_hours(job_id, max(most, runs_of(name))), zone)
+    if name in SUSTAINED_DETECTORS:
+        past = Runs.of_table(queries.job_hours(job_id, max(most, lookback_runs(name))), zone)
     run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged
@@ -225,7 +225,7 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
         "unit": judged.unit,
         "least": chosen.least,
         "enough": run_count >= chosen.least,
-        "verdict": _verdict(flagged),
+        "verdict": _summarize_flags(flagged),
         "detectors": [
             {
                 "name": detector_name,
@@ -244,11 +244,11 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
             {
                 "execution_id": str(past.ids[index]),
                 "scheduled_time": rfc3339(int(past.at_us[index])),
-                "value": _number(judged.value[index]),
-                "expected": _number(judged.expected[index]),
-                "low": _number(judged.low[index]),
-                "high": _number(judged.high[index]),
-                "score": _number(judged.score[index]),
+                "value": _finite_or_none(judged.value[index]),
+                "expected": _finite_or_none(judged.expected[index]),
+                "low": _finite_or_none(judged.low[index]),
+                "high": _finite_or_none(judged.high[index]),
+                "score": _finite_or_none(judged.score[index]),
                 "flagged": bool(flagged[index]),
                 "failed": bool(past.failed[index]),
             }
@@ -264,7 +264,7 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
     }
 
 
-def _verdict(flagged: NDArray[np.bool_]) -> Document:
+def _summarize_flags(flagged: NDArray[np.bool_]) -> Document:
     """Summarize how many runs were unusual, in total and at the end. Input is oldest first."""
     unusual, latest = int(flagged.sum()), sum(1 for _ in takewhile(bool, flagged[::-1]))
     summary = f"{unusual} of {len(flagged)} runs were outside the expected range"
@@ -273,5 +273,5 @@ def _verdict(flagged: NDArray[np.bool_]) -> Document:
     return {"unusual": unusual, "latest": latest, "words": summary}
 
 
-def _number(value: float) -> float | None:
+def _finite_or_none(value: float) -> float | None:
     return float(value) if np.isfinite(value) else None

@@ -14,7 +14,7 @@ from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.fleet import Fleet, UpgradeOrder
 from app.fleet.looks import parse_version
-from app.fleet.shown import fleet_of
+from app.fleet.shown import fleet_status
 from engine.core.version import VERSION
 from engine.model.job import Document
 
@@ -41,12 +41,14 @@ async def upgrade_order(
     ] = None,
 ) -> Response:
     """Show which clusters can be upgraded now, and what the others are waiting for."""
-    from app.fleet.order import DONE, NEXT, order_of  # not needed at startup
+    from app.fleet.order import DONE, NEXT, plan_upgrade_order  # not needed at startup
 
     version = version or VERSION
     if (target := parse_version(version)) is None:
         raise invalid("version", "is not a version number", f"such as {VERSION}")
-    clusters = order_of(await _clusters(request), target, services_of(request).clock.now_us())
+    clusters = plan_upgrade_order(
+        await _clusters(request), target, services_of(request).clock.now_us()
+    )
     return fetched(
         request,
         {
@@ -60,4 +62,4 @@ async def upgrade_order(
 
 async def _clusters(request: Request) -> list[Document]:
     states = await node_services(request).node.fleet_states()
-    return fleet_of(services_of(request).view, states)
+    return fleet_status(services_of(request).view, states)

@@ -13,15 +13,16 @@ from starlette.responses import Response
 
 from analytics.models.forecast.load import HOUR_US, HOURS_MAX
 from analytics.models.runs import Runs
-from analytics.models.telling import Expected, Risk, duration_at, load_ahead, risk_of_next
+from analytics.models.telling import PointForecast, Risk, duration_at, risk_of_next
+from analytics.models.telling import forecast_load as load_ahead
 from app.api.deps import Cursor, Limit, Offset, confirm_read, find_job, services_of
 from app.api.paging import page_of
 from app.api.problems import fetched, invalid
-from app.api.routes.models import card_document, named
+from app.api.routes.models import card_document, job_identity
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.forecasts import JobForecast, JobRisks, LoadForecast, Risks
-from app.operate.tasks import since_known_us
+from app.operate.tasks import established_before_us
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import parse_duration
@@ -31,13 +32,13 @@ from engine.model.model_card import ModelCard, ModelKind, Verdict
 
 reads = [Depends(confirm_read)]
 router = ApiRouter(prefix="/api/v1", needs="execution:read", tags=["forecasts"], dependencies=reads)
-of_jobs = ApiRouter(
+job_router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["forecasts"], dependencies=reads
 )
 
-SHOWN_US: Final = 7 * 24 * HOUR_US
+HISTORY_SHOWN_US: Final = 7 * 24 * HOUR_US
 RUNS_SHOWN_MAX: Final = 200
-RUNS_LOOKED_AT: Final = 300
+RISK_FEATURE_RUNS: Final = 300
 """Number of recent runs needed to compute a risk model's features."""
 RUNS_DRAWN_FROM: Final = 500
 LAST_FIRES_US: Final = 600_000_000
@@ -65,18 +66,18 @@ async def forecast_load(request: Request, horizon: Horizon = "48h") -> Response:
 
 def _cluster_load(services: Services, ahead_us: int) -> Document:
     now_us = services.clock.now_us()
-    since_us, known_by = now_us - HOURS_MAX * HOUR_US, since_known_us(now_us)
+    since_us, known_by = now_us - HOURS_MAX * HOUR_US, established_before_us(now_us)
     rows = services.queries.load_hours(None, since_us, now_us, known_by)
     alive = services.view.jobs()
     jobs = max((row[4] for row in rows), default=0)
     measures = [
-        _load(services, kind, "", rows, now_us, ahead_us)
+        _load_document(services, kind, "", rows, now_us, ahead_us)
         for kind in (ModelKind.LOAD_RUNS, ModelKind.LOAD_BUSY)
     ]
     return {"jobs": jobs, "young": max(0, len(alive) - jobs), "measures": measures}
 
 
-def _load(
+def _load_document(
     services: Services,
     kind: ModelKind,
     job_id: str,
@@ -88,9 +89,9 @@ def _load(
     card = services.view.model(kind.value, job_id)
     column = 1 if kind is ModelKind.LOAD_RUNS else 2
     values = {row[0]: row[column] for row in rows if row[0] < now_us // HOUR_US}
-    since, until = (now_us - SHOWN_US) // HOUR_US, now_us // HOUR_US
+    since, until = (now_us - HISTORY_SHOWN_US) // HOUR_US, now_us // HOUR_US
     first = max(since, min(values, default=until))  # a new job's history starts at its first run
-    points = load_ahead(card, now_us - SHOWN_US, now_us + ahead_us) if card else []
+    points = load_ahead(card, now_us - HISTORY_SHOWN_US, now_us + ahead_us) if card else []
     return {
         "kind": kind.value,
         "unit": UNITS[kind],
@@ -99,15 +100,15 @@ def _load(
             {"at": rfc3339(hour * HOUR_US), "value": round(values.get(hour, 0), 3)}
             for hour in range(first, until)
         ],
-        "points": [_point(point) for point in points],
+        "points": [_point_document(point) for point in points],
     }
 
 
-def _point(point: Expected) -> Document:
+def _point_document(point: PointForecast) -> Document:
     return {"at": rfc3339(point.at_us), "mean": point.mean, "low": point.low, "high": point.high}
 
 
-@of_jobs.get(
+@job_router.get(
     "/jobs/{ref:jobref}/forecast", responses=documents(200, Envelope[JobForecast], 400, 404)
 )
 async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> Response:
@@ -121,7 +122,7 @@ async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> 
 
 def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
     now_us = services.clock.now_us()
-    rows = services.queries.load_hours(job.id, now_us - SHOWN_US - HOUR_US, now_us, now_us)
+    rows = services.queries.load_hours(job.id, now_us - HISTORY_SHOWN_US - HOUR_US, now_us, now_us)
     card = services.view.model(ModelKind.DURATION.value, job.id)
     fires = []
     if card:
@@ -129,16 +130,16 @@ def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
         fires = [fire for fire in coming if services.view.held_at(job, fire) is None]
     expected = [duration_at(card, fire) for fire in fires] if card else []
     return {
-        **named(job.id, job),
+        **job_identity(job.id, job),
         "enabled": job.enabled,
         "timezone": job.spec.timezone,
-        "load": _load(services, ModelKind.LOAD_BUSY, job.id, rows, now_us, ahead_us),
+        "load": _load_document(services, ModelKind.LOAD_BUSY, job.id, rows, now_us, ahead_us),
         "duration_card": card_document(card, services.view) if card else None,
-        "runs": [_point(point) for point in expected if point],
+        "runs": [_point_document(point) for point in expected if point],
     }
 
 
-@of_jobs.get("/jobs/{ref:jobref}/risk", responses=documents(200, Envelope[JobRisks], 404))
+@job_router.get("/jobs/{ref:jobref}/risk", responses=documents(200, Envelope[JobRisks], 404))
 async def job_risk(request: Request, ref: str) -> Response:
     """Show the probability that a job's next run fails or is slow or late, with the reasons."""
     services = services_of(request)
@@ -193,7 +194,9 @@ def _risks_of(
     speaking = sorted(
         {job_id for (job_id, _), card in cards.items() if card and card.verdict is Verdict.SHOWN}
     )
-    runs = runs_of(services, [job for job in jobs if job.id in speaking], RUNS_LOOKED_AT)
+    runs = latest_runs_by_job(
+        services, [job for job in jobs if job.id in speaking], RISK_FEATURE_RUNS
+    )
     results = []
     for job in jobs:
         next_us = view.next_run(job) if job.enabled else view.fires(job).next_after(now_us)
@@ -216,7 +219,7 @@ def _risk_document(
 ) -> Document:
     return {
         "outcome": kind.value,
-        **named(job.id, job),
+        **job_identity(job.id, job),
         "enabled": job.enabled,
         "timezone": job.spec.timezone,
         "next_run": rfc3339(next_us),
@@ -230,7 +233,7 @@ def _risk_document(
     }
 
 
-def runs_of(services: Services, jobs: Sequence[Job], most: int) -> dict[str, Runs]:
+def latest_runs_by_job(services: Services, jobs: Sequence[Job], most: int) -> dict[str, Runs]:
     """Return the latest runs of each job that has any, by job ID."""
     if not jobs:
         return {}

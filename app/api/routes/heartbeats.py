@@ -14,7 +14,7 @@ from starlette.responses import Response
 
 from app.api.deps import actor_of, services_of
 from app.api.problems import Refusal, answer, invalid, not_found
-from app.api.routes.pings import RUN_MAX, meaning_of, take_ping
+from app.api.routes.pings import RUN_MAX, parse_ping_signal, take_ping
 from app.api.routing import ApiRouter, check
 from app.api.schemas.envelope import documents
 from app.api.schemas.jobs import HeartbeatPinged
@@ -28,7 +28,7 @@ router = ApiRouter(prefix="/api/v1/heartbeats", tags=["heartbeats"], needs="job:
 
 _BYTES: Final = {"schema": {"type": "string", "format": "binary"}}
 _OUTPUT: Final = {"requestBody": {"content": {"application/octet-stream": _BYTES}}}
-_NEW_ONLY: Final = "Applies only if the ping creates the job."
+_CREATE_ONLY_DESCRIPTION: Final = "Applies only if the ping creates the job."
 
 
 @router.post(
@@ -64,13 +64,13 @@ async def ping_heartbeat(
             )
         ),
     ] = False,
-    schedule: Annotated[str, Query(description=_NEW_ONLY)] = "@every 24h",
-    timezone: Annotated[str, Query(description=_NEW_ONLY)] = "UTC",
-    grace: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
-    longest: Annotated[str, Query(description=_NEW_ONLY)] = "1h",
+    schedule: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "@every 24h",
+    timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "UTC",
+    grace: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
+    longest: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
 ) -> Response:
     """Ping a heartbeat job by name. With `create`, create the job if it does not exist."""
-    meaning = meaning_of(signal.lower())
+    meaning = parse_ping_signal(signal.lower())
     if meaning is None:
         raise invalid("signal", "is unknown", "success, start, fail, log, or 0 to 255")
     check(request, "job:trigger", namespace)

@@ -13,7 +13,7 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
 from app.api.problems import answer
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.history import HistoryImport, HistoryImported
 from app.gate.imports import Imported
 from engine.core.errors import InvalidDocument, Problem
@@ -32,7 +32,7 @@ _FIELDS = ("label", "executions", "dry_run")
 @router.post(
     "/import",
     responses=documents(200, Envelope[HistoryImported], 400, 403, 409, 503),
-    openapi_extra=takes(HistoryImport),
+    openapi_extra=json_body(HistoryImport),
 )
 async def import_history(request: Request, key: Key) -> Response:
     """Import a batch of past runs into the history, skipping invalid rows and duplicates.
@@ -43,8 +43,8 @@ async def import_history(request: Request, key: Key) -> Response:
     """
     services = services_of(request)
     body = await read_object(request)
-    label, rows, dry_run = _batch(body)
-    runs, row_indexes, refusals = await run_in_threadpool(_parsed, services, rows)
+    label, rows, dry_run = _read_batch(body)
+    runs, row_indexes, refusals = await run_in_threadpool(_parse_rows, services, rows)
     done = Imported(0, ())
     if runs:
         done = await services.gate.imports.take(
@@ -63,7 +63,7 @@ async def import_history(request: Request, key: Key) -> Response:
     )
 
 
-def _batch(body: Document) -> tuple[str, list[Any], bool]:
+def _read_batch(body: Document) -> tuple[str, list[Any], bool]:
     problems = [
         Problem(name, "is not a known field", "one of " + ", ".join(_FIELDS))
         for name in body
@@ -84,7 +84,7 @@ def _batch(body: Document) -> tuple[str, list[Any], bool]:
     return label, rows, bool(dry_run)
 
 
-def _parsed(
+def _parse_rows(
     services: Services, rows: list[Any]
 ) -> tuple[list[FinishedRun], list[int], list[Document]]:
     """Parse imported rows into valid runs, their row indexes, and the other rows' problems."""
@@ -94,7 +94,7 @@ def _parsed(
     refusals: list[Document] = []
     for index, document in enumerate(rows):
         try:
-            runs.append(_with_job(services, parse_finished(document, now)))
+            runs.append(_resolve_job_name(services, parse_finished(document, now)))
         except InvalidDocument as error:
             refusals += [
                 {"row": index, "field": p.field, "reason": p.reason, "hint": p.hint}
@@ -105,7 +105,7 @@ def _parsed(
     return runs, row_indexes, refusals
 
 
-def _with_job(services: Services, run: FinishedRun) -> FinishedRun:
+def _resolve_job_name(services: Services, run: FinishedRun) -> FinishedRun:
     """Fill in the namespace and name of an imported run that refers to its job by ID."""
     if not run.job_id:
         return run

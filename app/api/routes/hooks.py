@@ -22,7 +22,7 @@ from engine.model.resource import key_of
 from engine.model.signatures import Hook
 
 router = APIRouter(tags=["events"])
-_TAKES: Final[dict[str, Any]] = {
+_REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/json": {"schema": {}}}}
 }
 
@@ -31,7 +31,7 @@ _TAKES: Final[dict[str, Any]] = {
     "/hooks/{namespace}/{name}",
     status_code=202,
     responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
-    openapi_extra=_TAKES,
+    openapi_extra=_REQUEST_BODY_SCHEMA,
 )
 async def take_hook(request: Request, namespace: str, name: str) -> Response:
     """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.

@@ -14,21 +14,28 @@ from starlette.responses import Response
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, invalid, not_found
-from app.api.reimports import imported_before, updated
+from app.api.reimports import apply_source_changes, imported_before
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.imports import ImportReport, ImportSystems
 from app.gate.refused import Refused
-from app.importers.again import shown
-from app.importers.files import files_of
+from app.importers.again import change_document
+from app.importers.files import unpack_files
 from app.importers.importer import Importer, Options, importers
-from app.importers.places import Place
-from app.importers.report import Item, Present, counts_of, report_of, settled, things_of
-from app.importers.secrets import named_otherwise, names_for, names_in
+from app.importers.places import JobPlacement
+from app.importers.report import (
+    ExistingJobs,
+    ImportItem,
+    counts_of,
+    plan_import,
+    read_source_jobs,
+    refuse_unmet_dependencies,
+)
+from app.importers.secrets import candidate_secret_names, rename_secrets, secret_names_in
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import part_of
+from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
 from engine.model.job import Document
 from engine.model.kinds import KINDS
@@ -41,20 +48,20 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-_FILE: Final[dict[str, Any]] = {
+_FILE_BODY_SCHEMA: Final[dict[str, Any]] = {
     "requestBody": {
         "required": True,
         "description": "The exported file, or a tar or ZIP archive of a folder.",
         "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
     }
 }
-_PLACES: Final = {
+_RUN_LOCATION_HINTS: Final = {
     "connection": "name the connection to that system: chronosctl connection set NAME --url ...",
     "command": "say where its commands run: here, host or connection",
 }
 
 
-def place_of(
+def run_location(
     here: Annotated[bool, Query(description="Run imported commands on the leader node.")] = False,
     host: Annotated[
         str, Query(description="Run imported commands on the worker with the label `host=...`.")
@@ -71,7 +78,7 @@ def place_of(
     user: Annotated[
         str, Query(description=("The user to run commands as, if the source does not specify one."))
     ] = "",
-) -> Place:
+) -> JobPlacement:
     """Read from the query parameters where imported jobs should run."""
     chosen = [
         name
@@ -81,7 +88,7 @@ def place_of(
     if len(chosen) > 1:
         raise invalid(chosen[0], f"cannot be combined with {chosen[1]}", "keep one of them")
     labels = {"host": host} if host else {}
-    return Place(connection=connection, labels=labels, user=user, is_here=here)
+    return JobPlacement(connection=connection, labels=labels, user=user, is_here=here)
 
 
 @router.get("", responses=documents(200, Envelope[ImportSystems]))
@@ -107,14 +114,14 @@ def import_systems() -> list[Document]:
 @router.post(
     "/{system}",
     responses=documents(200, Envelope[ImportReport], 400, 404, 409, 503),
-    openapi_extra=_FILE,
+    openapi_extra=_FILE_BODY_SCHEMA,
 )
 @needs("job:create")
 async def import_jobs(
     request: Request,
     system: str,
     key: Key,
-    place: Annotated[Place, Depends(place_of)],
+    place: Annotated[JobPlacement, Depends(run_location)],
     namespace: str = "default",
     timezone: Annotated[
         str, Query(description="Time zone for schedules that do not specify one.")
@@ -146,49 +153,53 @@ async def import_jobs(
         importer = importers.get(system)
     except UnknownName as error:
         raise not_found("importer", system, str(error)) from None
-    _check_place(importer, place)
+    _check_run_location(importer, place)
     remarks = [*importer.remarks]
-    if importer.runs_by and not place.is_said:
+    if importer.runs_by and not place.is_specified:
         if not dry_run:
             raise invalid(
                 "connection",
                 "is needed to decide where the imported jobs run",
-                _PLACES[importer.runs_by],
+                _RUN_LOCATION_HINTS[importer.runs_by],
             )
-        remarks.insert(0, f"before you import, {_PLACES[importer.runs_by]}")
+        remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
     if place.connection:
         _check_connections(services, {place.connection: "--url ..."}, namespace)
-    options = Options(timezone=timezone, place=_usable(place, importer), encoding=encoding)
-    files = files_of(await body_of(request), name)
-    entries = await run_in_threadpool(things_of, importer, files, options)
+    options = Options(
+        timezone=timezone, place=_with_placeholder_location(place, importer), encoding=encoding
+    )
+    files = unpack_files(await body_of(request), name)
+    entries = await run_in_threadpool(read_source_jobs, importer, files, options)
     if not dry_run:  # catch up, in case another node just created some jobs
         await services.gate.proposer.barrier()
     write_options: dict[str, Any] = {
         "actor": actor_of(request),
-        "request_id": part_of(key, "secrets"),
+        "request_id": sub_request_id(key, "secrets"),
     }
-    secrets = await _named(services, options.secrets.values, namespace, write_options)
+    secrets = await _assign_secret_names(services, options.secrets.values, namespace, write_options)
     names = {old: new for old, (new, _) in secrets.items()}
-    jobs = _present(services, namespace, key)
+    jobs = _existing_jobs(services, namespace, key)
     items = await run_in_threadpool(
-        report_of,
+        plan_import,
         system,
-        [replace(entry, document=named_otherwise(entry.document, names)) for entry in entries],
+        [replace(entry, document=rename_secrets(entry.document, names)) for entry in entries],
         namespace=namespace,
         enabled=enabled,
-        present=Present(
+        present=ExistingJobs(
             jobs=jobs,
             imported=await run_in_threadpool(imported_before, services, jobs, system),
-            place=place if place.is_said else None,
-            has_place=place.is_said or not importer.runs_by,
+            place=place if place.is_specified else None,
+            has_place=place.is_specified or not importer.runs_by,
             overwrite=overwrite,
             defaults=services.gate.jobs.defaults,
         ),
         now=services.clock.now_us(),
     )
-    items = await _checked(services, items, write_options | {"request_id": key})
-    items = settled(
-        await updated(services, items, write_options | {"request_id": key}, dry_run=True)
+    items = await _validate_items(services, items, write_options | {"request_id": key})
+    items = refuse_unmet_dependencies(
+        await apply_source_changes(
+            services, items, write_options | {"request_id": key}, dry_run=True
+        )
     )
     new_documents = [item.document for item in items if item.document is not None]
     servers = {item.found.connection: item.found.connect for item in items if item.document}
@@ -200,15 +211,15 @@ async def import_jobs(
         remarks = [f"before you import, {problem.hint}" for problem in error.problems] + remarks
     secret_documents = dict(secrets.values())
     if not dry_run:
-        named = {*names_in([*new_documents, *(item.again.document for item in items)])}
+        named = {*secret_names_in([*new_documents, *(item.again.document for item in items)])}
         if new_secrets := [
             (KINDS[SECRET], secret_documents[name]) for name in secret_documents if name in named
         ]:
             await services.gate.resources.apply(new_secrets, **write_options)
         if new_documents:
             await services.gate.jobs.create(new_documents, **write_options | {"request_id": key})
-        items = await updated(services, items, write_options | {"request_id": key})
-    rows = [_row(item, namespace, secret_documents) for item in items]
+        items = await apply_source_changes(services, items, write_options | {"request_id": key})
+    rows = [_item_document(item, namespace, secret_documents) for item in items]
     return answer(
         {
             "system": system,
@@ -221,7 +232,7 @@ async def import_jobs(
     )
 
 
-async def _named(
+async def _assign_secret_names(
     services: Services, values: Mapping[str, str], namespace: str, write_options: Mapping[str, Any]
 ) -> dict[str, tuple[str, Document]]:
     """Map each imported secret's provisional name to its final name and document.
@@ -231,7 +242,7 @@ async def _named(
     named: dict[str, tuple[str, Document]] = {}
     used_names: set[str] = set()
     for provisional, value in values.items():
-        for name in names_for(provisional):
+        for name in candidate_secret_names(provisional):
             document = {"name": name, "namespace": namespace, "value": value}
             resources = [(KINDS[SECRET], document)]
             if name in used_names:
@@ -245,7 +256,7 @@ async def _named(
     return named
 
 
-def _check_place(importer: Importer, location: Place) -> None:
+def _check_run_location(importer: Importer, location: JobPlacement) -> None:
     """Reject run location options that do not apply to an importer's jobs."""
     if importer.runs_by != "command" and (location.labels or location.user or location.is_here):
         raise invalid(
@@ -258,10 +269,10 @@ def _check_place(importer: Importer, location: Place) -> None:
         raise invalid("connection", reason, "leave it out")
 
 
-def _usable(location: Place, importer: Importer) -> Place:
+def _with_placeholder_location(location: JobPlacement, importer: Importer) -> JobPlacement:
     """Use a placeholder connection, so that a dry run works before the user has chosen one."""
     if importer.runs_by == "connection" and not location.connection:
-        return Place(connection="NAME")
+        return JobPlacement(connection="NAME")
     return location
 
 
@@ -281,7 +292,7 @@ def _check_connections(services: Services, connections: Mapping[str, str], names
         raise InvalidDocument(problems)
 
 
-def _present(services: Services, namespace: str, key: str) -> list[Any]:
+def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
     """Return a namespace's jobs, except those created by an earlier try of this request."""
     done = services.gate.proposer.accepted(key)
     created_ids = set(done.value) if done and isinstance(done.value, list | tuple) else set()
@@ -292,9 +303,9 @@ def _present(services: Services, namespace: str, key: str) -> list[Any]:
     ]
 
 
-async def _checked(
-    services: Services, items: list[Item], write_options: dict[str, Any]
-) -> list[Item]:
+async def _validate_items(
+    services: Services, items: list[ImportItem], write_options: dict[str, Any]
+) -> list[ImportItem]:
     """Dry-run the new jobs and mark those that are refused, without blocking the others."""
     new_documents = [item.document for item in items if item.document is not None]
     if not new_documents:
@@ -302,11 +313,13 @@ async def _checked(
     try:
         await services.gate.jobs.create(new_documents, dry_run=True, **write_options)
     except (InvalidDocument, Refused):
-        return [await _checked_one(services, item, write_options) for item in items]
+        return [await _validate_item(services, item, write_options) for item in items]
     return items
 
 
-async def _checked_one(services: Services, item: Item, write_options: dict[str, Any]) -> Item:
+async def _validate_item(
+    services: Services, item: ImportItem, write_options: dict[str, Any]
+) -> ImportItem:
     if item.document is None:
         return item
     try:
@@ -321,9 +334,11 @@ async def _checked_one(services: Services, item: Item, write_options: dict[str, 
     return item
 
 
-def _row(item: Item, namespace: str, secrets: Collection[str]) -> Document:
+def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -> Document:
     entry = item.found
-    secret_names = sorted({*names_in([item.document, item.again.document])}.intersection(secrets))
+    secret_names = sorted(
+        {*secret_names_in([item.document, item.again.document])}.intersection(secrets)
+    )
     off = ["is disabled in the source system, so the job is disabled too"] if entry.is_off else []
     notes = (
         [f"its secrets are stored separately, as {', '.join(secret_names)}"] if secret_names else []
@@ -334,8 +349,8 @@ def _row(item: Item, namespace: str, secrets: Collection[str]) -> Document:
         "outcome": item.outcome,
         "job": f"{namespace}/{item.job}" if item.job else None,
         "differs": list(item.differs),
-        "changes": [shown(change) for change in item.again.changes],
-        "conflicts": [shown(conflict) for conflict in item.again.conflicts],
+        "changes": [change_document(change) for change in item.again.changes],
+        "conflicts": [change_document(conflict) for conflict in item.again.conflicts],
         "notes": [*entry.notes, *off, *notes],
         "reason": entry.reason,
         "hint": entry.hint,

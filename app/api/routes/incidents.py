@@ -61,14 +61,14 @@ async def list_incidents(
         if (states is None or incident.state in states)
         and (not job_id or (job is not None and job.id in incident.jobs))
     ]
-    page = [_document(view, incident) for incident in matching[:limit]]
+    page = [_incident_response(view, incident) for incident in matching[:limit]]
     return fetched(request, {"incidents": page, "total": len(matching)})
 
 
 @router.get("/incidents/{incident_id}", responses=documents(200, Envelope[IncidentShape], 404))
 async def read_incident(request: Request, incident_id: str) -> Response:
     """Show an incident and the notifications sent for it."""
-    return fetched(request, _shown(request, incident_id))
+    return fetched(request, _incident_by_id(request, incident_id))
 
 
 @router.post(
@@ -89,7 +89,7 @@ async def answer_incident(
     await services_of(request).gate.incidents.answer(
         incident_id, note, is_over=action == "resolve", actor=actor_of(request), request_id=key
     )
-    return answer(_shown(request, incident_id))
+    return answer(_incident_by_id(request, incident_id))
 
 
 @router.post(
@@ -114,24 +114,24 @@ async def test_channel(request: Request, ref: str) -> Response:
     return answer({"channel": ref, "delivered": True})
 
 
-def _shown(request: Request, identity: str) -> Document:
+def _incident_by_id(request: Request, identity: str) -> Document:
     view = services_of(request).view
     if (incident := view.incident(identity)) is not None:
-        return _document(view, incident)
+        return _incident_response(view, incident)
     raise not_found("incident", identity, "use an id listed by GET /api/v1/incidents")
 
 
-def _document(view: View, incident: Incident) -> Document:
+def _incident_response(view: View, incident: Incident) -> Document:
     job_pairs = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
     jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
-    messages = [_message(message) for message in incident.messages]
+    messages = [_message_document(message) for message in incident.messages]
     recovered = [
         name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
     ]
     return incident_document(incident, jobs) | {"recovered": recovered, "messages": messages}
 
 
-def _message(message: Message) -> Document:
+def _message_document(message: Message) -> Document:
     state = "delivered" if message.delivered_us else "undelivered"
     return {
         "id": message.id,

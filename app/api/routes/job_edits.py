@@ -15,14 +15,14 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    job_response,
     services_of,
-    shown_job,
 )
 from app.api.fires import FIRES_PREVIEWED, effect_document, timing_document
-from app.api.merge import merged, until_it_holds
+from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes, takes_part
+from app.api.schemas.envelope import Envelope, documents, json_body, patch_body
 from app.api.schemas.jobs import EditedJob, JobDocument
 from engine.model.document import job_document
 from engine.model.job import Document
@@ -41,7 +41,7 @@ Comment = Annotated[
 @router.put(
     "/{ref:jobref}",
     responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
-    openapi_extra=takes(JobDocument),
+    openapi_extra=json_body(JobDocument),
 )
 async def update_job(
     request: Request,
@@ -59,14 +59,14 @@ async def update_job(
     """
     services = services_of(request)
     job = find_job(services, ref)
-    edit = Edit(await read_object(request), if_version, comment, dry_run)
-    return await _replace(request, job, edit, key)
+    edit = JobEdit(await read_object(request), if_version, comment, dry_run)
+    return await _edit_response(request, job, edit, key)
 
 
 @router.patch(
     "/{ref:jobref}",
     responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
-    openapi_extra=takes_part(JobDocument),
+    openapi_extra=patch_body(JobDocument),
 )
 async def patch_job(
     request: Request,
@@ -86,13 +86,13 @@ async def patch_job(
     async def edit(name: str) -> Response:
         job = find_job(services, ref)
         patched = merged(job_document(job), patch)
-        update = Edit(patched, if_version or job.version, comment, dry_run, patch)
-        return await _replace(request, job, update, name)
+        update = JobEdit(patched, if_version or job.version, comment, dry_run, patch)
+        return await _edit_response(request, job, update, name)
 
-    return await until_it_holds(edit, key, if_version)
+    return await retry_on_version_conflict(edit, key, if_version)
 
 
-class Edit(NamedTuple):
+class JobEdit(NamedTuple):
     """A job update: the complete new document, the expected version and a comment.
 
     For a partial update, `said` is the patch that the user sent.
@@ -105,7 +105,7 @@ class Edit(NamedTuple):
     said: Document | None = None
 
 
-async def replace_job(request: Request, job: StoredJob, edit: Edit, key: str) -> StoredJob:
+async def replace_job(request: Request, job: StoredJob, edit: JobEdit, key: str) -> StoredJob:
     """Apply a job update, or validate it in a dry run, and return the resulting job."""
     return await services_of(request).gate.jobs.update(
         job.id,
@@ -119,9 +119,9 @@ async def replace_job(request: Request, job: StoredJob, edit: Edit, key: str) ->
     )
 
 
-async def _replace(request: Request, job: StoredJob, edit: Edit, key: str) -> Response:
+async def _edit_response(request: Request, job: StoredJob, edit: JobEdit, key: str) -> Response:
     services, changed = services_of(request), await replace_job(request, job, edit, key)
-    response = shown_job(services, changed)
+    response = job_response(services, changed)
     if edit.dry_run:
         now = services.clock.now_us()
         view = services.view

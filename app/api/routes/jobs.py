@@ -25,17 +25,17 @@ from app.api.deps import (
     confirm_read,
     find_job,
     instant,
+    job_response,
+    parse_tag_filters,
     services_of,
-    shown_job,
-    tags_wanted,
     window_us,
 )
 from app.api.fires import FIRES_PREVIEWED, past_fires, timing_document, why_document
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid
-from app.api.recent import looked_at
+from app.api.recent import job_list_extras
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.jobs import (
     Batch,
     Created,
@@ -48,7 +48,7 @@ from app.api.schemas.jobs import (
 )
 from app.api.schemas.jobs import Why as WhyShape
 from app.gate.jobs import JOBS_MAX
-from app.workbench.why import why
+from app.workbench.why import explain_fire_time
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job import Job as StoredJob
 from engine.model.redaction import redacted_url
@@ -63,7 +63,7 @@ Sort = Literal[
 ]
 SortKey = tuple[Any, str, str]
 """Sort key of a job: the requested field, then the namespace and name as tiebreakers."""
-Keyed = tuple[SortKey, StoredJob]
+KeyedJob = tuple[SortKey, StoredJob]
 _NEVER: Final = 1 << 60
 
 
@@ -115,9 +115,11 @@ async def list_jobs(
     page, total, has_more = await run_in_threadpool(
         _page, services.view, predicate, sort, after, limit, offset
     )
-    job_documents = [shown_job(services, job) for _, job in page]
+    job_documents = [job_response(services, job) for _, job in page]
     if recent:
-        more_of = await run_in_threadpool(looked_at, services, [job for _, job in page], recent)
+        more_of = await run_in_threadpool(
+            job_list_extras, services, [job for _, job in page], recent
+        )
         job_documents = [job | extras for job, extras in zip(job_documents, more_of, strict=True)]
     return fetched(
         request,
@@ -136,7 +138,7 @@ def _page(
     after: SortKey | None,
     limit: int,
     offset: int,
-) -> tuple[list[Keyed], int, bool]:
+) -> tuple[list[KeyedJob], int, bool]:
     """Return a page of jobs with their sort keys, the total, and whether more follow.
 
     The job at the cursor may have been deleted. Only as many jobs are sorted as the page needs.
@@ -165,7 +167,7 @@ def _page_by_name(
     offset: int,
     *,
     descending: bool,
-) -> tuple[list[Keyed], int, bool]:
+) -> tuple[list[KeyedJob], int, bool]:
     """Like `_page`, for jobs that are already sorted, so that skipping jobs costs nothing."""
     total = len(jobs)
     if descending:
@@ -182,7 +184,7 @@ def _filter(
     namespace: str | None, enabled: bool | None, tags: list[str], q: str | None
 ) -> Callable[[StoredJob], bool] | None:
     """Return a predicate for the job list's filters, or None if there are no filters."""
-    pairs = tags_wanted(tags)
+    pairs = parse_tag_filters(tags)
     terms = q.casefold().split() if q else []
     if namespace is None and enabled is None and not pairs and not terms:
         return None
@@ -233,7 +235,7 @@ def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
     "",
     status_code=201,
     responses=documents(201, Envelope[Job], 400, 409, 503, dry_run=Envelope[EditedJob]),
-    openapi_extra=takes(JobDocument),
+    openapi_extra=json_body(JobDocument),
 )
 @needs("job:create")
 async def create_job(request: Request, key: Key, dry_run: bool = False) -> Response:
@@ -251,17 +253,17 @@ async def create_job(request: Request, key: Key, dry_run: bool = False) -> Respo
             FIRES_PREVIEWED,
             services.view,
         )
-        return answer(shown_job(services, jobs[0]) | timing)
+        return answer(job_response(services, jobs[0]) | timing)
     job = jobs[0]
     headers = {"Location": f"/api/v1/jobs/{job.id}"}
-    return answer(shown_job(services, job), 201, headers)
+    return answer(job_response(services, job), 201, headers)
 
 
 @router.post(
     "/batch",
     status_code=201,
     responses=documents(201, Envelope[Created], 400, 409, 503, dry_run=Envelope[Created]),
-    openapi_extra=takes(Batch),
+    openapi_extra=json_body(Batch),
 )
 @needs("job:create")
 async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Response:
@@ -337,7 +339,9 @@ async def explain_job(
     job = find_job(services, ref)
     now = services.clock.now_us()
     moment = instant(at, "at") if at else services.view.fires(job).last_before(now + 1) or now
-    explanation = await run_in_threadpool(why, services.view, services.history, job.id, moment, now)
+    explanation = await run_in_threadpool(
+        explain_fire_time, services.view, services.history, job.id, moment, now
+    )
     return fetched(request, {"job_id": job.id, **why_document(explanation)})
 
 
@@ -357,22 +361,22 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Response
 @needs("job:enable")
 async def enable_job(request: Request, ref: str, key: Key) -> Response:
     """Enable a job, so that it runs on its schedule. Has no effect if it is already enabled."""
-    return await _switch(request, ref, key, enabled=True)
+    return await _set_enabled(request, ref, key, enabled=True)
 
 
 @router.post("/{ref:jobref}/disable", responses=documents(200, Envelope[Job], 404, 503))
 @needs("job:disable")
 async def disable_job(request: Request, ref: str, key: Key) -> Response:
     """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
-    return await _switch(request, ref, key, enabled=False)
+    return await _set_enabled(request, ref, key, enabled=False)
 
 
-async def _switch(request: Request, ref: str, key: str, *, enabled: bool) -> Response:
+async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -> Response:
     services = services_of(request)
     job = await services.gate.jobs.set_enabled(
         find_job(services, ref).id, enabled, actor=actor_of(request), request_id=key
     )
-    return answer(shown_job(services, job))
+    return answer(job_response(services, job))
 
 
 @router.get("/{ref:jobref}", responses=documents(200, Envelope[Job], 404))
@@ -380,7 +384,7 @@ async def read_job(request: Request, ref: str) -> Response:
     """Show a job, given by ID or `namespace/name`."""
     services = services_of(request)
     job = find_job(services, ref)
-    return fetched(request, shown_job(services, job), version=job.version)
+    return fetched(request, job_response(services, job), version=job.version)
 
 
 @router.delete("/{ref:jobref}", responses=documents(200, Envelope[Job], 404, 409, 503))
@@ -394,4 +398,4 @@ async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion
         problem = Problem("If-Match", reason, "read the job again")
         raise Refusal("CONFLICT", f"If-Match {reason}", [problem])
     deleted = await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
-    return answer(shown_job(services, deleted))
+    return answer(job_response(services, deleted))

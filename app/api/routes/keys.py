@@ -12,11 +12,11 @@ from starlette.responses import Response
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
 from app.api.problems import answer, invalid
-from app.api.resources import find_resource, shown_resource
+from app.api.resources import find_resource, resource_response
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.resources import shapes_of
-from app.auth.keys import HASHES, digest, is_past, new_text, rotated
+from app.auth.keys import HASHES, digest, is_past, new_key_secret, rotate_hashes
 from app.gate.refused import Refused
 from app.services import Services
 from engine.core.durations import parse_duration
@@ -47,7 +47,7 @@ Overlap = Annotated[
     "",
     status_code=201,
     responses=documents(201, Envelope[KeySecret], 400, 409, 503),
-    openapi_extra=takes(shapes_of(KIND).request),
+    openapi_extra=json_body(shapes_of(KIND).request),
 )
 async def create_key(request: Request, key: Key) -> Response:
     """Create an API key. Its `secret` is returned only once.
@@ -61,7 +61,7 @@ async def create_key(request: Request, key: Key) -> Response:
         document = {"owner": access.person} | document
     if is_past(KIND.read(document).body.get("expires_at", ""), services.clock.now_us()):
         raise invalid("expires_at", "is past", "use a time in the future, or omit it")
-    text = new_text()
+    text = new_key_secret()
     saved = await services.gate.resources.save(
         KIND,
         document,
@@ -70,7 +70,7 @@ async def create_key(request: Request, key: Key) -> Response:
         request_id=str(key),
         own={HASHES: {digest(text): ""}},
     )
-    return _shown_once(services, saved, text, 201)
+    return _response_with_secret(services, saved, text, 201)
 
 
 @router.post(
@@ -87,8 +87,8 @@ async def rotate_key(request: Request, name: str, key: Key, overlap: Overlap = "
     overlap_us = parse_duration(overlap, "overlap")
     if overlap_us > parse_duration(OVERLAP_MAX):
         raise invalid("overlap", f"{overlap!r} is too long", f"from 0s to {OVERLAP_MAX}")
-    text, now = new_text(), services.clock.now_us()
-    hashes = rotated(resource.own.get(HASHES, {}), text, overlap_us, now)
+    text, now = new_key_secret(), services.clock.now_us()
+    hashes = rotate_hashes(resource.own.get(HASHES, {}), text, overlap_us, now)
     saved = await services.gate.resources.keep(
         resource,
         {HASHES: hashes},
@@ -96,14 +96,14 @@ async def rotate_key(request: Request, name: str, key: Key, overlap: Overlap = "
         request_id=str(key),
         comment="another secret",
     )
-    return _shown_once(services, saved, text, 200)
+    return _response_with_secret(services, saved, text, 200)
 
 
-def _shown_once(services: Services, saved: Resource, text: str, status: int) -> Response:
+def _response_with_secret(services: Services, saved: Resource, text: str, status: int) -> Response:
     """Return an API key with its secret. A repeated request does not get the secret again."""
     if digest(text) not in saved.own.get(HASHES, {}):
         message = f"the secret of {saved.name} was already returned to an earlier request"
         raise Refused("CONFLICT", f"{message}; rotate the key to get a new one")
     headers = {"Location": f"/api/v1/keys/{saved.name}"} if status == 201 else {}
-    key_document = shown_resource(services, KIND, saved, {})
+    key_document = resource_response(services, KIND, saved, {})
     return answer(key_document | {"secret": text}, status, headers | {"Cache-Control": "no-store"})

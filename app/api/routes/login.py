@@ -20,9 +20,9 @@ from app.api.body import read_json
 from app.api.deps import node_services
 from app.api.page import page
 from app.api.problems import fetched, invalid
-from app.api.routes.accounts import logged_in
-from app.auth.oidc_failures import WHY
-from app.auth.oidc_login import COOKIE, LENGTH_US, Asker, Failed, Login
+from app.api.routes.accounts import session_response
+from app.auth.oidc_failures import LOGIN_FAILURES
+from app.auth.oidc_login import COOKIE, LOGIN_TIMEOUT_US, Login, LoginClient, LoginFailed
 from app.config import Config
 from engine.core.clock import SECOND_US
 from engine.core.hosts import is_this_machine
@@ -36,13 +36,13 @@ CALLBACK: Final = "/auth/callback"
 SESSION: Final = "/auth/session"
 _CHALLENGE: Final = re.compile(r"[A-Za-z0-9_-]{43}")
 """Format of a challenge digest, and of the `state` parameter."""
-_ADDRESS: Final = re.compile(r"https?://[!$-;=?A-Z\[\]_a-z~]+")
+_SAFE_URL: Final = re.compile(r"https?://[!$-;=?A-Z\[\]_a-z~]+")
 """URLs without characters that browsers parse differently than Python, such as a backslash."""
-_UNSEEN: Final = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
-_NONE: Final = (
+_PRIVATE_HEADERS: Final = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
+_NO_PROVIDER_TEXT: Final = (
     "No identity provider is configured on this node. Set auth.oidc in its configuration."
 )
-_TYPED: Final = (
+_COPY_CODE_TEXT: Final = (
     "Copy this code into the terminal where you started the login. It is valid for one "
     "minute. Do not share it: anyone who asks you for it is trying to act as you."
 )
@@ -66,11 +66,11 @@ async def begin(request: Request, challenge: str = "", return_to: str = "") -> R
     services = node_services(request)
     login, config = services.callers.oidc.login, services.config
     if login is None:
-        return page("Single sign-on is not configured", _NONE, status=404)
+        return page("Single sign-on is not configured", _NO_PROVIDER_TEXT, status=404)
     if not _CHALLENGE.fullmatch(challenge):
         text = "Start the login from the console, or with: chronosctl login --sso"
         return page("Begin elsewhere", text, status=400)
-    if return_to and not is_allowed(return_to, config):
+    if return_to and not is_allowed_return_url(return_to, config):
         log.warning(
             "login refused because its return URL is not allowed", return_to=return_to[:200]
         )
@@ -81,14 +81,14 @@ async def begin(request: Request, challenge: str = "", return_to: str = "") -> R
         return page("Not there", text, status=400)
     callback = _own_address(request, config) + CALLBACK
     try:
-        begun = await login.begin(Asker(challenge, return_to), callback)
-    except Failed as failed:
-        return _failed(failed)
-    response = RedirectResponse(begun.url, 303, _UNSEEN)
+        begun = await login.begin(LoginClient(challenge, return_to), callback)
+    except LoginFailed as failed:
+        return _failure_response(failed)
+    response = RedirectResponse(begun.url, 303, _PRIVATE_HEADERS)
     response.set_cookie(
         begun.cookie,
         begun.value,
-        max_age=LENGTH_US // SECOND_US,
+        max_age=LOGIN_TIMEOUT_US // SECOND_US,
         path=urlsplit(callback).path,
         secure=callback.startswith("https:"),
         httponly=True,
@@ -103,11 +103,11 @@ async def end(request: Request) -> Response:
     services = node_services(request)
     login = services.callers.oidc.login
     if login is None:
-        return page("Single sign-on is not configured", _NONE, status=404)
+        return page("Single sign-on is not configured", _NO_PROVIDER_TEXT, status=404)
     try:
-        response = await _ended(request, login)
-    except Failed as failed:
-        response = _failed(failed)
+        response = await _complete_login(request, login)
+    except LoginFailed as failed:
+        response = _failure_response(failed)
     state = request.query_params.get("state", "")
     if _CHALLENGE.fullmatch(state):
         path = urlsplit(_own_address(request, services.config) + CALLBACK).path
@@ -115,17 +115,17 @@ async def end(request: Request) -> Response:
     return response
 
 
-async def _ended(request: Request, login: Login) -> Response:
+async def _complete_login(request: Request, login: Login) -> Response:
     callers = node_services(request).callers
     person, client = await login.end(request.query_params, request.cookies)
     user = await callers.bindings.admit(person)
     if user.refusal:
-        raise Failed(user.refusal, client.return_to, f"for {user.name}")
+        raise LoginFailed(user.refusal, client.return_to, f"for {user.name}")
     code = await callers.oidc.code_for(user.name, user.groups, client.challenge)
     log.info("user authenticated by the identity provider", user=user.name, groups=user.groups)
     if client.return_to:
-        return _sent_back(client.return_to, code=code)
-    return page(f"You are {user.name}", _TYPED, f"<code>{code}</code>")
+        return _redirect_back(client.return_to, code=code)
+    return page(f"You are {user.name}", _COPY_CODE_TEXT, f"<code>{code}</code>")
 
 
 @router.post(SESSION)
@@ -138,16 +138,16 @@ async def exchange(request: Request) -> Response:
             "body", "must contain a code and a verifier", '{"code": "...", "verifier": "..."}'
         )
     callers = services.callers
-    person = callers.oidc.person_of(code.strip(), verifier)
+    person = callers.oidc.redeem_code(code.strip(), verifier)
     if person is None or callers.refusal_of(person.name):
         raise invalid("code", "is invalid or has expired", "begin again")
     token = await callers.sessions.begin(person.name, person.groups)
-    return logged_in(services, person.name, token)
+    return session_response(services, person.name, token)
 
 
-def is_allowed(return_to: str, config: Config) -> bool:
+def is_allowed_return_url(return_to: str, config: Config) -> bool:
     """Return whether a URL may receive a login code: a local one, or under a configured URL."""
-    if not _ADDRESS.fullmatch(return_to):
+    if not _SAFE_URL.fullmatch(return_to):
         return False
     try:
         parts = urlsplit(return_to)
@@ -174,13 +174,13 @@ def _own_address(request: Request, config: Config) -> str:
     return (config.notifications.api_url or str(request.base_url)).rstrip("/")
 
 
-def _failed(failed: Failed) -> Response:
+def _failure_response(failed: LoginFailed) -> Response:
     log.warning("identity provider login failed", code=failed.code, reason=str(failed))
     if failed.return_to:
-        return _sent_back(failed.return_to, error=failed.code)
-    return page("You are not logged in", WHY[failed.code], status=403)
+        return _redirect_back(failed.return_to, error=failed.code)
+    return page("You are not logged in", LOGIN_FAILURES[failed.code], status=403)
 
 
-def _sent_back(return_to: str, **parameters: str) -> Response:
+def _redirect_back(return_to: str, **parameters: str) -> Response:
     url = f"{return_to}{'&' if '?' in return_to else '?'}{urlencode(parameters)}"
-    return RedirectResponse(url, 303, _UNSEEN)
+    return RedirectResponse(url, 303, _PRIVATE_HEADERS)

@@ -22,7 +22,7 @@ from app.api.deps import (
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.forecasts import ModelDetail, Models, Training, TrainingAsked
 from engine.core.clock import rfc3339
 from engine.model.job import Document, Job
@@ -52,8 +52,8 @@ async def list_models(
 ) -> Response:
     """List the latest model card for each kind and job, most recently trained first."""
     services = services_of(request)
-    kinds = _names("kind", kind, [member.value for member in ModelKind])
-    verdicts = _names("verdict", verdict, [member.value for member in Verdict])
+    kinds = _parse_choices("kind", kind, [member.value for member in ModelKind])
+    verdicts = _parse_choices("verdict", verdict, [member.value for member in Verdict])
     job_id = find_job(services, job).id if job else None
     cards = [
         versions[0]
@@ -79,7 +79,7 @@ async def list_models(
     return fetched(request, data)
 
 
-def _names(field: str, text: str | None, valid: list[str]) -> set[str]:
+def _parse_choices(field: str, text: str | None, valid: list[str]) -> set[str]:
     names = {name.strip() for name in (text or "").split(",") if name.strip()}
     for name in names:
         if name not in valid:
@@ -111,7 +111,7 @@ async def read_model(request: Request, model_id: str) -> Response:
     "/train",
     status_code=202,
     responses=documents(202, Envelope[TrainingAsked], 400, 404, 409, 503),
-    openapi_extra=takes(Training),
+    openapi_extra=json_body(Training),
 )
 @needs("model:create")
 async def train_models(request: Request, key: Key) -> Response:
@@ -140,7 +140,7 @@ def card_document(card: ModelCard, view: View) -> Document:
     return {
         "id": card.id,
         "kind": card.kind.value,
-        **named(card.job_id, job),
+        **job_identity(card.job_id, job),
         "version": card.version,
         "trained_at": rfc3339(card.trained_at),
         "data_since": rfc3339(card.since_us) if card.since_us else None,
@@ -153,7 +153,7 @@ def card_document(card: ModelCard, view: View) -> Document:
     }
 
 
-def named(job_id: str, job: Job | None) -> Document:
+def job_identity(job_id: str, job: Job | None) -> Document:
     """Return a job's ID, name and namespace. The names are empty if there is no such job.
 
     That is the case for a deleted job, and for a model of the whole cluster.

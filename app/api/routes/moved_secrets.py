@@ -14,9 +14,9 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, Shape, documents, takes
+from app.api.schemas.envelope import Envelope, Shape, documents, json_body
 from engine.model.job import Job
-from engine.model.references import with_names_in
+from engine.model.references import replace_spec_secrets
 from engine.state.view import View
 
 router = ApiRouter(
@@ -55,7 +55,7 @@ class MovedSecretList(Shape):
 @router.post(
     "/-/move",
     responses=documents(200, Envelope[MovedSecretList], 400, 404, 409, 503),
-    openapi_extra=takes(JobsToMove),
+    openapi_extra=json_body(JobsToMove),
 )
 async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Response:
     """Move inline secrets from jobs to the secret store, replacing them with references."""
@@ -64,17 +64,17 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Res
     if not isinstance(refs, list) or len(refs) > JOBS_MAX:
         raise invalid("jobs", f"is not a list of at most {JOBS_MAX} jobs", '["default/backup"]')
     jobs = [find_job(services, str(ref)) for ref in refs]
-    jobs = jobs or await run_in_threadpool(_with_secrets, services.view)
+    jobs = jobs or await run_in_threadpool(_jobs_with_inline_secrets, services.view)
     moved = await services.gate.moved_secrets.move(
         jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
     )
     return answer({"moved": [secret._asdict() for secret in moved], "more": len(jobs) > JOBS_MAX})
 
 
-def _with_secrets(view: View) -> list[Job]:
+def _jobs_with_inline_secrets(view: View) -> list[Job]:
     """Return the jobs that contain inline secrets."""
     return [
         job
         for job in view.jobs()
-        if with_names_in(job.spec, lambda _name, _value: "") is not job.spec
+        if replace_spec_secrets(job.spec, lambda _name, _value: "") is not job.spec
     ]

@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of, window_us
-from app.api.present import coming_runs, count_open
+from app.api.present import count_open, upcoming_runs
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
@@ -52,7 +52,7 @@ async def overview(
         "window": window,
         "running": running,
         "pending": pending,
-        "up_next": await run_in_threadpool(coming_runs, view, UP_NEXT_MAX),
+        "up_next": await run_in_threadpool(upcoming_runs, view, UP_NEXT_MAX),
         "jobs_total": total,
         "jobs_enabled": enabled,
     }

@@ -13,11 +13,11 @@ from app.api.body import read_fields
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.owners import OwnedResources, TransferRequest
 from app.gate.refused import Refused
 from engine.core.errors import Problem
-from engine.guard.delegation import describe
+from engine.guard.delegation import describe_need
 from engine.model.job import Document
 
 router = ApiRouter(
@@ -40,7 +40,7 @@ async def list_owned_resources(
     """List the jobs and resources that act with their owner's permissions."""
     matching = [
         entry
-        for entry in (await run_in_threadpool(_entries, request)).values()
+        for entry in (await run_in_threadpool(_owned_resources, request)).values()
         if owner in ("", entry["owner"]) and (entry["suspended_reason"] or not suspended)
     ]
     return fetched(request, {"resources": matching, "total": len(matching)})
@@ -49,7 +49,7 @@ async def list_owned_resources(
 @router.post(
     "/-/transfer",
     responses=documents(200, Envelope[OwnedResources], 400, 404, 409, 503),
-    openapi_extra=takes(TransferRequest),
+    openapi_extra=json_body(TransferRequest),
 )
 @needs("admin:users", everywhere=True)
 async def transfer_ownership(request: Request, key: Key) -> Response:
@@ -65,9 +65,9 @@ async def transfer_ownership(request: Request, key: Key) -> Response:
     if not services.owners.exists(owner):
         hint = "a user, a valid key as key:NAME, a key of auth.keys by its name, or client:NAME"
         raise not_found("owner", owner, hint)
-    entries = await run_in_threadpool(_entries, request)
+    entries = await run_in_threadpool(_owned_resources, request)
     is_repeated = services.gate.proposer.accepted(key) is not None
-    keys = [] if is_repeated else _selected(entries, document)
+    keys = [] if is_repeated else _selected_keys(entries, document)
     for selected in keys:
         if missing := services.owners.missing(owner, selected):
             reason = f"{entries[selected]['resource']} needs {missing}, which {owner} does not have"
@@ -78,11 +78,11 @@ async def transfer_ownership(request: Request, key: Key) -> Response:
     return answer({"resources": moved, "total": len(moved)})
 
 
-def _entries(request: Request) -> dict[str, Document]:
+def _owned_resources(request: Request) -> dict[str, Document]:
     """Return the visible jobs and resources that use an owner's permissions, sorted by name."""
     full_view, entries = node_services(request).view, {}
     for key, ownership in services_of(request).view.ownerships().items():
-        if permissions := sorted({describe(need) for need in full_view.delegations(key)}):
+        if permissions := sorted({describe_need(need) for need in full_view.delegations(key)}):
             job = None if full_view.resource(key) else full_view.job(key)
             entries[key] = {
                 "resource": f"job/{job.namespace}/{job.name}" if job else key.replace("//", "/"),
@@ -93,7 +93,7 @@ def _entries(request: Request) -> dict[str, Document]:
     return dict(sorted(entries.items(), key=lambda item: str(item[1]["resource"])))
 
 
-def _selected(entries: dict[str, Document], document: Document) -> list[str]:
+def _selected_keys(entries: dict[str, Document], document: Document) -> list[str]:
     """Return the keys of the jobs and resources that a transfer request selects."""
     names, previous = document.get("resources") or [], document.get("from")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):

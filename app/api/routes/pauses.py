@@ -7,10 +7,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, confirm_read, services_of, shown_pause
+from app.api.deps import Key, actor_of, confirm_read, pause_response, services_of
 from app.api.problems import answer, fetched
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.pauses import Pause, PauseRequest, Pauses
 
 router = ApiRouter(
@@ -28,7 +28,7 @@ async def list_pauses(request: Request, past: bool = False) -> Response:
     Set `past` to include pauses that have ended.
     """
     services = services_of(request)
-    pauses = [shown_pause(services, pause) for pause in reversed(services.view.pauses())]
+    pauses = [pause_response(services, pause) for pause in reversed(services.view.pauses())]
     listed = [pause for pause in pauses if past or pause["state"] != "over"]
     return fetched(request, {"pauses": listed, "total": len(listed)})
 
@@ -37,7 +37,7 @@ async def list_pauses(request: Request, past: bool = False) -> Response:
     "",
     status_code=201,
     responses=documents(201, Envelope[Pause], 400, 404, 409, 503),
-    openapi_extra=takes(PauseRequest),
+    openapi_extra=json_body(PauseRequest),
 )
 @needs("pause:create")
 async def pause_jobs(request: Request, key: Key) -> Response:
@@ -48,7 +48,7 @@ async def pause_jobs(request: Request, key: Key) -> Response:
     services = services_of(request)
     document = await read_object(request)
     pause = await services.gate.pauses.pause(document, actor=actor_of(request), request_id=key)
-    return answer(shown_pause(services, pause), 201)
+    return answer(pause_response(services, pause), 201)
 
 
 @router.delete("/{identity}", responses=documents(200, Envelope[Pause], 404, 503))
@@ -60,4 +60,4 @@ async def end_pause(request: Request, identity: str, key: Key) -> Response:
     """
     services = services_of(request)
     ended = await services.gate.pauses.resume(identity, actor=actor_of(request), request_id=key)
-    return answer(shown_pause(services, ended))
+    return answer(pause_response(services, ended))

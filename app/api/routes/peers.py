@@ -18,10 +18,10 @@ from starlette.responses import Response
 from app.api.body import body_of, read_object
 from app.api.deps import node_services
 from app.api.problems import Refusal, answer, invalid, not_found
-from app.operate.faults import Order
+from app.operate.faults import FaultOrder
 from app.operate.task_monitor import task_documents
 from app.plugins.terms import MODULE_BYTES_MAX
-from app.studio.studio import Question
+from app.studio.studio import CaptureQuery
 from engine.core.errors import Problem
 from engine.history.transfer import RELEASED_SCHEMA
 
@@ -65,7 +65,7 @@ async def history(
 @router.get("/keys", dependencies=[Depends(confirm_peer)])
 async def keys(request: Request) -> Response:
     """Return the keys that encrypt the cluster's secrets, wrapped for its member nodes."""
-    data = node_services(request).keyring.wrapped()
+    data = node_services(request).keyring.export_keys()
     return Response(data, media_type="application/octet-stream")
 
 
@@ -149,7 +149,7 @@ async def captures(request: Request) -> Response:
     """Return the requests that a request bin captured on this node, without forwarding."""
     document = await read_object(request)
     try:
-        question = convert(document, Question)
+        question = convert(document, CaptureQuery)
     except ValidationError as error:
         raise invalid(
             "bin", str(error), "send a query in the format of this Chronos release"
@@ -190,7 +190,7 @@ async def faults(request: Request) -> Response:
     """Inject a fault on this node for a few seconds, as instructed by the leader."""
     document = await read_object(request)
     try:
-        order = convert(document, Order)
+        order = convert(document, FaultOrder)
     except ValidationError as error:
         raise invalid(
             "fault", str(error), "send a fault instruction in the format of this Chronos release"

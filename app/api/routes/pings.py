@@ -18,7 +18,7 @@ from starlette.responses import PlainTextResponse, Response
 from app.api.deps import node_services
 from engine.model.job import Job
 from engine.state.messages.pings import Signal
-from engine.state.rules.pings import SAID_MAX
+from engine.state.rules.pings import RUN_OUTPUT_MAX
 
 router = APIRouter(tags=["heartbeats"])
 
@@ -27,9 +27,9 @@ RUN_MAX: Final = 100
 EXIT_STATUS_MAX: Final = 255
 _SIGNALS: Final = {signal.value: signal for signal in Signal if signal is not Signal.OVERDUE}
 _TEXT: Final = {"text/plain": {"schema": {"type": "string"}}}
-_HEADERS: Final = {"Ping-Body-Limit": str(SAID_MAX), "Access-Control-Allow-Origin": "*"}
+_HEADERS: Final = {"Ping-Body-Limit": str(RUN_OUTPUT_MAX), "Access-Control-Allow-Origin": "*"}
 
-_ANSWERS: Final[dict[int | str, dict[str, Any]]] = {
+_RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
     200: {"description": "The cluster has recorded the ping."},
     400: {
         "description": "The ping URL has an unknown signal, or the run ID is too long.",
@@ -53,7 +53,7 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
     The signal is `success` (the default), `start`, `fail`, `log` or an exit status.
     """
     services = node_services(request)
-    meaning = meaning_of(signal.strip("/").lower())
+    meaning = parse_ping_signal(signal.strip("/").lower())
     if meaning is None or len(rid) > RUN_MAX:
         return PlainTextResponse("invalid url format", 400, _HEADERS)
     job = services.gate.pings.find(str(key))
@@ -75,12 +75,12 @@ async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid
         signal,
         run=rid,
         exit_status=exit_status,
-        text=await _text(request),
+        text=await _read_output(request),
         source=request.client.host if request.client else "",
     )
 
 
-def meaning_of(written: str) -> tuple[Signal, int] | None:
+def parse_ping_signal(written: str) -> tuple[Signal, int] | None:
     """Parse a ping URL's suffix into a signal and exit status, or None if it is unknown."""
     if written.isdecimal():
         status = int(written[:9])
@@ -90,7 +90,7 @@ def meaning_of(written: str) -> tuple[Signal, int] | None:
     return (signal, 0) if signal else None
 
 
-async def _text(request: Request) -> str:
+async def _read_output(request: Request) -> str:
     """Return the ping's body as text, keeping only the end of long output.
 
     The cause of a failure is usually at the end.
@@ -99,7 +99,11 @@ async def _text(request: Request) -> str:
     async for chunk in request.stream():
         body += chunk
         del body[:-READ_MAX]
-    return bytes(body[-4 * SAID_MAX :]).decode(errors="replace").replace("\0", "")[-SAID_MAX:]
+    return (
+        bytes(body[-4 * RUN_OUTPUT_MAX :])
+        .decode(errors="replace")
+        .replace("\0", "")[-RUN_OUTPUT_MAX:]
+    )
 
 
 for _start in ("/ping", ""):
@@ -112,5 +116,5 @@ for _start in ("/ping", ""):
                 operation_id=f"ping{'_signal' * (len(_end) > 12)}{'_posted' * (_method == 'POST')}",
                 include_in_schema=bool(_start),
                 response_class=PlainTextResponse,
-                responses=_ANSWERS,
+                responses=_RESPONSES,
             )

@@ -14,7 +14,7 @@ from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.plugins import PluginModule, PluginStates
-from app.plugins.gathering import together_installed
+from app.plugins.gathering import merge_installed
 from app.plugins.terms import MODULE_BYTES_MAX
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.resource import PLUGIN
@@ -45,7 +45,7 @@ async def list_plugin_states(request: Request) -> Response:
         "plugins": states,
         "total": len(states),
         "lacking": nodes[0]["lacking"],
-        "installed": together_installed(nodes),
+        "installed": merge_installed(nodes),
     }
     return fetched(request, body)
 

@@ -17,15 +17,15 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, check, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.policies import PolicyPreview, PolicyShelf
 from app.api.schemas.resources import shapes_of
 from app.services import Services
-from app.workbench.policy_shelf import shelf
-from engine.guard.policy.book import readable
+from app.workbench.policy_shelf import load_builtin_policies
+from engine.guard.policy.book import readable_specs
 from engine.guard.policy.preview import preview
 from engine.guard.policy.rules import Subject, job_subject, step_subjects
-from engine.guard.policy.samples import faults
+from engine.guard.policy.samples import failed_policy_tests
 from engine.model.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.exception import ExceptionSpec
@@ -39,7 +39,7 @@ router = ApiRouter(
 
 POLICY: Final = KINDS["policy"]
 EXCEPTION: Final = KINDS["exception"]
-LOOKED_AT_MAX: Final = 50_000
+PREVIEW_SUBJECTS_MAX: Final = 50_000
 """Maximum number of jobs or resources that a policy preview checks, in name order.
 
 Checking this many takes a few seconds on one CPU.
@@ -49,7 +49,7 @@ Checking this many takes a few seconds on one CPU.
 @router.post(
     "/policies/-/preview",
     responses=documents(200, Envelope[PolicyPreview], 400),
-    openapi_extra=takes(shapes_of(POLICY).request),
+    openapi_extra=json_body(shapes_of(POLICY).request),
 )
 async def preview_policy(request: Request) -> Response:
     """Preview a policy's effect on existing jobs or resources, without saving it.
@@ -65,7 +65,7 @@ async def preview_policy(request: Request) -> Response:
 @router.get("/policies/-/library", responses=documents(200, Envelope[PolicyShelf]))
 async def list_policy_library(request: Request) -> Response:
     """List the policies bundled with Chronos, as documents that are ready to save."""
-    policies = shelf()
+    policies = load_builtin_policies()
     return fetched(request, {"policies": policies, "total": len(policies)})
 
 
@@ -97,26 +97,28 @@ def _preview(services: Services, name: str, spec: PolicySpec) -> Document:
     resources = services.view.resources("exception")
     exceptions = [
         (resource.namespace, exception_spec)
-        for resource, exception_spec in readable(ExceptionSpec, resources)
+        for resource, exception_spec in readable_specs(ExceptionSpec, resources)
     ]
-    subjects = islice(_subjects(services, spec), LOOKED_AT_MAX)
+    subjects = islice(_subjects(services, spec), PREVIEW_SUBJECTS_MAX)
     result = preview(name, spec, subjects, exceptions, services.clock.now_us())
-    return result | {"tests": [asdict(failure) for failure in faults(name, spec)]}
+    return result | {"tests": [asdict(failure) for failure in failed_policy_tests(name, spec)]}
 
 
 def _subjects(services: Services, spec: PolicySpec) -> Iterator[Subject]:
     """Yield the jobs or resources that a policy applies to and the caller may see."""
-    if spec.is_about_jobs:
+    if spec.applies_to_jobs:
         for job in services.view.jobs():
-            if not (job.spec.runs_elsewhere and spec.rules_runs):
+            if not (job.spec.runs_elsewhere and spec.applies_to_runs):
                 yield job_subject(job.spec, job.enabled)
                 yield from step_subjects(job.spec, job.enabled).values()
         return
     for resource in services.view.resources(spec.type):
-        yield Subject(spec.type, resource.namespace, resource.name, partial(_written, resource))
+        yield Subject(
+            spec.type, resource.namespace, resource.name, partial(_resource_document, resource)
+        )
 
 
-def _written(resource: Resource) -> Document:
+def _resource_document(resource: Resource) -> Document:
     """Rebuild the document that the user wrote from a resource, with secrets redacted."""
     scope = {"namespace": resource.namespace} if resource.namespace else {}
     hidden = dict.fromkeys(resource.sealed, HIDDEN)

@@ -11,9 +11,9 @@ from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.protocols import Protocols
-from engine.core.extras import LIBRARIES, lacks
+from engine.core.extras import LIBRARIES, missing_extra
 from engine.model.job import Document
-from engine.model.targets import PROTOCOLS, words_of
+from engine.model.targets import PROTOCOLS, protocol_summary
 from engine.model.targets.server import Server
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"])
@@ -30,7 +30,7 @@ def known_protocols() -> list[Document]:
     """Describe all protocols. The result is cached, as it is fixed for the process."""
     protocols = []
     for name, options in PROTOCOLS.items():
-        title, about = words_of(name)
+        title, about = protocol_summary(name)
         protocols.append(
             {
                 "name": name,
@@ -38,7 +38,7 @@ def known_protocols() -> list[Document]:
                 "about": about,
                 "method": options.METHOD,
                 "schemes": list(options.PORTS) if issubclass(options, Server) else [],
-                "lacks": (lacks(name) if name in LIBRARIES else None) or "",
+                "lacks": (missing_extra(name) if name in LIBRARIES else None) or "",
                 "schema": options.model_json_schema(),
             }
         )

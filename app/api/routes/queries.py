@@ -19,18 +19,18 @@ from app.api.deps import (
     confirm_read,
     services_of,
 )
-from app.api.merge import merged, until_it_holds
+from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
-from app.api.question import HOW, answered, question_of
+from app.api.question import QUERY_OPTIONS, parse_sql_query, run_sql_query
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes, takes_part
+from app.api.schemas.envelope import Envelope, documents, json_body, patch_body
 from app.api.schemas.sql import Queries, QueryDeleted, QueryRequest, QueryRun, SqlRows
 from app.api.schemas.sql import Query as QueryShape
 from app.services import Services
-from app.workbench.query_shelf import all_queries, built_in, find_query
+from app.workbench.query_shelf import all_queries, built_in_queries, find_query
 from engine.core.errors import Problem
 from engine.model.job import Document
-from engine.model.query_document import parse_query, query_document, values_of
+from engine.model.query_document import parse_query, query_document, query_parameter_values
 from engine.model.saved_query import SavedQuery
 
 router = ApiRouter(
@@ -69,7 +69,7 @@ async def list_queries(
     "",
     status_code=201,
     responses=documents(201, Envelope[QueryShape], 400, 409, 503),
-    openapi_extra=takes(QueryRequest),
+    openapi_extra=json_body(QueryRequest),
 )
 @needs("query:update")
 async def create_query(request: Request, key: Key) -> Response:
@@ -90,7 +90,7 @@ async def read_query(request: Request, name: str) -> Response:
 @router.put(
     "/{name}",
     responses=documents(200, Envelope[QueryShape], 400, 404, 409, 503),
-    openapi_extra=takes(QueryRequest),
+    openapi_extra=json_body(QueryRequest),
 )
 @needs("query:update")
 async def update_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
@@ -115,7 +115,7 @@ async def update_query(request: Request, name: str, key: Key, if_version: IfVers
 @router.patch(
     "/{name}",
     responses=documents(200, Envelope[QueryShape], 400, 404, 409, 503),
-    openapi_extra=takes_part(QueryRequest),
+    openapi_extra=patch_body(QueryRequest),
 )
 @needs("query:update")
 async def patch_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
@@ -127,7 +127,7 @@ async def patch_query(request: Request, name: str, key: Key, if_version: IfVersi
         patched = merged(query_document(stored), patch)
         return await _replace(request, name, patched, if_version or stored.version, attempt)
 
-    return await until_it_holds(edit, key, if_version)
+    return await retry_on_version_conflict(edit, key, if_version)
 
 
 async def _replace(
@@ -158,7 +158,7 @@ async def delete_query(request: Request, name: str, key: Key, if_version: IfVers
 @router.post(
     "/{name}/run",
     responses=documents(200, Envelope[SqlRows], 400, 404),
-    openapi_extra=takes(QueryRun),
+    openapi_extra=json_body(QueryRun),
 )
 async def run_query(request: Request, name: str) -> Response:
     """Run a saved query.
@@ -168,12 +168,12 @@ async def run_query(request: Request, name: str) -> Response:
     query = _find(services_of(request), name)
     body = await read_object(request)
     for field in body:
-        if field not in HOW:
-            raise invalid(field[:60], "is not a known field", "one of " + ", ".join(HOW))
+        if field not in QUERY_OPTIONS:
+            raise invalid(field[:60], "is not a known field", "one of " + ", ".join(QUERY_OPTIONS))
     parameters = body.get("parameters", {})
     if isinstance(parameters, dict):
-        body["parameters"] = values_of(query, parameters)
-    return await answered(request, question_of({**body, "sql": query.sql}))
+        body["parameters"] = query_parameter_values(query, parameters)
+    return await run_sql_query(request, parse_sql_query({**body, "sql": query.sql}))
 
 
 async def _save(
@@ -195,7 +195,7 @@ def _find(services: Services, name: str) -> SavedQuery:
 
 
 def _refuse_built_in(name: str, action: str) -> None:
-    if name in built_in():
+    if name in built_in_queries():
         problem = Problem("name", f"{name} is built in", "save it under another name")
         raise Refusal("CONFLICT", f"query {name} is built in and cannot be {action}", [problem])
 

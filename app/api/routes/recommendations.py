@@ -26,8 +26,8 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    job_response,
     services_of,
-    shown_job,
 )
 from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
@@ -48,7 +48,7 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-NEXT: Final = 5
+NEXT_FIRE_COUNT: Final = 5
 HOUR_US: Final = 3_600_000_000
 
 
@@ -77,7 +77,7 @@ async def preview_recommendations(request: Request, ref: str) -> Response:
     services = services_of(request)
     job = find_job(services, ref)
     runs, advice = await run_in_threadpool(_advice, services, job)
-    today, after = job.spec.timing, _suggested(job, advice)
+    today, after = job.spec.timing, _suggested_timing(job, advice)
     until = services.clock.now_us() // DAY_US * DAY_US
     comparison = await run_in_threadpool(what_if, runs, today, after or today, job.id, until)
     return fetched(
@@ -138,7 +138,7 @@ async def apply_recommendations(
     )
     return answer(
         {
-            "job": shown_job(services, changed),
+            "job": job_response(services, changed),
             "previous_version": job.version,
             "new_version": changed.version,
             "rolled_back_by": f"POST /api/v1/jobs/{job.id}/rollback/{job.version}",
@@ -164,13 +164,13 @@ def _advice(services: Services, job: Job) -> tuple[Runs, Advice]:
         runs,
         job.spec.timing,
         job.spec.retry_policy,
-        load=_load(services, job.spec.timezone),
+        load=_hourly_load(services, job.spec.timezone),
         seed=seed_of(job.id),
     )
     return runs, advice
 
 
-def _load(services: Services, timezone: str) -> list[float]:
+def _hourly_load(services: Services, timezone: str) -> list[float]:
     """Return the cluster's recent average run starts per minute, by local hour of day."""
     now = services.clock.now_us()
     starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
@@ -184,7 +184,7 @@ def _load(services: Services, timezone: str) -> list[float]:
 
 def _document(services: Services, job: Job, advice: Advice) -> Document:
     now, spec = services.clock.now_us(), job.spec
-    suggested, test = _suggested(job, advice), advice.backtest
+    suggested, test = _suggested_timing(job, advice), advice.backtest
     return {
         "job_id": job.id,
         "version": job.version,
@@ -200,8 +200,8 @@ def _document(services: Services, job: Job, advice: Advice) -> Document:
                 "success_low": slot.success_low,
                 "runs": slot.runs,
                 "failures": slot.failures,
-                "duration_ms": _known(slot.duration_ms),
-                "lateness_ms": _known(slot.lateness_ms),
+                "duration_ms": _finite_or_none(slot.duration_ms),
+                "lateness_ms": _finite_or_none(slot.lateness_ms),
                 "load": slot.load,
             }
             for slot in advice.slots
@@ -228,21 +228,21 @@ def _document(services: Services, job: Job, advice: Advice) -> Document:
         }
         if test
         else None,
-        "next_today": _next(job, spec.timing, now),
-        "next_suggested": _next(job, suggested, now) if suggested else [],
+        "next_today": _next_fire_times(job, spec.timing, now),
+        "next_suggested": _next_fire_times(job, suggested, now) if suggested else [],
     }
 
 
-def _suggested(job: Job, advice: Advice) -> Timing | None:
+def _suggested_timing(job: Job, advice: Advice) -> Timing | None:
     text = advice.schedule.schedule
     return replace(job.spec.timing, text=text) if text else None
 
 
-def _next(job: Job, timing: Timing, now_us: int) -> list[dict[str, str | None]]:
+def _next_fire_times(job: Job, timing: Timing, now_us: int) -> list[dict[str, str | None]]:
     fires = schedule_of(timing, job.id)
     fire_times: list[dict[str, str | None]] = []
     after_us = now_us
-    while len(fire_times) < NEXT and (fire := fires.next_after(after_us)) is not None:
+    while len(fire_times) < NEXT_FIRE_COUNT and (fire := fires.next_after(after_us)) is not None:
         fire_times.append({"utc": rfc3339(fire)})
         after_us = fire
     return fire_times
@@ -252,8 +252,8 @@ def _outlook(timing: Timing, outlook: Outlook) -> Document:
     return {
         "schedule": timing.text,
         "fires": outlook.fires,
-        "failing": _known(outlook.failing),
-        "turnaround_ms": _known(outlook.turnaround_ms),
+        "failing": _finite_or_none(outlook.failing),
+        "turnaround_ms": _finite_or_none(outlook.turnaround_ms),
         "by_hour": list(outlook.by_hour),
     }
 
@@ -267,5 +267,5 @@ def _policy(policy: RetryPolicy) -> Document:
     }
 
 
-def _known(value: float) -> float | None:
+def _finite_or_none(value: float) -> float | None:
     return value if math.isfinite(value) else None

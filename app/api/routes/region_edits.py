@@ -13,7 +13,7 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.region_edits import (
     DecidedConflict,
     Decision,
@@ -22,8 +22,8 @@ from app.api.schemas.region_edits import (
     SharedDocuments,
     Things,
 )
-from app.regions.deciding import conflicts_of, decide
-from app.regions.telling import ASKED_AT_ONCE, documents_of, edits_after
+from app.regions.deciding import conflicts_of, resolve_conflict
+from app.regions.telling import DOCUMENTS_PER_REQUEST_MAX, documents_of, edits_after
 from engine.core.errors import InvalidDocument, Problem
 from engine.state.replicas import DECIDED, OPEN
 
@@ -53,7 +53,7 @@ async def region_edits(
 @router.post(
     "/documents",
     responses=documents(200, Envelope[SharedDocuments], 400),
-    openapi_extra=takes(Things),
+    openapi_extra=json_body(Things),
 )
 async def shared_documents(request: Request) -> Response:
     """Return shared documents that another region is missing.
@@ -61,10 +61,10 @@ async def shared_documents(request: Request) -> Response:
     The response may omit some; the calling region then requests those again.
     """
     requested = (await read_object(request)).get("things")
-    is_list = isinstance(requested, list) and len(requested) <= ASKED_AT_ONCE
+    is_list = isinstance(requested, list) and len(requested) <= DOCUMENTS_PER_REQUEST_MAX
     keys = [key for key in requested or () if isinstance(key, str) and key.count("/") > 1]
     if not is_list or len(keys) != len(requested or ()):
-        hint = f"send up to {ASKED_AT_ONCE} keys, such as job/default/backup"
+        hint = f"send up to {DOCUMENTS_PER_REQUEST_MAX} keys, such as job/default/backup"
         raise InvalidDocument([Problem("things", "is not a list of job or resource keys", hint)])
     return answer(await run_in_threadpool(documents_of, node_services(request).view, keys))
 
@@ -90,7 +90,7 @@ async def region_conflicts(
 @router.post(
     "/conflicts",
     responses=documents(200, Envelope[DecidedConflict], 400, 404, 409),
-    openapi_extra=takes(Decision),
+    openapi_extra=json_body(Decision),
 )
 async def decide_conflict(request: Request, key: Key) -> Response:
     """Resolve an edit conflict in all regions.
@@ -104,5 +104,7 @@ async def decide_conflict(request: Request, key: Key) -> Response:
     if take not in ("present", "edit"):
         raise InvalidDocument([Problem("take", "must be present or edit", "present, edit")])
     options = {"actor": actor_of(request), "request_id": key}
-    await decide(services.view, services.gate, conflict, takes_edit=take == "edit", **options)
+    await resolve_conflict(
+        services.view, services.gate, conflict, takes_edit=take == "edit", **options
+    )
     return answer({"conflict": name, "state": DECIDED})

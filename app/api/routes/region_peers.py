@@ -12,38 +12,38 @@ from app.api.deps import node_services
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 
-SAID: Final[dict[str, Any]] = {"requestBody": {"content": {"application/json": {}}}}
+MESSAGE_BODY: Final[dict[str, Any]] = {"requestBody": {"content": {"application/json": {}}}}
 
 router = ApiRouter(
     prefix="/api/v1/regions", needs="admin:cluster", tags=["regions"], include_in_schema=False
 )
 
 
-@router.post("/-/beat", openapi_extra=SAID)
+@router.post("/-/beat", openapi_extra=MESSAGE_BODY)
 async def take_beat(request: Request) -> Response:
     """Receive a heartbeat with the status of another region."""
-    return await _taken(request, "beat")
+    return await _handle_message(request, "beat")
 
 
-@router.post("/-/prepare", openapi_extra=SAID)
+@router.post("/-/prepare", openapi_extra=MESSAGE_BODY)
 async def take_proposal(request: Request) -> Response:
     """Handle another region's proposal to replace the agreed value (prepare phase)."""
-    return await _taken(request, "prepare")
+    return await _handle_message(request, "prepare")
 
 
-@router.post("/-/accept", openapi_extra=SAID)
+@router.post("/-/accept", openapi_extra=MESSAGE_BODY)
 async def take_value(request: Request) -> Response:
     """Handle the value that another region proposes for agreement (accept phase)."""
-    return await _taken(request, "accept")
+    return await _handle_message(request, "accept")
 
 
-@router.post("/-/reports", openapi_extra=SAID)
+@router.post("/-/reports", openapi_extra=MESSAGE_BODY)
 async def job_reports(request: Request) -> Response:
     """Return this region's reports on shared jobs that changed after a cursor."""
-    return await _taken(request, "reports")
+    return await _handle_message(request, "reports")
 
 
-async def _taken(request: Request, message_type: str) -> Response:
+async def _handle_message(request: Request, message_type: str) -> Response:
     """Pass a message from another region to the federation layer and return its reply."""
     document = await read_object(request)
     return answer(await node_services(request).regions.take(message_type, document.get("said")))

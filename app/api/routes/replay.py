@@ -29,7 +29,7 @@ from app.api.deps import confirm_read, services_of
 from app.api.problems import answer, encode, fetched, not_found
 from app.api.routes.executions import find_execution
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.replay import ExecutionsCompared, ReplayPlace, ReplayQuestion, ReplayRecording
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job import Document
@@ -101,7 +101,7 @@ async def export_replay(
     """
     recording = await _recording(request, execution_id)
     session = _session(recording, cursor, breakpoints or [], watches or [])
-    headers = _file(execution_id, "json")
+    headers = _file_headers(execution_id, "json")
     return Response(encode(session_document(session)), 200, headers, "application/json")
 
 
@@ -121,7 +121,7 @@ async def export_player(
     recording = await _recording(request, execution_id)
     session = _session(recording, cursor, breakpoints or [], watches or [])
     page = await run_in_threadpool(session_html, session)
-    headers = _file(execution_id, "html") | _PAGE_HEADERS
+    headers = _file_headers(execution_id, "html") | _PAGE_HEADERS
     return Response(page, 200, headers, "text/html")
 
 
@@ -140,7 +140,7 @@ async def compare_executions(request: Request, execution_id: str, other: str) ->
 @router.post(
     "/replay/evaluate",
     responses=documents(200, Envelope[ReplayPlace], 400, 404),
-    openapi_extra=takes(ReplayQuestion),
+    openapi_extra=json_body(ReplayQuestion),
 )
 async def evaluate_replay(request: Request) -> Response:
     """Move the cursor of a replay session and return the state at the new position.
@@ -150,8 +150,8 @@ async def evaluate_replay(request: Request) -> Response:
     send the session again.
     """
     question = await read_object(request)
-    recording, name = await _asked_for(request, question)
-    position = await run_in_threadpool(_evaluated, recording, question)
+    recording, name = await _requested_recording(request, question)
+    position = await run_in_threadpool(_evaluate, recording, question)
     return answer(position | {"recording": name})
 
 
@@ -160,7 +160,7 @@ async def _recording(request: Request, execution_id: str) -> Recording:
     if cached := services.recordings.of_execution(execution_id):
         return cached
     execution = await find_execution(services, execution_id)
-    return await run_in_threadpool(services.recordings.take_execution, execution)
+    return await run_in_threadpool(services.recordings.load_execution, execution)
 
 
 def _recording_document(recording: Recording, first: int, limit: int | None) -> Document:
@@ -196,7 +196,9 @@ def _session(
     return session
 
 
-async def _asked_for(request: Request, question: Document) -> tuple[Recording, str | None]:
+async def _requested_recording(
+    request: Request, question: Document
+) -> tuple[Recording, str | None]:
     """Return the recording that a request refers to, and its cache name if it was uploaded."""
     problems = [
         Problem(name[:60], "is not a known field", "one of " + ", ".join(_FIELDS))
@@ -208,7 +210,7 @@ async def _asked_for(request: Request, question: Document) -> tuple[Recording, s
         raise InvalidDocument(problems)
     recordings = services_of(request).recordings
     if source == "session":
-        return await recordings.take_session(question["session"], field="session")
+        return await recordings.load_session(question["session"], field="session")
     if source == "execution_id":
         return await _recording(request, question["execution_id"]), None
     name = question["recording"]
@@ -235,7 +237,7 @@ def _source(question: Document, problems: list[Problem]) -> str:
     return source
 
 
-def _evaluated(recording: Recording, question: Document) -> Document:
+def _evaluate(recording: Recording, question: Document) -> Document:
     session = _session(
         recording,
         question.get("cursor", 0),
@@ -251,14 +253,14 @@ def _evaluated(recording: Recording, question: Document) -> Document:
     target = None
     if move == Move.GOTO or (move == Move.CONTINUE and to is not None):
         target = read_cursor(to, len(recording), "to", problems)
-    around = _around(question.get("around", 0), problems)
+    around = _parse_around(question.get("around", 0), problems)
     if problems:
         raise InvalidDocument(problems)
     moved = session if move is None else session.moved(Move(move), target)
     return moved.document(around)
 
 
-def _around(value: Any, problems: list[Problem]) -> int:
+def _parse_around(value: Any, problems: list[Problem]) -> int:
     if isinstance(value, int) and not isinstance(value, bool) and 0 <= value <= AROUND_MAX:
         return value
     hint = (
@@ -268,7 +270,7 @@ def _around(value: Any, problems: list[Problem]) -> int:
     return 0
 
 
-def _file(execution_id: str, form: str) -> dict[str, str]:
+def _file_headers(execution_id: str, form: str) -> dict[str, str]:
     """Return headers that display a file inline and suggest a file name for saving it."""
     name = "".join(
         sign for sign in execution_id if sign.isascii() and (sign.isalnum() or sign in "-_")

@@ -13,7 +13,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from analytics.reports.asked import FORMS, SLO_DEFAULT, Asked
+from analytics.reports.asked import FORMS, SLO_DEFAULT, ReportParameters
 from analytics.reports.registry import kinds
 from app.api.deps import (
     Cursor,
@@ -22,8 +22,8 @@ from app.api.deps import (
     confirm_read,
     find_job,
     instant,
+    parse_tag_filters,
     services_of,
-    tags_wanted,
 )
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import answer, fetched, invalid, not_found
@@ -31,7 +31,7 @@ from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.reports import ReportDocument, ReportKinds, WrittenReports
 from app.operate.report_dispatch import record_of
-from app.operate.tasks import Wanted, Written
+from app.operate.tasks import RenderedReport, ReportRequest
 from engine.core.clock import SECOND_US, rfc3339, to_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -63,7 +63,7 @@ PARAMETERS: Final = {
         "returned in a zip file."
     ),
 }
-ACTIVE: Final = {
+SANDBOX_HEADERS: Final = {
     "Content-Security-Policy": "sandbox; default-src 'none'; style-src 'unsafe-inline'"
 }
 """Headers that sandbox an HTML report, so that it cannot act as the web console."""
@@ -104,7 +104,7 @@ async def list_written_reports(
     return fetched(
         request,
         {
-            "reports": [_written(report) for report in page],
+            "reports": [_report_summary(report) for report in page],
             "total": total,
             "next_cursor": encode_cursor(*page[-1].place) if has_more else None,
         },
@@ -147,16 +147,18 @@ async def write_report(
             "from", "must be before to, and at most a year before it", "use a period of up to 366d"
         )
     _check_zone(zone)
-    parameters = Asked(
+    parameters = ReportParameters(
         since_us=since_us,
         until_us=until_us,
         zone=zone,
         namespace=namespace,
         job=job,
-        tags=tuple(tags_wanted(tag or [])),
+        tags=tuple(parse_tag_filters(tag or [])),
         slo=slo,
     )
-    return await _rendered(services, Wanted(kind=kind, asked=parameters, form=format, table=table))
+    return await _render_report(
+        services, ReportRequest(kind=kind, asked=parameters, form=format, table=table)
+    )
 
 
 @router.get(
@@ -182,11 +184,11 @@ async def download_written_report(
     record = record_of(execution["response"]) if execution else None
     if record is None or execution is None or execution["request"]["method"] != "WRITE":
         raise not_found("report", execution_id, "use an execution ID from GET /reports/written")
-    report_request = Wanted(kind=record.kind, asked=record.asked, form=format, table=table)
-    return await _rendered(services, report_request)
+    report_request = ReportRequest(kind=record.kind, asked=record.asked, form=format, table=table)
+    return await _render_report(services, report_request)
 
 
-def _written(report: WrittenReport) -> Document:
+def _report_summary(report: WrittenReport) -> Document:
     record = record_of(report.response)
     return {
         "execution_id": report.execution_id,
@@ -202,18 +204,18 @@ def _written(report: WrittenReport) -> Document:
     }
 
 
-async def _rendered(services: Services, report_request: Wanted) -> Response:
+async def _render_report(services: Services, report_request: ReportRequest) -> Response:
     written = await run_in_threadpool(services.reporter.write, report_request)
     if report_request.form == "json":
         return answer(orjson.loads(written.data))
     return report_file(written, report_request.kind, report_request.asked.until_us)
 
 
-def report_file(written: Written, kind: str, until_us: Instant) -> Response:
+def report_file(written: RenderedReport, kind: str, until_us: Instant) -> Response:
     """Return a report as a file download, named after its type and date."""
     name = f"chronos-{kind}-{to_datetime(until_us).date()}.{written.suffix}"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return Response(written.data, headers={**headers, **ACTIVE}, media_type=written.media)
+    return Response(written.data, headers={**headers, **SANDBOX_HEADERS}, media_type=written.media)
 
 
 def _check_format(form: str) -> None:

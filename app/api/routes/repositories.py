@@ -15,7 +15,7 @@ from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.repositories import (
     Promote,
     Promotion,
@@ -24,7 +24,7 @@ from app.api.schemas.repositories import (
     RepositoryStatus,
     Sync,
 )
-from app.gitops.comment import fires_words, summary
+from app.gitops.comment import describe_run_count_change, summary
 from app.gitops.drift import Drift
 from app.gitops.faults import describe_ignored
 from app.gitops.plan import drifted
@@ -59,7 +59,10 @@ async def list_repository_states(request: Request) -> Response:
     """Show the sync status of every Git repository."""
     services = services_of(request)
     states = await run_in_threadpool(
-        lambda: [_shown(services, repository) for repository in services.view.resources(REPOSITORY)]
+        lambda: [
+            _status_document(services, repository)
+            for repository in services.view.resources(REPOSITORY)
+        ]
     )
     return fetched(request, {"repositories": states, "total": len(states)})
 
@@ -69,13 +72,13 @@ async def repository_status(request: Request, ref: str) -> Response:
     """Show a Git repository's sync status and how the cluster has drifted from it."""
     services = services_of(request)
     repository = find_resource(services, KINDS[REPOSITORY], ref)
-    return fetched(request, await run_in_threadpool(_with_fields, services, repository))
+    return fetched(request, await run_in_threadpool(_status_with_fields, services, repository))
 
 
-def _with_fields(services: Services, repository: Resource) -> Document:
+def _status_with_fields(services: Services, repository: Resource) -> Document:
     """Return a repository's sync status, with the locally edited fields of drifted items."""
     status, synced_items = (
-        _shown(services, repository),
+        _status_document(services, repository),
         services.view.synced(repository.name).things,
     )
     drift = Drift(services.view, services.history)
@@ -86,7 +89,7 @@ def _with_fields(services: Services, repository: Resource) -> Document:
     return status
 
 
-def _shown(services: Services, repository: Resource) -> Document:
+def _status_document(services: Services, repository: Resource) -> Document:
     synced = services.view.synced(repository.name)
     error = services.view.suspension(repository.key) or synced.fault
     if not repository.body.get("enabled", True):
@@ -132,10 +135,10 @@ async def plan_repository(
     """Show what syncing a repository's latest commit would change, without applying it."""
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
     plan = await node_services(request).planner.plan(repository, branch)
-    return fetched(request, _planned(repository, plan))
+    return fetched(request, _plan_document(repository, plan))
 
 
-def _planned(repository: Resource, plan: Preview) -> Document:
+def _plan_document(repository: Resource, plan: Preview) -> Document:
     before, after = plan.fires
     return {
         "repository": repository.name,
@@ -154,7 +157,7 @@ def _planned(repository: Resource, plan: Preview) -> Document:
                 "result": change.result,
                 "path": change.path,
                 "fields": change.fields,
-                "effect": fires_words(change),
+                "effect": describe_run_count_change(change),
                 "cost": change.cost,
             }
             for change in plan.changes[:CHANGES_SHOWN]
@@ -165,7 +168,7 @@ def _planned(repository: Resource, plan: Preview) -> Document:
 @router.post(
     "/{ref:jobref}/-/promote",
     responses=documents(200, Envelope[Promotion], 400, 404, 409),
-    openapi_extra=takes(Promote),
+    openapi_extra=json_body(Promote),
 )
 async def promote_branch(request: Request, ref: str, key: Key) -> Response:
     """Promote another branch into the repository's branch, by pull request or direct merge."""
@@ -174,7 +177,7 @@ async def promote_branch(request: Request, ref: str, key: Key) -> Response:
     branch, merge = _promotion(await read_object(request))
     done = await services.promoter.promote(repository, branch, actor, merge=merge)
     await services.gate.repositories.ask(repository.name, "", actor=actor, request_id=key)
-    body = {"plan": _planned(repository, done.plan), "url": done.url, "commit": done.commit}
+    body = {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
     return answer(body)
 
 
@@ -196,7 +199,7 @@ def _promotion(body: Document) -> tuple[str, bool]:
     "/{ref:jobref}/-/sync",
     status_code=202,
     responses=documents(202, Envelope[RepositoryStatus], 400, 404, 409),
-    openapi_extra=takes(Sync),
+    openapi_extra=json_body(Sync),
 )
 async def sync_repository(request: Request, ref: str, key: Key) -> Response:
     """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
@@ -206,7 +209,7 @@ async def sync_repository(request: Request, ref: str, key: Key) -> Response:
     await node_services(request).gate.repositories.ask(
         repository.name, agreed, actor=actor_of(request), request_id=key
     )
-    return answer(await run_in_threadpool(_shown, services, repository), 202)
+    return answer(await run_in_threadpool(_status_document, services, repository), 202)
 
 
 @hooks.post("/{name}", status_code=202, responses=documents(202, None, 401, 404, 413, 503))

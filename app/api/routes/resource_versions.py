@@ -9,12 +9,12 @@ from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, not_found
-from app.api.resources import find_resource, shown_resources
+from app.api.resources import find_resource, resource_responses
 from app.api.routes.versions import Number, catch_up
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.resources import ResourceVersion, ResourceVersions, RolledBackResource
-from engine.history.resource_versions import Past, past_of
+from engine.history.resource_versions import ResourceHistory, resource_history
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 
@@ -30,18 +30,18 @@ def routes_of(kind: Kind) -> ApiRouter:
     version = "/versions/{number}"
 
     async def list_versions(request: Request, ref: str) -> Response:
-        past = await _past(request, kind, ref)
+        past = await _version_history(request, kind, ref)
         total = len(past.versions)
         return fetched(request, {**past._asdict(), "total": total})
 
     async def read_version(request: Request, ref: str, number: Number) -> Response:
-        past = await _past(request, kind, ref)
+        past = await _version_history(request, kind, ref)
         return fetched(request, _version(kind, ref, past, number))
 
     @needs(kind.permission("update"))
     async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Response:
         services = services_of(request)
-        past = await _past(request, kind, ref)
+        past = await _version_history(request, kind, ref)
         _version(kind, ref, past, number)
         before = services.view.resource(kind.key(ref))
         resource, kept_fields = await services.gate.resources.roll_back(
@@ -52,7 +52,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             actor=actor_of(request),
             request_id=key,
         )
-        (document,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        (document,) = await run_in_threadpool(resource_responses, services, kind, [resource])
         return answer(
             {
                 "resource": document,
@@ -110,16 +110,16 @@ def routes_of(kind: Kind) -> ApiRouter:
     return router
 
 
-async def _past(request: Request, kind: Kind, ref: str) -> Past:
+async def _version_history(request: Request, kind: Kind, ref: str) -> ResourceHistory:
     services = services_of(request)
     await catch_up(request)
-    past = await run_in_threadpool(past_of, services.history, kind.key(ref))
+    past = await run_in_threadpool(resource_history, services.history, kind.key(ref))
     if not past.versions:
         find_resource(services, kind, ref)
     return past
 
 
-def _version(kind: Kind, ref: str, past: Past, number: int) -> Document:
+def _version(kind: Kind, ref: str, past: ResourceHistory, number: int) -> Document:
     for version in past.versions:
         if version["version"] == number:
             return version

@@ -14,17 +14,17 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.merge import merged, until_it_holds
+from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid
-from app.api.resources import find_resource, shown_resources
+from app.api.resources import find_resource, resource_responses
 from app.api.routes.job_edits import Comment
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import documents, takes, takes_part
+from app.api.schemas.envelope import documents, json_body, patch_body
 from app.api.schemas.resources import shapes_of
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 
-ELSEWHERE: Final = frozenset({"create_key"})
+CUSTOM_OPERATIONS: Final = frozenset({"create_key"})
 """Operations that are not generated, because they have a handwritten route."""
 
 
@@ -48,7 +48,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             for resource in services.view.resources(kind.name)
             if namespace in (None, resource.namespace)
         ]
-        listed = await run_in_threadpool(shown_resources, services, kind, resources)
+        listed = await run_in_threadpool(resource_responses, services, kind, resources)
         return fetched(request, {kind.plural: listed, "total": len(listed)})
 
     @needs(kind.asked("create"))
@@ -62,7 +62,7 @@ def routes_of(kind: Kind) -> ApiRouter:
     async def read(request: Request, ref: str) -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        (document,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        (document,) = await run_in_threadpool(resource_responses, services, kind, [resource])
         return fetched(request, document, version=resource.version)
 
     @needs(kind.asked("update"))
@@ -84,13 +84,13 @@ def routes_of(kind: Kind) -> ApiRouter:
             edit = Edit(attempt, if_version or stored.version, comment)
             return await _replace(request, kind, ref, patched, edit)
 
-        return await until_it_holds(attempted, key, if_version)
+        return await retry_on_version_conflict(attempted, key, if_version)
 
     @needs(kind.asked("delete"))
     async def delete(request: Request, ref: str, key: Key, comment: Comment = "") -> Response:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
-        (deleted,) = await run_in_threadpool(shown_resources, services, kind, [resource])
+        (deleted,) = await run_in_threadpool(resource_responses, services, kind, [resource])
         await services.gate.resources.delete(
             resource, actor=actor_of(request), request_id=key, comment=comment
         )
@@ -107,7 +107,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             {
                 "responses": documents(201, one_shape, 400, 409, 503),
                 "status_code": 201,
-                "openapi_extra": takes(request_shape),
+                "openapi_extra": json_body(request_shape),
             },
         ),
         (read, "GET", path, f"read_{kind.name}", {"responses": documents(200, one_shape, 404)}),
@@ -118,7 +118,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             f"update_{kind.name}",
             {
                 "responses": documents(200, one_shape, *writes),
-                "openapi_extra": takes(request_shape),
+                "openapi_extra": json_body(request_shape),
             },
         ),
         (
@@ -128,7 +128,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             f"patch_{kind.name}",
             {
                 "responses": documents(200, one_shape, *writes),
-                "openapi_extra": takes_part(request_shape),
+                "openapi_extra": patch_body(request_shape),
             },
         ),
         (
@@ -139,7 +139,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             {"responses": documents(200, one_shape, 404, 409, 503)},
         ),
     ):
-        if operation in ELSEWHERE:
+        if operation in CUSTOM_OPERATIONS:
             continue
         title = operation.replace("_", " ").capitalize()
         about = f"{title}. {kind.about}"
@@ -190,7 +190,7 @@ async def _save(request: Request, kind: Kind, document: Document, edit: Edit) ->
         request_id=str(edit.key),
         comment=edit.comment,
     )
-    (saved_document,) = await run_in_threadpool(shown_resources, services, kind, [saved])
+    (saved_document,) = await run_in_threadpool(resource_responses, services, kind, [saved])
     return saved_document
 
 

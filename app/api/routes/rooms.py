@@ -14,29 +14,29 @@ from starlette.routing import WebSocketRoute
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from app.api.problems import failure, from_chronos_error
-from app.api.rooms import has_draft, seat_of
+from app.api.rooms import has_draft, room_access
 from app.services import Services
 from app.together.room import Member
-from app.together.rooms import Crowded
-from app.together.wire import Unreadable
+from app.together.rooms import RoomsFull
+from app.together.wire import InvalidFrame
 from engine.core.errors import ChronosError
 from engine.guard.caller import Caller, access_of
 
 PATH: Final = "/api/v1/rooms/{room:path}"
-OF_NODES: Final = "/internal/rooms/{room:path}"
+INTERNAL_PATH: Final = "/internal/rooms/{room:path}"
 UNREADABLE: Final = 1007
 TRY_AGAIN: Final = 1013
-SEATED_S: Final = 900
+CONNECTION_MAX_S: Final = 900
 """Seconds after which a client must reconnect and be authorized again.
 
 The job being edited may have moved to another namespace in the meantime.
 """
-_WORDS_MAX: Final = 120
+_CLOSE_REASON_MAX: Final = 120
 """Maximum length of a close reason. A WebSocket close frame holds 123 bytes of text."""
 
 
 class _Connection:
-    """Adapts an incoming WebSocket connection to the `Frames` interface."""
+    """Adapts an incoming WebSocket connection to the `FrameConnection` interface."""
 
     def __init__(self, socket: WebSocket):
         self._socket = socket
@@ -62,23 +62,23 @@ class _Connection:
         await self._socket.close(TRY_AGAIN)
 
 
-async def enter(socket: WebSocket) -> None:
+async def join_room(socket: WebSocket) -> None:
     """Connect a caller to an editing room, if they may read the item being edited."""
     caller: Caller = socket.scope["chronos.actor"]
     visible: Services = socket.app.state.visible.to(access_of(caller))
     try:
-        seat = await seat_of(visible, caller, socket.path_params["room"])
+        seat = await room_access(visible, caller, socket.path_params["room"])
     except ChronosError as error:
         await socket.send_denial_response(from_chronos_error(error))
         return
     try:
-        async with asyncio.timeout(SEATED_S):
+        async with asyncio.timeout(CONNECTION_MAX_S):
             await _serve(socket, seat.room, Member(str(caller), may_write=seat.writes))
     except TimeoutError:
         await socket.close(TRY_AGAIN, "reconnect to authenticate again")
 
 
-async def enter_as_node(socket: WebSocket) -> None:
+async def join_room_as_node(socket: WebSocket) -> None:
     """Connect another node of this cluster to an editing room."""
     presented = socket.headers.get("x-chronos-peer", "").encode()
     tokens = socket.app.state.visible.whole.node.peer_tokens()
@@ -95,10 +95,10 @@ async def _serve(socket: WebSocket, room: str, member: Member) -> None:
     try:
         connection = _Connection(socket)
         await services.rooms.serve(room, member, connection, is_kept=has_draft(room))
-    except Unreadable as error:
-        await socket.close(UNREADABLE, str(error)[:_WORDS_MAX])
-    except Crowded as error:
-        await socket.close(TRY_AGAIN, str(error)[:_WORDS_MAX])
+    except InvalidFrame as error:
+        await socket.close(UNREADABLE, str(error)[:_CLOSE_REASON_MAX])
+    except RoomsFull as error:
+        await socket.close(TRY_AGAIN, str(error)[:_CLOSE_REASON_MAX])
 
 
-ROUTES: Final = (WebSocketRoute(PATH, enter), WebSocketRoute(OF_NODES, enter_as_node))
+ROUTES: Final = (WebSocketRoute(PATH, join_room), WebSocketRoute(INTERNAL_PATH, join_room_as_node))

@@ -10,20 +10,20 @@ from starlette.responses import Response
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, find_job, services_of
 from app.api.problems import answer
-from app.api.routes.executions import find_execution, find_of_job, requests_apart
+from app.api.routes.executions import find_execution, find_job_execution, request_differences
 from app.api.routing import ApiRouter
 from app.api.schemas.changes import ReplayRequest
-from app.api.schemas.envelope import Envelope, documents, may_take
+from app.api.schemas.envelope import Envelope, documents, optional_body
 from app.api.schemas.executions import Replayed
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.asked import asked
-from engine.model.change import change_document, changed
+from engine.model.asked import public_request
+from engine.model.change import change_document, job_with_change
 from engine.model.change_document import parse_change
 from engine.model.job import Document
 
 router = ApiRouter(prefix="/api/v1", needs="execution:replay", tags=["executions"])
 
-_BODY: Final = may_take(ReplayRequest)
+_BODY: Final = optional_body(ReplayRequest)
 
 
 @router.post(
@@ -40,7 +40,7 @@ async def replay_job_execution(
     differs from the original.
     """
     services = services_of(request)
-    original = await find_of_job(services, ref, execution_id)
+    original = await find_job_execution(services, ref, execution_id)
     return await _replay(request, original, key, dry_run=dry_run)
 
 
@@ -63,7 +63,7 @@ async def replay_execution(
 
 async def _replay(request: Request, original: Document, key: str, *, dry_run: bool) -> Response:
     services = services_of(request)
-    change = await _wanted(request)
+    change = await _read_change(request)
     if dry_run:
         return answer(_preview(request, original, change))
     identity = original["id"]
@@ -79,7 +79,7 @@ async def _replay(request: Request, original: Document, key: str, *, dry_run: bo
     return answer(data)
 
 
-async def _wanted(request: Request) -> Any:
+async def _read_change(request: Request) -> Any:
     """Return the `change` field of the request body, or None if there is none."""
     if not await body_of(request):
         return None
@@ -98,8 +98,8 @@ def _preview(request: Request, original: Document, requested_change: Any) -> Doc
     services = services_of(request)
     job = services.view.asked(find_job(services, original["job_id"]), original["job_version"])
     change = None if requested_change is None else parse_change(requested_change, job)
-    spec = changed(job, change).spec
-    sent = asked(spec)
+    spec = job_with_change(job, change).spec
+    sent = public_request(spec)
     preview = {
         "job_id": job.id,
         "request": sent,
@@ -110,5 +110,5 @@ def _preview(request: Request, original: Document, requested_change: Any) -> Doc
         "original_execution_id": original["id"],
         "message": "dry run: nothing was run, and this is the request that would be sent",
         "request": sent,
-        "differences": requests_apart(services, preview, original),
+        "differences": request_differences(services, preview, original),
     }

@@ -35,9 +35,11 @@ router = ApiRouter(
 @router.get("/-/status", responses=documents(200, Envelope[ScalerStates]))
 async def list_scaler_states(request: Request) -> Response:
     """List all autoscalers with the number of workers that each one requests."""
-    applied = await _told(request)
+    applied = await _applied_counts(request)
     scalers = services_of(request).view.resources(SCALER)
-    statuses = [await _shown(node_services(request), scaler, applied) for scaler in scalers]
+    statuses = [
+        await _status_document(node_services(request), scaler, applied) for scaler in scalers
+    ]
     return fetched(request, {"scalers": statuses, "total": len(statuses)})
 
 
@@ -48,11 +50,11 @@ async def scaler_status(request: Request, ref: str) -> Response:
     if reason := services_of(request).view.suspension(scaler.key):
         # fail instead of returning 0, which would remove all workers
         raise suspended(scaler.name, reason)
-    applied = await _told(request)
-    return fetched(request, await _shown(node_services(request), scaler, applied))
+    applied = await _applied_counts(request)
+    return fetched(request, await _status_document(node_services(request), scaler, applied))
 
 
-async def _told(request: Request) -> Mapping[str, Mapping[str, Any]]:
+async def _applied_counts(request: Request) -> Mapping[str, Mapping[str, Any]]:
     """Return the worker counts that were applied, by autoscaler.
 
     Only the leader has this data, so the result is empty while there is no leader.
@@ -63,7 +65,7 @@ async def _told(request: Request) -> Mapping[str, Mapping[str, Any]]:
         return {}
 
 
-async def _shown(
+async def _status_document(
     services: Services, scaler: Resource, applied: Mapping[str, Mapping[str, Any]]
 ) -> Document:
     """Return an autoscaler's status, based on the whole cluster whoever the caller is."""

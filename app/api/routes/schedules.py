@@ -16,7 +16,7 @@ from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.jobs import Preview
 from engine.model.document import parse_timing
-from engine.model.job import unsaved
+from engine.model.job import unsaved_job
 from engine.model.reader import one_of
 from engine.timing.effect import effect_of
 
@@ -65,7 +65,7 @@ async def preview_schedule(
         },
         stored.id if stored else "",
     )
-    draft_job = unsaved(spec, at=now, job_id=stored.id if stored else "")
+    draft_job = unsaved_job(spec, at=now, job_id=stored.id if stored else "")
     if calendar and services.view.calendar(calendar) is None:
         names = [existing.name for existing in services.view.calendars()]
         raise invalid("calendar", f"there is no calendar {calendar}", one_of(calendar, names))

@@ -18,7 +18,7 @@ from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.search import Found, ManualPage
 from app.workbench.search.manual import pages
-from app.workbench.search.results import Seen
+from app.workbench.search.results import SearchScope
 from engine.guard.caller import access_of
 
 router = ApiRouter(
@@ -51,7 +51,7 @@ async def search(
     if len(q) > QUESTION_MAX:
         raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
     services = services_of(request)
-    scope = Seen(services.view, services.queries, access_of(actor_of(request)))
+    scope = SearchScope(services.view, services.queries, access_of(actor_of(request)))
     outcome = await run_in_threadpool(services.finder.find, q, scope, limit)
     query, results = outcome.asked, outcome.results
     return fetched(

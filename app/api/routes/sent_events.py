@@ -17,16 +17,16 @@ from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routes.versions import catch_up
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.sent_events import ReceivedEvents, SentEvent, TriggerEvents, TriggerSources
 from app.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.events import SeenEvent, latest_events
+from engine.history.events import TriggerEventRecord, latest_events
 from engine.model.event import (
-    AT_ONCE_MAX,
     BATCH,
-    OWN,
+    CLUSTER_EVENT_PREFIX,
+    EVENTS_PER_REQUEST_MAX,
     PREFIX,
     STRUCTURED,
     Event,
@@ -52,8 +52,10 @@ all_triggers = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-_ONE: Final = takes(SentEvent)["requestBody"]["content"]["application/json"]
-_SEVERAL: Final = {"schema": {"type": "array", "items": _ONE["schema"], "maxItems": AT_ONCE_MAX}}
+_ONE: Final = json_body(SentEvent)["requestBody"]["content"]["application/json"]
+_SEVERAL: Final = {
+    "schema": {"type": "array", "items": _ONE["schema"], "maxItems": EVENTS_PER_REQUEST_MAX}
+}
 _TAKES: Final[dict[str, Any]] = {
     "requestBody": {
         "required": True,
@@ -92,7 +94,7 @@ async def send_events(
     """
     services = services_of(request)
     now = rfc3339(services.clock.now_us())
-    written = await _written(request)
+    written = await _read_events(request)
     events, problems = [], []
     gate, actor = node_services(request).gate, actor_of(request)
     for number, raw_event in enumerate(written):
@@ -109,10 +111,11 @@ async def send_events(
         else:
             if schema_error := gate.schemas.fault(events[-1]):
                 problems.append(Problem(f"{prefix}data", schema_error))
-    if any(event["type"].startswith(OWN) for event in events):
+    if any(event["type"].startswith(CLUSTER_EVENT_PREFIX) for event in events):
         problems.append(
             Problem(
-                "type", f"must not start with {OWN}, which is reserved for the cluster's own events"
+                "type",
+                f"must not start with {CLUSTER_EVENT_PREFIX}, which is reserved for the cluster's own events",
             )
         )
     if problems:
@@ -134,24 +137,24 @@ async def send_events(
     return answer({"events": results}, 200 if dry_run else 202)
 
 
-async def _written(request: Request) -> list[Event]:
+async def _read_events(request: Request) -> list[Event]:
     """Read the events from a request, before defaults and validation are applied."""
     kind = content_type(request)
     if f"{PREFIX}specversion" in request.headers:
         return [binary_event(request.headers, kind, await body_of(request))]
-    value = await (_made(request) if kind == BATCH else read_json(request))
+    value = await (_read_json_fast(request) if kind == BATCH else read_json(request))
     if kind == BATCH or isinstance(value, list):
         if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
             raise invalid("body", "is not a list of events", 'send [{"id": "1", "data": {}}]')
-        if len(value) > AT_ONCE_MAX:
-            message = f"the request has {len(value):,} events, but the limit is {AT_ONCE_MAX:,}"
+        if len(value) > EVENTS_PER_REQUEST_MAX:
+            message = f"the request has {len(value):,} events, but the limit is {EVENTS_PER_REQUEST_MAX:,}"
             raise Refusal("TOO_LARGE", message)
         return value
     is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())
     return [value if is_event else {"data": value}]
 
 
-async def _made(request: Request) -> Any:
+async def _read_json_fast(request: Request) -> Any:
     """Parse a machine-generated JSON body with the fast parser."""
     try:
         return orjson.loads(await body_of(request))
@@ -180,11 +183,11 @@ async def list_trigger_events(request: Request, ref: str, limit: Limit = 20) -> 
     events = await run_in_threadpool(
         latest_events, services.history, trigger.namespace, trigger.name, limit
     )
-    listed = [_shown(services, event) for event in events]
+    listed = [_event_document(services, event) for event in events]
     return fetched(request, {"events": listed, "total": len(listed)})
 
 
-def _shown(services: Services, event: SeenEvent) -> Document:
+def _event_document(services: Services, event: TriggerEventRecord) -> Document:
     return {
         "at": rfc3339(event.at_us),
         "id": event.event_id,
@@ -198,7 +201,7 @@ def _shown(services: Services, event: SeenEvent) -> Document:
     }
 
 
-def _state_of(services: Services, event: SeenEvent) -> str:
+def _state_of(services: Services, event: TriggerEventRecord) -> str:
     if not event.execution_id:
         return "left"
     if execution := services.view.execution(event.execution_id):

@@ -15,17 +15,19 @@ from starlette.responses import Response
 from app.api.body import read_object
 from app.api.deps import services_of
 from app.api.problems import answer, fetched, not_found
-from app.api.question import answered, question_of
+from app.api.question import parse_sql_query, run_sql_query
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.sql import SqlCancelled, SqlQuestion, SqlRows, SqlRunning, SqlSchema
-from app.workbench.table_facts import facts_of
+from app.workbench.table_facts import table_statistics
 from engine.core.clock import rfc3339
 
 router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
 
-@router.post("", responses=documents(200, Envelope[SqlRows], 400), openapi_extra=takes(SqlQuestion))
+@router.post(
+    "", responses=documents(200, Envelope[SqlRows], 400), openapi_extra=json_body(SqlQuestion)
+)
 async def run_sql(request: Request) -> Response:
     """Run one read-only SQL statement, or show its query plan.
 
@@ -33,7 +35,7 @@ async def run_sql(request: Request) -> Response:
     `application/vnd.apache.arrow.stream` or `application/vnd.apache.parquet`. Queries read an
     export of the history. `as_of`, or the `X-Chronos-As-Of` header, gives the time of that export.
     """
-    return await answered(request, question_of(await read_object(request)))
+    return await run_sql_query(request, parse_sql_query(await read_object(request)))
 
 
 @router.get("/schema", responses=documents(200, Envelope[SqlSchema]))
@@ -48,7 +50,7 @@ async def describe_tables(
     sandbox = services_of(request).sandbox
     tables = await run_in_threadpool(sandbox.schema)
     if facts:
-        tables = await run_in_threadpool(facts_of, sandbox, tables)
+        tables = await run_in_threadpool(table_statistics, sandbox, tables)
     return fetched(request, {"tables": tables})
 
 

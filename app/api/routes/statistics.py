@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from analytics.models.runs import Runs
-from analytics.stats.job import drift_words, job_statistics, moments_of
+from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend
 from app.api.deps import confirm_read, find_job, services_of
@@ -19,7 +19,7 @@ from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
 from app.api.schemas.statistics import JobStatistics
 from engine.core.clock import rfc3339
-from engine.history.profile import HourOfWeek, Sums
+from engine.history.profile import HourOfWeek, SampleMoments
 from engine.history.queries import Queries
 from engine.model.job import Document, Job
 
@@ -56,7 +56,7 @@ def _statistics(queries: Queries, job: Job) -> Document:
             {"scheduled_time": rfc3339(at_us), "failure_rate": rate} for at_us, rate in stats.rates
         ],
         "drift": _drift(stats.drift),
-        "drift_words": drift_words(stats.drift),
+        "drift_words": describe_drift(stats.drift),
     }
 
 
@@ -72,7 +72,9 @@ def _drift(drift: Trend | None) -> Document | None:
     }
 
 
-def _summary(moments: Moments, quantiles: list[float] | None, parts: list[Sums]) -> Document:
+def _summary(
+    moments: Moments, quantiles: list[float] | None, parts: list[SampleMoments]
+) -> Document:
     p50, p90, p95, p99 = quantiles or (None,) * 4
     return {
         "count": moments.count,

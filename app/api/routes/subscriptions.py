@@ -14,11 +14,11 @@ from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routes.versions import catch_up
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.subscriptions import Resend, SubscriptionStates, SubscriptionStatus
 from app.services import Services
 from engine.core.clock import SECOND_US, rfc3339
-from engine.history.journal import Refusal, entry_before, latest_undelivered
+from engine.history.journal import UndeliveredEvent, entry_before, latest_undelivered
 from engine.model.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
@@ -36,7 +36,8 @@ async def list_subscription_states(request: Request) -> Response:
     """Show the delivery status of every event subscription."""
     services = services_of(request)
     statuses = [
-        _how(services, subscription) for subscription in services.view.resources("subscription")
+        _status_document(services, subscription)
+        for subscription in services.view.resources("subscription")
     ]
     return fetched(request, {"subscriptions": statuses, "total": len(statuses)})
 
@@ -55,10 +56,16 @@ async def subscription_status(request: Request, ref: str, limit: Limit = 20) -> 
         progress.again if (progress := services.view.delivered(subscription.key)) else 0,
         limit,
     )
-    return fetched(request, {**_how(services, subscription), "undelivered": [*map(_shown, lost)]})
+    return fetched(
+        request,
+        {
+            **_status_document(services, subscription),
+            "undelivered": [*map(_undelivered_document, lost)],
+        },
+    )
 
 
-def _how(services: Services, subscription: Resource) -> Document:
+def _status_document(services: Services, subscription: Resource) -> Document:
     progress = services.view.delivered(subscription.key)
     since_us = progress.waits_since_us if progress else 0
     lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
@@ -79,7 +86,7 @@ def _how(services: Services, subscription: Resource) -> Document:
     }
 
 
-def _shown(undelivered: Refusal) -> Document:
+def _undelivered_document(undelivered: UndeliveredEvent) -> Document:
     return {
         "at": rfc3339(undelivered.at_us),
         "id": undelivered.event_id,
@@ -96,7 +103,7 @@ def _shown(undelivered: Refusal) -> Document:
     "/{ref:jobref}/-/resend",
     status_code=202,
     responses=documents(202, Envelope[SubscriptionStatus], 400, 404),
-    openapi_extra=takes(Resend),
+    openapi_extra=json_body(Resend),
 )
 @needs("subscription:update")
 async def resend_events(request: Request, ref: str, key: Key) -> Response:
@@ -110,4 +117,4 @@ async def resend_events(request: Request, ref: str, key: Key) -> Response:
     await node_services(request).gate.subscriptions.resend(
         subscription.key, after, actor=actor_of(request), request_id=key
     )
-    return answer({**_how(services, subscription), "undelivered": []}, 202)
+    return answer({**_status_document(services, subscription), "undelivered": []}, 202)

@@ -14,14 +14,14 @@ from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.targets import Switched, SwitchRequest, TargetsUse
 from app.gate.refused import Refused
 from app.services import Services
 from app.workbench.targets import SPAN_US, jobs_by_target, target_in_use, targets_in_use
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
-from engine.dispatch.reached import target_named
+from engine.dispatch.reached import normalize_target_name
 from engine.history.calls import calls_of_jobs
 from engine.model.job import Document
 
@@ -41,14 +41,14 @@ async def use_of_targets(
     ] = "",
 ) -> Response:
     """Show the health and number of waiting runs of each recently called target."""
-    targets = await run_in_threadpool(_found, services_of(request), target)
+    targets = await run_in_threadpool(_target_usage, services_of(request), target)
     return fetched(request, {"targets": targets, "total": len(targets)})
 
 
 @router.post(
     "/{action}",
     responses=documents(200, Envelope[Switched], 400, 404, 409, 503),
-    openapi_extra=takes(SwitchRequest),
+    openapi_extra=json_body(SwitchRequest),
 )
 @needs("target:update", everywhere=True)
 async def switch_target(request: Request, action: Literal["open", "close"], key: Key) -> Response:
@@ -60,8 +60,8 @@ async def switch_target(request: Request, action: Literal["open", "close"], key:
     services, document = services_of(request), await read_object(request)
     name = document.get("target")
     if isinstance(name, str) and name:
-        name = target_named(name)
-        jobs = await run_in_threadpool(_check, services, name)
+        name = normalize_target_name(name)
+        jobs = await run_in_threadpool(_require_jobs_of_target, services, name)
         job = services.view.job(jobs[0])
         if job is not None and job.spec.labels:
             reason = "workers claim these runs themselves"
@@ -77,16 +77,16 @@ async def switch_target(request: Request, action: Literal["open", "close"], key:
     return answer(body | {"until": rfc3339(switch.until_us)})
 
 
-def _found(services: Services, target: str) -> list[Document]:
+def _target_usage(services: Services, target: str) -> list[Document]:
     """Return the usage of all targets, or of one target with all of its jobs."""
     calls = calls_of_jobs(services.history, services.clock.now_us() - SPAN_US)
-    target = target_named(target)
+    target = normalize_target_name(target)
     if not target:
         return targets_in_use(services.view, calls)
-    return [target_in_use(services.view, calls, target, _check(services, target))]
+    return [target_in_use(services.view, calls, target, _require_jobs_of_target(services, target))]
 
 
-def _check(services: Services, target: str) -> list[str]:
+def _require_jobs_of_target(services: Services, target: str) -> list[str]:
     """Return the jobs that call a target, raising NOT_FOUND if there are none."""
     by_target = jobs_by_target(services.view)
     if target in by_target:

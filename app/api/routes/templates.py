@@ -9,7 +9,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import (
-    UNSAID,
+    DEFAULT_CLIENT_TYPES,
     YAML_TYPES,
     body_of,
     content_type,
@@ -23,13 +23,13 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    job_response,
     services_of,
-    shown_job,
 )
 from app.api.fires import timing_document
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.jobs import Job
 from app.api.schemas.templates import (
     TemplateDetail,
@@ -46,30 +46,30 @@ from app.files.document import write_yaml
 from app.services import Services
 from app.workbench.marketplace import (
     BUILT_IN,
-    Instance,
-    Shelf,
-    blotted,
+    CatalogEntry,
+    TemplateInstance,
     by_name,
     catalogue,
     find,
-    instance_of,
-    job_from,
-    kept_values,
-    parse_filled,
+    job_from_template,
+    parse_template_job,
+    redact_template_secrets,
     search,
-    secrets_of,
+    stored_template_values,
+    template_instance,
+    template_secrets,
 )
 from app.workbench.source import TEXT_BYTES_MAX, read_yaml
-from app.workbench.upgrade import Plan, plan_upgrade, secrets_of_plan, shown_changes
+from app.workbench.upgrade import UpgradePlan, plan_upgrade, redacted_changes, secrets_of_plan
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job import Document
 from engine.model.job import Job as StoredJob
 from engine.model.template import CATEGORIES, Template, version_order
 from engine.model.template_document import (
-    checked_values,
     parse_template,
     template_document,
+    validate_template_values,
     variable_document,
 )
 
@@ -147,11 +147,11 @@ async def list_instances(
     index = by_name(_catalogue(services))
     instances = []
     for job in services.view.jobs():
-        instance = instance_of(job, index)
+        instance = template_instance(job, index)
         if instance is None or (template and instance.ref != template):
             continue
         if namespace is None or job.namespace == namespace:
-            instances.append(_shown_instance(instance))
+            instances.append(_instance_document(instance))
     upgradable = sum(item["state"] == "upgradable" for item in instances)
     data = {"instances": instances, "total": len(instances), "upgradable": upgradable}
     return fetched(request, data)
@@ -194,7 +194,7 @@ async def export_template(
 @router.post(
     "/{category}/{name}/preview",
     responses=documents(200, Envelope[TemplatePreview], 400, 404),
-    openapi_extra=takes(TemplateRequest),
+    openapi_extra=json_body(TemplateRequest),
 )
 async def preview_template(
     request: Request, category: str, name: str, namespace: Namespace = None
@@ -205,20 +205,20 @@ async def preview_template(
     """
     services = services_of(request)
     body = await read_object(request)
-    shelf, template = _asked_for(services, category, name, namespace, body)
-    document, secrets = _job_of(services, shelf, template, body)
-    parse_filled(document, secrets, services.gate.jobs.defaults)
+    shelf, template = _requested_template(services, category, name, namespace, body)
+    document, secrets = _fill_template(services, shelf, template, body)
+    parse_template_job(document, secrets, services.gate.jobs.defaults)
     jobs = await services.gate.jobs.create(
         [document], actor=actor_of(request), request_id="preview", dry_run=True
     )
     spec = jobs[0].spec
-    job = shown_job(services, jobs[0])
+    job = job_response(services, jobs[0])
     fires = services.view.fires(jobs[0])
     timing = timing_document(jobs[0], fires, services.clock.now_us(), FIRES_SHOWN, services.view)
     is_name_taken = services.view.job(f"{spec.namespace}/{spec.name}") is not None
     return answer(
         {
-            "job": blotted(job, secrets),
+            "job": redact_template_secrets(job, secrets),
             "words": timing["words"],
             "next": timing["next"],
             "name_taken": is_name_taken,
@@ -230,7 +230,7 @@ async def preview_template(
     "/{category}/{name}/install",
     status_code=201,
     responses=documents(201, Envelope[Job], 400, 404, 409, 503),
-    openapi_extra=takes(TemplateRequest),
+    openapi_extra=json_body(TemplateRequest),
 )
 @needs("job:create")
 async def install_template(
@@ -242,18 +242,18 @@ async def install_template(
     """
     services = services_of(request)
     body = await read_object(request)
-    shelf, template = _asked_for(services, category, name, namespace, body)
-    document, secrets = _job_of(services, shelf, template, body)
-    parse_filled(document, secrets, services.gate.jobs.defaults)
+    shelf, template = _requested_template(services, category, name, namespace, body)
+    document, secrets = _fill_template(services, shelf, template, body)
+    parse_template_job(document, secrets, services.gate.jobs.defaults)
     jobs = await services.gate.jobs.create([document], actor=actor_of(request), request_id=key)
     headers = {"Location": f"/api/v1/jobs/{jobs[0].id}"}
-    return answer(shown_job(services, jobs[0]), 201, headers)
+    return answer(job_response(services, jobs[0]), 201, headers)
 
 
-def _asked_for(
+def _requested_template(
     services: Services, category: str, name: str, namespace: str | None, body: Document
-) -> tuple[Shelf, Template]:
-    _only(body, _INSTALL_KEYS)
+) -> tuple[CatalogEntry, Template]:
+    _reject_unknown_fields(body, _INSTALL_KEYS)
     for key in ("name", "namespace", "version"):
         if not isinstance(body.get(key, ""), str):
             raise invalid(key, f"{body[key]!r:.60} is not a string", "put it in quotes")
@@ -264,8 +264,8 @@ def _asked_for(
     return _find(services, category, name, namespace, body.get("version", ""))
 
 
-def _job_of(
-    services: Services, shelf: Shelf, template: Template, body: Document
+def _fill_template(
+    services: Services, shelf: CatalogEntry, template: Template, body: Document
 ) -> tuple[Document, tuple[str, ...]]:
     """Fill in a template, returning the job document and the secret values in it."""
     namespace = body.get("namespace") or shelf.namespace or "default"
@@ -274,21 +274,21 @@ def _job_of(
         raise invalid(
             "namespace", reason, "publish the template in that namespace too, or omit namespace"
         )
-    values = checked_values(template, body.get("values") or {})
-    document = job_from(
+    values = validate_template_values(template, body.get("values") or {})
+    document = job_from_template(
         template,
         values,
         namespace=namespace,
         name=body.get("name") or "",
         enabled=body.get("enabled"),
     )
-    return document, secrets_of(template, values)
+    return document, template_secrets(template, values)
 
 
 @of_jobs.post(
     "/{ref:jobref}/template/upgrade",
     responses=documents(200, Envelope[TemplateUpgrade], 400, 404, 409, 503),
-    openapi_extra=takes(UpgradeRequest),
+    openapi_extra=json_body(UpgradeRequest),
 )
 @needs("job:update")
 async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
@@ -305,7 +305,7 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     job = find_job(services, ref)
     body = await read_object(request)
-    _only(body, _UPGRADE_KEYS)
+    _reject_unknown_fields(body, _UPGRADE_KEYS)
     dry_run, values, resolve = (
         body.get("dry_run", False),
         body.get("values") or {},
@@ -320,13 +320,13 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
     new = _target_version(instance, body.get("version") or "")
     plan = plan_upgrade(instance, new, values, resolve, services.gate.jobs.defaults)
     if dry_run:
-        would = await _would_be(services, plan, job, actor_of(request))
-        return answer(_shown_plan(services, instance, plan, would))
+        would = await _preview_upgrade(services, plan, job, actor_of(request))
+        return answer(_plan_document(services, instance, plan, would))
     _refuse_unfinished(plan)
     if plan.new.version == plan.old.version and not values:
         # The job is already at this version, so a repeated request does not create an empty job
         # version.
-        return answer(_shown_plan(services, instance, plan, job))
+        return answer(_plan_document(services, instance, plan, job))
     changed = await services.gate.jobs.update(
         job.id,
         plan.document,
@@ -335,10 +335,12 @@ async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
         if_version=job.version,
         comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
     )
-    return answer(_shown_plan(services, instance, plan, changed))
+    return answer(_plan_document(services, instance, plan, changed))
 
 
-async def _would_be(services: Services, plan: Plan, job: StoredJob, actor: str) -> StoredJob:
+async def _preview_upgrade(
+    services: Services, plan: UpgradePlan, job: StoredJob, actor: str
+) -> StoredJob:
     """Return the job as the upgrade would leave it, or unchanged if values are missing."""
     if plan.needs:
         return job
@@ -347,8 +349,8 @@ async def _would_be(services: Services, plan: Plan, job: StoredJob, actor: str) 
     )
 
 
-def _instance(services: Services, job: StoredJob) -> Instance:
-    instance = instance_of(job, by_name(_catalogue(services)))
+def _instance(services: Services, job: StoredJob) -> TemplateInstance:
+    instance = template_instance(job, by_name(_catalogue(services)))
     if instance is None:
         hint = "install one with POST /api/v1/templates/{category}/{name}/install"
         raise Refusal(
@@ -370,7 +372,7 @@ def _instance(services: Services, job: StoredJob) -> Instance:
     return instance
 
 
-def _target_version(instance: Instance, version: str) -> Template:
+def _target_version(instance: TemplateInstance, version: str) -> Template:
     assert instance.shelf is not None, "checked before"
     new = instance.shelf.version(version) if isinstance(version, str) else None
     if new is None:
@@ -381,7 +383,7 @@ def _target_version(instance: Instance, version: str) -> Template:
     return new
 
 
-def _refuse_unfinished(plan: Plan) -> None:
+def _refuse_unfinished(plan: UpgradePlan) -> None:
     """Refuse an upgrade plan that has missing values or unresolved conflicts."""
     if plan.needs:
         raise InvalidDocument(
@@ -403,7 +405,9 @@ def _refuse_unfinished(plan: Plan) -> None:
         )
 
 
-def _shown_plan(services: Services, instance: Instance, plan: Plan, job: StoredJob) -> Document:
+def _plan_document(
+    services: Services, instance: TemplateInstance, plan: UpgradePlan, job: StoredJob
+) -> Document:
     assert instance.shelf is not None, "checked before"
     news = [
         {"version": template.version, "changes": template.changes}
@@ -413,12 +417,12 @@ def _shown_plan(services: Services, instance: Instance, plan: Plan, job: StoredJ
         <= (version_order(plan.new.version) or ())
     ]
     return {
-        "job": blotted(shown_job(services, job), secrets_of_plan(plan)),
+        "job": redact_template_secrets(job_response(services, job), secrets_of_plan(plan)),
         "template": instance.ref,
         "from_version": plan.old.version,
         "to_version": plan.new.version,
         "news": news,
-        "changes": shown_changes(plan),
+        "changes": redacted_changes(plan),
         "conflicts": plan.conflicts,
         "needs": [
             {"name": variable.name, "reason": reason, **variable_document(variable)}
@@ -436,7 +440,7 @@ def _shown_plan(services: Services, instance: Instance, plan: Plan, job: StoredJ
     responses=documents(
         201, Envelope[TemplateDetail], 400, 409, 503, dry_run=Envelope[TemplateDetail]
     ),
-    openapi_extra=takes(TemplateDocument),
+    openapi_extra=json_body(TemplateDocument),
 )
 @needs("template:create")
 async def publish_template(
@@ -463,7 +467,7 @@ async def publish_template(
         await services.gate.templates.publish(
             template, text, namespace=target_namespace, actor=actor_of(request), request_id=key
         )
-    detail = _detail(Shelf(target_namespace, (template,)), template)
+    detail = _detail(CatalogEntry(target_namespace, (template,)), template)
     if dry_run:
         return answer(detail)
     location = f"/api/v1/templates/{template.ref}?namespace={target_namespace}"
@@ -475,7 +479,7 @@ async def _text_of(request: Request) -> str:
     kind, body = content_type(request), await body_of(request, TEXT_BYTES_MAX)
     if "json" in kind:
         return write_yaml(await read_json(request))
-    if kind not in YAML_TYPES | UNSAID:
+    if kind not in YAML_TYPES | DEFAULT_CLIENT_TYPES:
         raise unsupported(kind)
     try:
         return text_of(request, body)
@@ -520,13 +524,13 @@ async def withdraw_template(
 # ---- helpers ------------------------------------------------------------------------------------
 
 
-def _catalogue(services: Services) -> list[Shelf]:
+def _catalogue(services: Services) -> list[CatalogEntry]:
     return catalogue(services.view.templates())
 
 
 def _find(
     services: Services, category: str, name: str, namespace: str | None, version: str
-) -> tuple[Shelf, Template]:
+) -> tuple[CatalogEntry, Template]:
     """Return a template's catalog entry and the requested version.
 
     Raises:
@@ -547,7 +551,7 @@ def _find(
     return shelf, template
 
 
-def _only(body: Document, allowed: tuple[str, ...]) -> None:
+def _reject_unknown_fields(body: Document, allowed: tuple[str, ...]) -> None:
     unknown = [name for name in body if name not in allowed]
     if unknown:
         raise InvalidDocument(
@@ -556,7 +560,7 @@ def _only(body: Document, allowed: tuple[str, ...]) -> None:
         )
 
 
-def _card(shelf: Shelf) -> Document:
+def _card(shelf: CatalogEntry) -> Document:
     template = shelf.newest
     return {
         "category": template.category,
@@ -571,7 +575,7 @@ def _card(shelf: Shelf) -> Document:
     }
 
 
-def _detail(shelf: Shelf, template: Template) -> Document:
+def _detail(shelf: CatalogEntry, template: Template) -> Document:
     published = {entry.version: entry for entry in shelf.published}
     versions: list[dict[str, Any]] = [
         {
@@ -594,7 +598,7 @@ def _detail(shelf: Shelf, template: Template) -> Document:
     }
 
 
-def _shown_instance(instance: Instance) -> Document:
+def _instance_document(instance: TemplateInstance) -> Document:
     job, shelf = instance.job, instance.shelf
     return {
         "job_id": job.id,
@@ -606,5 +610,5 @@ def _shown_instance(instance: Instance) -> Document:
         "version": instance.version,
         "latest_version": shelf.newest.version if shelf else "",
         "state": instance.state,
-        "values": kept_values(job),
+        "values": stored_template_values(job),
     }

@@ -15,7 +15,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, instant, services_of, tags_wanted
+from app.api.deps import confirm_read, instant, parse_tag_filters, services_of
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.api.schemas.envelope import Envelope, documents
@@ -24,7 +24,7 @@ from engine.core.clock import rfc3339
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.history.lanes import Window
+from engine.history.lanes import TimelineWindow
 from engine.model.execution import Execution, Status
 from engine.model.job import Document, Job
 from engine.model.tags import has_tag
@@ -113,32 +113,32 @@ async def timeline(
             "use a window of up to 366d",
         )
     statuses = _statuses(status)
-    window = Window(
+    window = TimelineWindow(
         since_us=since_us,
         until_us=until_us,
-        by=_by(by),
+        by=_parse_grouping(by),
         namespace=namespace,
-        tags=tuple(tags_wanted(tag or [])),
+        tags=tuple(parse_tag_filters(tag or [])),
         q=q.strip(),
         statuses=None if statuses is None else tuple(statuses - {PLANNED}),
     )
     # Read open runs before the history, so that a run that ends in between appears in both lists
     # instead of neither.
-    under_way = _open(services, window, now, statuses)
+    under_way = _open_runs(services, window, now, statuses)
     history_lanes, total = await run_in_threadpool(
         services.queries.lanes, window, lanes_max=lanes, marks_max=ENDED_MAX
     )
-    board = _Board(window, history_lanes, total, lanes)
+    board = _TimelineBuilder(window, history_lanes, total, lanes)
     board.add_open(under_way)
     if statuses is None or PLANNED in statuses:
         await run_in_threadpool(board.add_planned, services, now)
     return fetched(request, board.document(now))
 
 
-class _Board:
+class _TimelineBuilder:
     """Builds the lanes of a timeline by adding open and planned runs to finished ones."""
 
-    def __init__(self, window: Window, lanes: list[Document], total: int, most: int):
+    def __init__(self, window: TimelineWindow, lanes: list[Document], total: int, most: int):
         self.window = window
         self.most = most
         self.total = total
@@ -174,7 +174,7 @@ class _Board:
         window, view = self.window, services.view
         if window.until_us <= now:
             return
-        soonest = heapq.nsmallest(JOBS_PLANNED_MAX, self._coming(services))
+        soonest = heapq.nsmallest(JOBS_PLANNED_MAX, self._next_fires(services))
         by_lane: dict[str, list[tuple[Instant, Job]]] = {}
         for first, identity in soonest:
             job = view.job(identity)
@@ -192,11 +192,11 @@ class _Board:
                     break
                 lane["marks"].append(_planned_mark(at_us, identity, name))
 
-    def _coming(self, services: Services) -> Iterator[tuple[Instant, str]]:
+    def _next_fires(self, services: Services) -> Iterator[tuple[Instant, str]]:
         for identity, at_us in services.view.next_fires().items():
             if self.window.since_us <= at_us < self.window.until_us:
                 job = services.view.job(identity)
-                if job is not None and belongs(self.window, job):
+                if job is not None and matches_window(self.window, job):
                     yield at_us, identity
 
     def _runs(self, runs: Iterator[Instant], job: Job) -> Iterator[tuple[Instant, str, str]]:
@@ -220,7 +220,7 @@ class _Board:
         return lane
 
 
-def belongs(window: Window, job: Job) -> bool:
+def matches_window(window: TimelineWindow, job: Job) -> bool:
     """Return whether a job's current name, namespace and tags match the window's filters."""
     if window.namespace is not None and job.namespace != window.namespace:
         return False
@@ -230,8 +230,8 @@ def belongs(window: Window, job: Job) -> bool:
     return all(has_tag(tags, tag) for tag in window.tags)
 
 
-def _open(
-    services: Services, window: Window, now: Instant, statuses: set[str] | None
+def _open_runs(
+    services: Services, window: TimelineWindow, now: Instant, statuses: set[str] | None
 ) -> list[tuple[Execution, Job]]:
     """Return the runs in progress that overlap a time window, newest first.
 
@@ -242,12 +242,12 @@ def _open(
         job = services.view.job(execution.job_id)
         if job is None or (statuses is not None and execution.status.value not in statuses):
             continue
-        if _begin(execution) < window.until_us and belongs(window, job):
+        if _start_time(execution) < window.until_us and matches_window(window, job):
             runs.append((execution, job))
-    return sorted(runs, key=lambda pair: _begin(pair[0]), reverse=True)
+    return sorted(runs, key=lambda pair: _start_time(pair[0]), reverse=True)
 
 
-def _begin(execution: Execution) -> Instant:
+def _start_time(execution: Execution) -> Instant:
     return execution.started_us or execution.scheduled_us
 
 
@@ -286,7 +286,7 @@ def _mark(kind: str, status: str, job_id: str, job_name: str) -> dict[str, Any]:
     }
 
 
-def _by(text: str) -> str:
+def _parse_grouping(text: str) -> str:
     kind, _, key = text.partition(":")
     if text in ("job", "namespace") or (kind == "tag" and key):
         return text

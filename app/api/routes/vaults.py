@@ -33,11 +33,11 @@ async def ask_vaults(request: Request, name: Annotated[str | None, Query()] = No
     vaults = services.view.resources(VAULT)
     if name is not None:
         vaults = [find_resource(services, KINDS[VAULT], name)]
-    checks = (_asked(services, vault.name) for vault in vaults)
+    checks = (_check_vault(services, vault.name) for vault in vaults)
     return answer({"vaults": list(await asyncio.gather(*checks))})
 
 
-async def _asked(services: Services, name: str) -> Document:
+async def _check_vault(services: Services, name: str) -> Document:
     begun_us = services.clock.monotonic_us()
     error = await services.vaults.check(name)
     took_us = services.clock.monotonic_us() - begun_us

@@ -9,7 +9,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import Key, actor_of, confirm_read, find_job, services_of, shown_job
+from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.api.schemas.envelope import Envelope, documents
@@ -77,7 +77,7 @@ async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Res
     )
     return answer(
         {
-            "job": shown_job(services, changed),
+            "job": job_response(services, changed),
             "rolled_back_from": before,
             "new_version": changed.version,
         }

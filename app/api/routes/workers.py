@@ -14,7 +14,7 @@ from app.api.body import body_of
 from app.api.deps import Key, actor_of, node_services, services_of
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.workers import (
     ClaimDocument,
     Dismissed,
@@ -25,7 +25,15 @@ from app.api.schemas.workers import (
     WorkerReport,
     Workers,
 )
-from app.leases.exchange import CLAIM_MAX, REPORT_MAX, WAIT_S_MAX, Claim, Register, Report, Taken
+from app.leases.exchange import (
+    CLAIM_MAX,
+    REPORT_MAX,
+    WAIT_S_MAX,
+    Claim,
+    Register,
+    Report,
+    ReportResponse,
+)
 from engine.core.clock import rfc3339
 from engine.model.execution import Execution
 from engine.model.job import Document
@@ -48,7 +56,7 @@ async def list_workers(request: Request) -> Response:
     everyones = runs_by_worker(node_services(request).view.open_executions())
     visible_runs = runs_by_worker(view.open_executions())
     rows = [
-        _shown(view, worker, len(everyones[worker.name]), visible_runs[worker.name])
+        _worker_document(view, worker, len(everyones[worker.name]), visible_runs[worker.name])
         for worker in view.workers()
     ]
     missing = [
@@ -58,7 +66,7 @@ async def list_workers(request: Request) -> Response:
     return fetched(request, {"workers": rows, "missing": missing})
 
 
-def _shown(view: View, worker: Worker, running: int, runs: list[Execution]) -> Document:
+def _worker_document(view: View, worker: Worker, running: int, runs: list[Execution]) -> Document:
     return {
         "name": worker.name,
         "labels": dict(label.split("=", 1) for label in worker.labels),
@@ -66,13 +74,13 @@ def _shown(view: View, worker: Worker, running: int, runs: list[Execution]) -> D
         "version": worker.version,
         "places": worker.places,
         "running": running,
-        "runs": [_run(view, run) for run in islice(runs, RUNS_SHOWN)],
+        "runs": [_run_document(view, run) for run in islice(runs, RUNS_SHOWN)],
         "since": rfc3339(worker.since_us),
         "last_heard": rfc3339(worker.heard_us),
     }
 
 
-def _run(view: View, execution: Execution) -> Document:
+def _run_document(view: View, execution: Execution) -> Document:
     job = view.job(execution.job_id)
     return {
         "execution_id": execution.id,
@@ -86,7 +94,7 @@ def _run(view: View, execution: Execution) -> Document:
 @router.put(
     "/{name}",
     responses=documents(200, Envelope[Registered], 400, 409, 503),
-    openapi_extra=takes(WorkerDocument),
+    openapi_extra=json_body(WorkerDocument),
 )
 async def register_worker(request: Request, name: str, key: Key) -> Response:
     """Register a worker.
@@ -109,7 +117,7 @@ async def register_worker(request: Request, name: str, key: Key) -> Response:
 @router.post(
     "/{name}/claim",
     responses=documents(200, Envelope[HandedOver], 400, 404, 409, 503),
-    openapi_extra=takes(ClaimDocument),
+    openapi_extra=json_body(ClaimDocument),
 )
 async def claim_runs(request: Request, name: str) -> Response:
     """Claim runs that match this worker, waiting until some are available (long poll)."""
@@ -118,13 +126,15 @@ async def claim_runs(request: Request, name: str) -> Response:
         hint = f"request at most {CLAIM_MAX} runs, and wait at most {WAIT_S_MAX:g} seconds"
         raise invalid("most", "or wait_s is out of range", hint)
     desk = node_services(request).desk
-    return _answer(await desk.claim(name, claim, actor_of(request), request.is_disconnected))
+    return _typed_response(
+        await desk.claim(name, claim, actor_of(request), request.is_disconnected)
+    )
 
 
 @router.post(
     "/{name}/report",
     responses=documents(200, Envelope[ReportTaken], 400, 503),
-    openapi_extra=takes(WorkerReport),
+    openapi_extra=json_body(WorkerReport),
 )
 async def report_runs(request: Request, name: str) -> Response:
     """Report a worker's finished commands, and the output of those still running.
@@ -135,7 +145,7 @@ async def report_runs(request: Request, name: str) -> Response:
     if len(report.ended) > REPORT_MAX or len(report.wrote) > REPORT_MAX:
         raise invalid("ended", "has too many entries", f"send at most {REPORT_MAX} per report")
     late = await node_services(request).desk.report(name, report, actor_of(request))
-    return _answer(Taken(late))
+    return _typed_response(ReportResponse(late))
 
 
 @router.delete("/{name}", responses=documents(200, Envelope[Dismissed], 400, 404, 409, 503))
@@ -158,7 +168,7 @@ async def _read(request: Request, kind: type[T]) -> T:
         raise invalid("body", f"cannot be parsed: {error}", "see /openapi.json") from error
 
 
-def _answer(data: Any) -> Response:
+def _typed_response(data: Any) -> Response:
     """Encode a typed worker message and wrap it in the standard response envelope."""
     text = msgspec.json.encode(data)
     body = b'{"success":true,"data":' + text + b',"error":null}'

@@ -13,11 +13,11 @@ from app.api.body import read_object
 from app.api.deps import confirm_read, instant, services_of
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
-from app.api.schemas.envelope import Envelope, documents, takes
+from app.api.schemas.envelope import Envelope, documents, json_body
 from app.api.schemas.workflows import WorkflowDocument, WorkflowPlan
-from app.workbench.workflow_plan import next_time, usual_steps, workflow_plan
+from app.workbench.workflow_plan import next_time_of_day, typical_step_durations, workflow_plan
 from engine.model.document import parse_job
-from engine.model.workflow_document import as_job, own_fields
+from engine.model.workflow_document import as_job, workflow_field_paths
 
 router = ApiRouter(
     prefix="/api/v1/workflows",
@@ -30,7 +30,7 @@ router = ApiRouter(
 @router.post(
     "/plan",
     responses=documents(200, Envelope[WorkflowPlan], 400),
-    openapi_extra=takes(WorkflowDocument),
+    openapi_extra=json_body(WorkflowDocument),
 )
 async def plan_workflow(
     request: Request,
@@ -54,7 +54,7 @@ async def plan_workflow(
     """
     services = services_of(request)
     document = as_job(await read_object(request))
-    with own_fields():
+    with workflow_field_paths():
         spec, _ = parse_job(document)
     if not spec.is_workflow:
         raise invalid("nodes", "is missing", "give the steps, keyed by ID")
@@ -63,6 +63,8 @@ async def plan_workflow(
     fires = services.view.fires_of(spec, stored.id if stored else "")
     start = instant(begins, "begins") if begins else fires.next_after(now) or now
     zone = spec.timing.timezone
-    until = (next_time(by, zone, start) or instant(by, "by")) if by else None
-    usual = await run_in_threadpool(usual_steps, services.view, services.history, spec, stored)
+    until = (next_time_of_day(by, zone, start) or instant(by, "by")) if by else None
+    usual = await run_in_threadpool(
+        typical_step_durations, services.view, services.history, spec, stored
+    )
     return answer(await run_in_threadpool(workflow_plan, spec, usual, start, until))

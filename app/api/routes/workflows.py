@@ -19,16 +19,16 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    job_response,
     node_services,
     services_of,
-    shown_job,
 )
-from app.api.merge import merged, until_it_holds
+from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
-from app.api.routes.executions import catch_up, find_execution, inputs_in, inputs_of, page_of_job
-from app.api.routes.job_edits import Comment, Edit, replace_job
+from app.api.routes.executions import catch_up, find_execution, inputs_of, page_of_job, read_inputs
+from app.api.routes.job_edits import Comment, JobEdit, replace_job
 from app.api.routing import ApiRouter, needs
-from app.api.schemas.envelope import Envelope, documents, may_take, takes, takes_part
+from app.api.schemas.envelope import Envelope, documents, json_body, optional_body, patch_body
 from app.api.schemas.executions import RunInputs
 from app.api.schemas.workflows import (
     Restart,
@@ -43,7 +43,7 @@ from app.gate.refused import Refused
 from app.services import Services
 from app.workbench.resume import ResumePlanner
 from app.workbench.worker_results import open_results
-from app.workbench.workflows import ended_run, open_run, summary
+from app.workbench.workflows import describe_finished_run, describe_open_run, summary
 from engine.core.errors import Problem
 from engine.core.ids import requested_execution_id
 from engine.model.document import job_document
@@ -51,7 +51,7 @@ from engine.model.job import Document, Job
 from engine.model.reader import one_of
 from engine.model.trace_context import TRACEPARENT
 from engine.model.workflow import graph_of
-from engine.model.workflow_document import as_job, as_workflow, own_fields
+from engine.model.workflow_document import as_job, as_workflow, workflow_field_paths
 
 router = ApiRouter(
     prefix="/api/v1/workflows",
@@ -81,7 +81,7 @@ async def list_workflows(
         and namespace in ("", job.namespace)
         and all(term in job.name.casefold() for term in terms)
     ]
-    page = [_shown(services, job) for job in workflows[offset : offset + limit]]
+    page = [_workflow_document(services, job) for job in workflows[offset : offset + limit]]
     return fetched(request, {"workflows": page, "total": len(workflows)})
 
 
@@ -89,7 +89,7 @@ async def list_workflows(
     "",
     status_code=201,
     responses=documents(201, Envelope[Workflow], 400, 409, 503, dry_run=Envelope[Workflow]),
-    openapi_extra=takes(WorkflowDocument),
+    openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:create")
 async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Response:
@@ -99,18 +99,18 @@ async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> 
     """
     services = services_of(request)
     document = as_job(await read_object(request))
-    with own_fields():
+    with workflow_field_paths():
         jobs = await services.gate.jobs.create(
             [document], actor=actor_of(request), request_id=key, dry_run=dry_run
         )
     headers = {} if dry_run else {"Location": f"/api/v1/workflows/{jobs[0].id}"}
-    return answer(_shown(services, jobs[0]), 200 if dry_run else 201, headers)
+    return answer(_workflow_document(services, jobs[0]), 200 if dry_run else 201, headers)
 
 
 @router.put(
     "/{ref:jobref}",
     responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
-    openapi_extra=takes(WorkflowDocument),
+    openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:update")
 async def update_workflow(
@@ -126,14 +126,14 @@ async def update_workflow(
     Runs in progress finish with the version that they started with.
     """
     job = _find(request, ref)
-    edit = Edit(as_job(await read_object(request)), if_version, comment, dry_run)
-    return await _replaced(request, job, edit, key)
+    edit = JobEdit(as_job(await read_object(request)), if_version, comment, dry_run)
+    return await _replace_workflow(request, job, edit, key)
 
 
 @router.patch(
     "/{ref:jobref}",
     responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
-    openapi_extra=takes_part(WorkflowDocument),
+    openapi_extra=patch_body(WorkflowDocument),
 )
 @needs("workflow:update")
 async def patch_workflow(
@@ -150,23 +150,23 @@ async def patch_workflow(
     async def edit(name: str) -> Response:
         job = _find(request, ref)
         patched = as_job(merged(as_workflow(job_document(job)), patch))
-        job_edit = Edit(patched, if_version or job.version, comment, dry_run, as_job(patch))
-        return await _replaced(request, job, job_edit, name)
+        job_edit = JobEdit(patched, if_version or job.version, comment, dry_run, as_job(patch))
+        return await _replace_workflow(request, job, job_edit, name)
 
-    return await until_it_holds(edit, key, if_version)
+    return await retry_on_version_conflict(edit, key, if_version)
 
 
-async def _replaced(request: Request, job: Job, edit: Edit, key: str) -> Response:
-    with own_fields():
+async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str) -> Response:
+    with workflow_field_paths():
         changed = await replace_job(request, job, edit, key)
-    return answer(_shown(services_of(request), changed))
+    return answer(_workflow_document(services_of(request), changed))
 
 
 @router.post(
     "/{ref:jobref}/trigger",
     status_code=202,
     responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
-    openapi_extra=may_take(RunInputs),
+    openapi_extra=optional_body(RunInputs),
 )
 @needs("job:trigger")
 async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
@@ -176,10 +176,10 @@ async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
         job.id,
         actor=actor_of(request),
         request_id=key,
-        inputs=await inputs_in(request),
+        inputs=await read_inputs(request),
         traceparent=request.headers.get(TRACEPARENT),
     )
-    return answer(await _run(services, job, run.id), 202, _place(job, run.id))
+    return answer(await _run_document(services, job, run.id), 202, _location_header(job, run.id))
 
 
 @router.get("/{ref:jobref}/runs", responses=documents(200, Envelope[WorkflowRuns], 400, 404))
@@ -203,7 +203,7 @@ async def list_workflow_runs(
 @needs("execution:read")
 async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
     """Show a workflow run and the state of each of its steps."""
-    return fetched(request, await _run(services_of(request), _find(request, ref), run))
+    return fetched(request, await _run_document(services_of(request), _find(request, ref), run))
 
 
 @router.post(
@@ -221,14 +221,14 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
     await _find_run(services, job, run)
     await services.gate.executions.cancel(run, actor=actor_of(request), request_id=key)
     await catch_up(services)
-    return answer(await _run(services, job, run))
+    return answer(await _run_document(services, job, run))
 
 
 @router.post(
     "/{ref:jobref}/runs/{run}/restart",
     status_code=202,
     responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
-    openapi_extra=may_take(Restart),
+    openapi_extra=optional_body(Restart),
 )
 @needs("execution:replay")
 async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
@@ -276,32 +276,34 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
         actor=actor_of(request),
         request_id=key,
     )
-    return answer(await _run(services, job, fresh.id), 202, _place(job, fresh.id))
+    return answer(
+        await _run_document(services, job, fresh.id), 202, _location_header(job, fresh.id)
+    )
 
 
 @router.post(
     "/{ref:jobref}/runs/{run}/nodes/{node}/approve",
     responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
-    openapi_extra=may_take(StepAnswer),
+    openapi_extra=optional_body(StepAnswer),
 )
 @needs("workflow:approve")
 async def approve_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
-    return await _answer_step(request, ref, run, node, key, is_approved=True)
+    return await _decide_step(request, ref, run, node, key, is_approved=True)
 
 
 @router.post(
     "/{ref:jobref}/runs/{run}/nodes/{node}/reject",
     responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
-    openapi_extra=may_take(StepAnswer),
+    openapi_extra=optional_body(StepAnswer),
 )
 @needs("workflow:approve")
 async def reject_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
-    return await _answer_step(request, ref, run, node, key, is_approved=False)
+    return await _decide_step(request, ref, run, node, key, is_approved=False)
 
 
-async def _answer_step(
+async def _decide_step(
     request: Request, ref: str, run: str, node: str, key: str, *, is_approved: bool
 ) -> Response:
     services, job = services_of(request), _find(request, ref)
@@ -312,13 +314,13 @@ async def _answer_step(
     await services.gate.executions.answer_step(
         run, node, is_approved=is_approved, note=note, actor=actor_of(request), request_id=key
     )
-    return answer(await _run(services, job, run))
+    return answer(await _run_document(services, job, run))
 
 
 @router.get("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404))
 async def read_workflow(request: Request, ref: str) -> Response:
     """Show a workflow."""
-    return fetched(request, _shown(services_of(request), _find(request, ref)))
+    return fetched(request, _workflow_document(services_of(request), _find(request, ref)))
 
 
 @router.delete("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404, 409, 503))
@@ -327,7 +329,7 @@ async def delete_workflow(request: Request, ref: str, key: Key) -> Response:
     """Delete a workflow and cancel its runs. The run history is retained."""
     services, job = services_of(request), _find(request, ref)
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
-    return answer(_shown(services, job))
+    return answer(_workflow_document(services, job))
 
 
 # ---- shared helpers -----------------------------------------------------------------------------
@@ -340,19 +342,19 @@ def _find(request: Request, ref: str) -> Job:
     return job
 
 
-def _shown(services: Services, job: Job) -> Document:
-    return as_workflow(shown_job(services, job))
+def _workflow_document(services: Services, job: Job) -> Document:
+    return as_workflow(job_response(services, job))
 
 
-def _place(job: Job, run: str) -> dict[str, str]:
+def _location_header(job: Job, run: str) -> dict[str, str]:
     return {"Location": f"/api/v1/workflows/{job.id}/runs/{run}"}
 
 
-async def _run(services: Services, job: Job, identity: str) -> Document:
+async def _run_document(services: Services, job: Job, identity: str) -> Document:
     """Return a workflow run with the state of each of its steps."""
     progress = services.view.flow(identity)
     if progress is not None and progress.workflow.id == job.id:
-        run = open_run(progress)
+        run = describe_open_run(progress)
         if any(items.is_broadcast for items in progress.items.values()):
             worker_results = await run_in_threadpool(
                 open_results, services.view, services.history, progress
@@ -362,7 +364,9 @@ async def _run(services: Services, job: Job, identity: str) -> Document:
         return run
     run = await _find_run(services, job, identity)
     resumes = await _resumes_of(services, job, identity)
-    return await run_in_threadpool(ended_run, services.history, run, job) | {"resumed_as": resumes}
+    return await run_in_threadpool(describe_finished_run, services.history, run, job) | {
+        "resumed_as": resumes
+    }
 
 
 def _planner(services: Services) -> ResumePlanner:

@@ -12,8 +12,8 @@ from pydantic import BaseModel, ConfigDict
 
 D = TypeVar("D")
 
-TAKEN: Final[dict[str, type[BaseModel]]] = {}
-"""Request body models registered by `takes`, which the OpenAPI generator must include."""
+REQUEST_MODELS: Final[dict[str, type[BaseModel]]] = {}
+"""Request body models registered by `json_body`, which the OpenAPI generator must include."""
 PATCH: Final = "Patch"
 """Suffix of the OpenAPI schema name for a merge patch of a document."""
 
@@ -72,7 +72,7 @@ class Failure(Shape):
     error: Error
 
 
-_MEANINGS = {
+_STATUS_DESCRIPTIONS = {
     400: "The request is invalid. `details` lists each field that has an error.",
     401: "The request needs a valid API key or token.",
     403: "The caller does not have permission for this request.",
@@ -101,26 +101,26 @@ def documents(
             "description": ("Dry run: the changes that the request would make."),
         }
     for code in failures:
-        responses[code] = {"model": Failure, "description": _MEANINGS[code]}
+        responses[code] = {"model": Failure, "description": _STATUS_DESCRIPTIONS[code]}
     return responses
 
 
-def takes_part(model: type[BaseModel]) -> dict[str, Any]:
+def patch_body(model: type[BaseModel]) -> dict[str, Any]:
     """Return the `openapi_extra` of a route whose body is a merge patch of a model."""
     schema = {"$ref": f"#/components/schemas/{model.__name__}{PATCH}"}
     content = {"application/merge-patch+json": {"schema": schema}}
     return {"requestBody": {"required": True, "content": content}}
 
 
-def may_take(model: type[BaseModel]) -> dict[str, Any]:
+def optional_body(model: type[BaseModel]) -> dict[str, Any]:
     """Return the `openapi_extra` of a route whose JSON body is optional."""
-    extra = takes(model)
+    extra = json_body(model)
     extra["requestBody"]["required"] = False
     return extra
 
 
-def takes(model: type[BaseModel]) -> dict[str, Any]:
+def json_body(model: type[BaseModel]) -> dict[str, Any]:
     """Return the `openapi_extra` of a route that parses its own JSON body."""
-    TAKEN[model.__name__] = model
+    REQUEST_MODELS[model.__name__] = model
     schema = {"$ref": f"#/components/schemas/{model.__name__}"}
     return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}

@@ -9,10 +9,10 @@ from pydantic import Field, create_model
 from app.api.schemas.envelope import Shape
 from app.api.schemas.executions import Status
 from app.api.schemas.pauses import Pause
-from engine.model.checked import names
-from engine.model.cloudevent import ABOUT as CLOUDEVENT
+from engine.model.checked import reference_schema
+from engine.model.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
 from engine.model.target_document import BODY_BYTES_MAX, TYPES
-from engine.model.targets import PROTOCOLS, words_of
+from engine.model.targets import PROTOCOLS, protocol_summary
 
 
 class WebhookAuth(Shape):
@@ -69,7 +69,7 @@ class Webhook(Shape):
             "Connection that provides the server address and credentials. If set, url is a "
             "path on that server."
         ),
-        json_schema_extra=names("connection"),
+        json_schema_extra=reference_schema("connection"),
     )
     retry_codes: list[int | str] = Field(
         [],
@@ -116,7 +116,7 @@ class ReportToWrite(Shape):
 
 
 _OPTIONS: Final[dict[str, Any]] = {
-    name: (options | None, Field(None, description=words_of(name).about))
+    name: (options | None, Field(None, description=protocol_summary(name).about))
     for name, options in PROTOCOLS.items()
 }
 

@@ -50,7 +50,7 @@ class HoldProtection(Shape):
     error: str = Field(description="Why the state of the hold is unknown.")
 
 
-BESIDE: Final[dict[str, dict[str, Any]]] = {
+COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
     "hold": {"protection": (HoldProtection, ...)},
     "key": {
         "last_used_at": (
@@ -208,7 +208,10 @@ def shapes_of(kind: Kind) -> Shapes:
         identity_fields["namespace"] = (str, "default")
     hidden = dict.fromkeys(kind.secret_fields, (str, HIDDEN))
     response_fields = (
-        dict.fromkeys(identity_fields, (str, ...)) | written | hidden | BESIDE.get(kind.name, {})
+        dict.fromkeys(identity_fields, (str, ...))
+        | written
+        | hidden
+        | COMPUTED_FIELDS.get(kind.name, {})
     )
     request = create_model(f"{title}Request", __base__=Shape, **identity_fields, **written)
     document = create_model(title, __base__=_Kept, **response_fields)

@@ -7,8 +7,8 @@ from typing import Annotated, Any
 import typer
 
 from app.cli.commands.login import read_password
-from app.cli.logins import keep
-from app.cli.output import Form, Output, columns_of, show, write
+from app.cli.logins import save_session
+from app.cli.output import Output, OutputOption, columns_of, show, write
 from app.cli.session import REFUSED, connected
 
 app = typer.Typer(
@@ -25,11 +25,13 @@ Namespace = Annotated[
 
 
 @app.command()
-def whoami(context: typer.Context, output: Form = Output.TABLE) -> None:
+def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show your identity and the namespaces in which you have each permission."""
     with connected(context) as client:
         identity = client.whoami()
-    rows = [[permission, _where(scope)] for permission, scope in identity["permissions"].items()]
+    rows = [
+        [permission, _format_scope(scope)] for permission, scope in identity["permissions"].items()
+    ]
     show(identity, output, [identity["name"], *columns_of([["PERMISSION", "WHERE"], *rows])])
 
 
@@ -50,7 +52,7 @@ def who_can(
     context: typer.Context,
     permission: Permission,
     namespace: Namespace = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the users and API keys that have a permission."""
     with connected(context) as client:
@@ -74,11 +76,11 @@ def password(
         new = read_password("New password", is_new=True)
         session = client.set_password(user or name, new, old)
         if session["token"]:
-            keep(client.url, session)
+            save_session(client.url, session)
     write(f"password of {user or name} changed")
 
 
-def _where(scope: dict[str, Any]) -> str:
+def _format_scope(scope: dict[str, Any]) -> str:
     if not scope.get("everywhere"):
         return ", ".join(scope["namespaces"])
     but = ", ".join(scope.get("except") or [])

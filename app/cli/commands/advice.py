@@ -6,8 +6,8 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
-from app.cli.session import connected, say
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.session import connected, print_notice
 
 SLOTS: Final = ("hour", "score", "success_rate", "duration_ms", "lateness_ms", "runs", "load")
 MOVES: Final = ("job", "minutes", "schedule", "new_schedule", "window", "new_window")
@@ -35,7 +35,7 @@ def advice(
     note: Annotated[
         str, typer.Option(help=("With --apply, a comment to store with the new job version."))
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Recommend a schedule and retry policy for a job, based on its run history."""
     if preview and apply:
@@ -48,13 +48,13 @@ def advice(
             show(done, output, [summary, f"undo it with: {undo}"])
         elif preview:
             result = client.preview_recommendations(job)
-            show(result, output, _preview(result))
+            show(result, output, _preview_lines(result))
         else:
             result = client.recommendations(job)
-            show(result, output, _advice(result))
+            show(result, output, _advice_lines(result))
 
 
-def _advice(result: dict[str, Any]) -> list[str]:
+def _advice_lines(result: dict[str, Any]) -> list[str]:
     suggested = result["suggested_schedule"] or "none"
     lines = [
         f"schedule:   {result['schedule']} ({result['timezone']}), {result['runs']} runs",
@@ -82,7 +82,7 @@ def _rounded(slots: list[dict[str, Any]]) -> list[dict[str, Any]]:
     ]
 
 
-def _preview(result: dict[str, Any]) -> list[str]:
+def _preview_lines(result: dict[str, Any]) -> list[str]:
     sides = [result["today"], *([result["suggested"]] if result["suggested"] else [])]
     lines = rows(_rounded(sides), ("schedule", "fires", "failing", "turnaround_ms"))
     lines.append(
@@ -109,20 +109,20 @@ def balance(
     switched_off: Annotated[
         bool, typer.Option("--switched-off", help="Include disabled jobs in the calculation.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the busiest minutes of the coming week, and which jobs to move to spread load."""
     if apply and undo:
         raise typer.BadParameter("choose one", param_hint="--apply or --undo")
     with connected(context) as client:
         if undo:
-            _told(client.undo_balance(undo), output)
+            _show_result(client.undo_balance(undo), output)
         elif apply:
             chosen = [{"id": job_id} for job_id in job] if job else None
             done = client.apply_balance(chosen, switched_off=switched_off, namespace=namespace)
-            _told(done, output)
+            _show_result(done, output)
             if done["changed"]:
-                say(f"undo it with: chronosctl balance --undo {done['batch']}")
+                print_notice(f"undo it with: chronosctl balance --undo {done['batch']}")
         else:
             plan = client.balance(switched_off=switched_off, namespace=namespace)
             moves = [
@@ -137,7 +137,7 @@ def balance(
             show(plan, output, [head, *(rows(moves, MOVES) if moves else [plan["why"]])])
 
 
-def _told(done: dict[str, Any], output: Output) -> None:
+def _show_result(done: dict[str, Any], output: Output) -> None:
     show(done, output, rows([*done["changed"], *done["skipped"]], DONE))
     if output is Output.TABLE:
         write(f"{done['batch']}: {len(done['changed'])} changed, {len(done['skipped'])} skipped")

@@ -7,10 +7,10 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.commands.sql import show_answer
+from app.cli.commands.sql import show_sql_result
 from app.cli.documents import job_ref
-from app.cli.output import Form, Output, rows, show, write
-from app.cli.plans import decide
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.plans import confirm_and_apply
 from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
 
@@ -44,7 +44,7 @@ def ask(
         ),
     ] = None,
     yes: Yes = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create a job from a sentence, or answer a question about past runs.
 
@@ -55,16 +55,16 @@ def ask(
     with connected(context) as client:
         parsed = client.parse_sentence(text, timezone, namespace)
         if parsed["about"] == "past":
-            _answer(client, text, timezone, output)
+            _answer_question(client, text, timezone, output)
         elif parsed["about"] == "failure":
-            _repairs(client.suggest_fix(text), output)
+            _show_fixes(client.suggest_fix(text), output)
         elif output is not Output.TABLE:
             show(parsed, output, ())
         else:
             _refuse_unclear(parsed)
             if parsed["provider"] != "grammar":
                 write(f"# interpreted by {parsed['provider']}: review it carefully")
-            decide(client, parsed["plan"], yes=yes)
+            confirm_and_apply(client, parsed["plan"], yes=yes)
 
 
 def _refuse_unclear(parsed: dict[str, Any]) -> None:
@@ -79,15 +79,15 @@ def _refuse_unclear(parsed: dict[str, Any]) -> None:
     raise typer.Exit(REFUSED)
 
 
-def _answer(client: Client, question: str, timezone: str | None, output: Output) -> None:
+def _answer_question(client: Client, question: str, timezone: str | None, output: Output) -> None:
     """Translate a question into SQL, then print the SQL and its result."""
     statement = client.ask_history(question, timezone)
     _refuse_unclear({"missing": (), **statement})
     typer.echo(statement["sql"], err=True)
     if statement["query"]:
-        show_answer(client.run_query(statement["query"]), output)
+        show_sql_result(client.run_query(statement["query"]), output)
     else:
-        show_answer(client.sql(statement["sql"]), output)
+        show_sql_result(client.sql(statement["sql"]), output)
 
 
 def troubleshoot(
@@ -100,13 +100,13 @@ def troubleshoot(
         ),
     ] = 0,
     yes: Yes = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Explain why a job is failing and suggest fixes, based on its run history."""
     with connected(context) as client:
         diagnosis = client.troubleshoot(job_ref(job))
         if not fix:
-            _repairs(diagnosis, output)
+            _show_fixes(diagnosis, output)
             return
         chosen = diagnosis["suggestions"][fix - 1 : fix]
         if not chosen:
@@ -117,14 +117,16 @@ def troubleshoot(
             )
         if not chosen[0]["change"]:
             refuse(f"this fix must be applied manually: {chosen[0]['description']}")
-        decide(client, client.plan_job(chosen[0]["change"], diagnosis["job_id"]), yes=yes)
+        confirm_and_apply(
+            client, client.plan_job(chosen[0]["change"], diagnosis["job_id"]), yes=yes
+        )
 
 
-def _repairs(diagnosis: dict[str, Any], output: Output) -> None:
-    show(diagnosis, output, _repair_lines(diagnosis))
+def _show_fixes(diagnosis: dict[str, Any], output: Output) -> None:
+    show(diagnosis, output, _fix_lines(diagnosis))
 
 
-def _repair_lines(diagnosis: dict[str, Any]) -> Iterator[str]:
+def _fix_lines(diagnosis: dict[str, Any]) -> Iterator[str]:
     if diagnosis["job"]:
         yield f"{diagnosis['job']}: {diagnosis['failures']} failures in {diagnosis['days']} days"
     if not diagnosis["suggestions"]:
@@ -144,7 +146,7 @@ def suggest(
         typer.Argument(help=("What the job does, such as: nightly backup of the orders.")),
     ],
     timezone: Zone = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Suggest a schedule for a job, based on its type of work and on quiet times."""
     with connected(context) as client:

@@ -10,10 +10,10 @@ from typing import Annotated, Any, Final
 import msgspec
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
 from app.client.errors import ApiError
-from engine.proof.check import Checker, Remembered, check
+from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.record import count_records
 
 app = typer.Typer(help="Search, export and verify the audit log.", no_args_is_help=True)
@@ -81,7 +81,7 @@ def list_records(
     until: Until = "",
     words: Words = "",
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 50,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List audit records of changes, refused requests and reads, newest first."""
     filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
@@ -89,13 +89,16 @@ def list_records(
         page = client.audit(**filters, limit=limit)
     table = [
         record
-        | {"what": record["resource_name"] or record["resource"], "changed": _changed(record)}
+        | {
+            "what": record["resource_name"] or record["resource"],
+            "changed": _change_summary(record),
+        }
         for record in page["records"]
     ]
     show(page, output, rows(table, COLUMNS))
 
 
-def _changed(record: dict[str, Any]) -> str:
+def _change_summary(record: dict[str, Any]) -> str:
     """Summarize the changes in an audit record, or the reason why it was refused."""
     if record["error"]:
         return str(record["error"])
@@ -184,7 +187,7 @@ def verify(
 
     Records that cannot be verified are listed too.
     """
-    remembered = _remembered(remember)
+    remembered = _load_remembered(remember)
     if file is not None:
         checker = Checker(None, key or (), earlier=remembered)
         with file.open("rb") as lines:
@@ -216,11 +219,11 @@ def _add_cluster_status(client: Any, checker: Checker) -> None:
         checker.unverified.append(status["reason"])
 
 
-def _remembered(path: Path | None) -> Remembered | None:
+def _load_remembered(path: Path | None) -> VerifiedPrefix | None:
     if path is None or not path.exists():
         return None
     try:
-        return msgspec.json.decode(path.read_bytes(), type=Remembered)
+        return msgspec.json.decode(path.read_bytes(), type=VerifiedPrefix)
     except msgspec.DecodeError as error:
         refuse(f"{path} is not a valid --remember file: {error}")
 
@@ -287,7 +290,7 @@ def resolve(
 
 
 @app.command()
-def head(context: typer.Context, output: Form = Output.YAML) -> None:
+def head(context: typer.Context, output: OutputOption = Output.YAML) -> None:
     """Show the audit log's latest signed tree head. Save it elsewhere to compare later."""
     with connected(context) as client:
         state = client.audit_head()

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(help="Run a job for past fire times.", no_args_is_help=True)
@@ -39,7 +39,7 @@ def start(
         bool,
         typer.Option("--dry-run", help=("Show what would run, without starting the backfill.")),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a job for past fire times, a few at a time, within its concurrency limits."""
     document: dict[str, Any] = {"from": since, "which": which, "parallel": parallel, "note": note}
@@ -58,7 +58,7 @@ def start(
 def list_backfills(
     context: typer.Context,
     job: Annotated[str, typer.Option(help="Only backfills of this job.")] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List backfills, newest first."""
     with connected(context) as client:
@@ -67,7 +67,7 @@ def list_backfills(
 
 
 @app.command()
-def get(context: typer.Context, identity: Identity, output: Form = Output.TABLE) -> None:
+def get(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Show the progress of a backfill."""
     with connected(context) as client:
         data = client.backfill(identity)
@@ -75,7 +75,7 @@ def get(context: typer.Context, identity: Identity, output: Form = Output.TABLE)
 
 
 @app.command()
-def cancel(context: typer.Context, identity: Identity, output: Form = Output.TABLE) -> None:
+def cancel(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Cancel a backfill. Runs that have already started continue."""
     with connected(context) as client:
         data = client.cancel_backfill(identity)
@@ -88,7 +88,7 @@ def missed(
         str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
     ] = "",
     job: Annotated[str, typer.Option(help="Only missed fire times of this job.")] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the fire times that the cluster missed and did not catch up on."""
     with connected(context) as client:

@@ -7,7 +7,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.commands.resources import add_status, commands_of
-from app.cli.output import Form, Output, show
+from app.cli.output import Output, OutputOption, show
 from app.cli.session import connected
 
 app = commands_of(
@@ -31,7 +31,7 @@ add_status(
 def run(
     context: typer.Context,
     name: Annotated[str, typer.Argument(help="Name of the backup.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Take a full snapshot for a backup now, and verify it."""
     with connected(context) as client:

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
 
 app = commands_of(
@@ -17,12 +17,12 @@ app = commands_of(
     "Manage baselines: configuration shared by the clusters of a fleet.",
 )
 Name = Annotated[str, typer.Argument(help="Name of the baseline.")]
-PLANNED: Final = ("cluster", "result", "thing")
-KEPT: Final = ("cluster", "state", "why", "drifted")
+PLAN_COLUMNS: Final = ("cluster", "result", "thing")
+STATUS_COLUMNS: Final = ("cluster", "state", "why", "drifted")
 
 
 @app.command()
-def plan(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
+def plan(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Show what pushing a baseline would change on each cluster.
 
     Exits with code 1 if any cluster would refuse it.
@@ -30,7 +30,7 @@ def plan(context: typer.Context, name: Name, output: Form = Output.TABLE) -> Non
     with connected(context) as client:
         planned = client.baseline_plan(name)
     show(planned, output, _table(planned))
-    if refusing := _refusing(planned):
+    if refusing := _refusing_clusters(planned):
         refuse(f"{name} would be refused by {refusing}")
 
 
@@ -48,7 +48,7 @@ def push(
         planned = client.baseline_plan(name)
         for line in _table(planned):
             write(line)
-        if (refusing := _refusing(planned)) and not force:
+        if (refusing := _refusing_clusters(planned)) and not force:
             refuse(f"{name} was not pushed: {refusing} would refuse it. Fix that, or use --force")
         if not yes:
             typer.confirm(f"Push {name} to {len(planned['clusters'])} clusters?", abort=True)
@@ -57,15 +57,15 @@ def push(
 
 
 @app.command()
-def status(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
+def status(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Show whether each cluster matches the last push of a baseline."""
     with connected(context) as client:
         report = client.baseline_status(name)
     lines = [cluster | {"drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]]
-    show(report, output, rows(lines, KEPT, whole=["why", "drifted"]))
+    show(report, output, rows(lines, STATUS_COLUMNS, whole=["why", "drifted"]))
 
 
-def _refusing(planned: dict[str, Any]) -> str:
+def _refusing_clusters(planned: dict[str, Any]) -> str:
     """Return the names of the clusters that would refuse a baseline's plan.
 
     Nodes on older releases do not report refusals.
@@ -87,4 +87,4 @@ def _table(planned: dict[str, Any]) -> list[str]:
         elif not cluster["changes"]:
             lines.append({"cluster": cluster["cluster"], "result": "unchanged"})
         lines += [{"cluster": cluster["cluster"], **change} for change in cluster["changes"]]
-    return rows(lines, PLANNED, whole=["thing"])
+    return rows(lines, PLAN_COLUMNS, whole=["thing"])

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.assignments import patch_of
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
 from engine.core.errors import InvalidDocument
 
@@ -56,7 +56,7 @@ def change(
     q: Words = None,
     note: Note = "",
     dry_run: DryRun = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Change fields of many jobs. The value null resets a field."""
     try:
@@ -77,7 +77,7 @@ def act(
     length: Annotated[str, typer.Option("--for", help="Duration of the pause, such as 2h.")] = "",
     note: Note = "",
     dry_run: DryRun = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Run, enable, disable, pause or delete many jobs."""
     request: dict[str, Any] = {"do": what}
@@ -87,7 +87,7 @@ def act(
 
 
 @app.command("list")
-def list_batches(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_batches(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the bulk changes that can be undone, newest first."""
     with connected(context) as client:
         batches = client.bulk_changes()["batches"]
@@ -99,12 +99,12 @@ def undo(
     context: typer.Context,
     batch: Annotated[str, typer.Argument(help="ID of the batch, as shown by `bulk list`.")],
     dry_run: DryRun = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Undo a bulk change. Jobs that have been edited since are skipped."""
     with connected(context) as client:
         done = client.act_on_jobs({"do": "undo", "batch": batch}, dry_run=dry_run)
-    show(done, output, _told(done, "would be taken back" if dry_run else "taken back"))
+    show(done, output, _result_lines(done, "would be taken back" if dry_run else "taken back"))
 
 
 def _act(
@@ -129,10 +129,10 @@ def _act(
         if not chosen:
             refuse("no job matches")
         done = client.act_on_jobs({**request, "jobs": chosen}, dry_run=dry_run)
-    show(done, output, _told(done, f"would {request['do']}" if dry_run else request["do"]))
+    show(done, output, _result_lines(done, f"would {request['do']}" if dry_run else request["do"]))
 
 
-def _told(done: dict[str, Any], action: str) -> list[str]:
+def _result_lines(done: dict[str, Any], action: str) -> list[str]:
     apart = [{"job": job["job"], **row} for job in done["changed"] for row in job["differences"]]
     lines = list(rows(apart, COLUMNS)) if apart else [job["job"] for job in done["changed"]]
     lines += [f"{job['job']} skipped: {job['reason']}" for job in done["skipped"]]

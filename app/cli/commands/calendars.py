@@ -12,7 +12,7 @@ import typer
 
 from app.cli.documents import read_documents
 from app.cli.files import read_events
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 from app.client.errors import ApiError
 
@@ -25,7 +25,7 @@ Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
 
 
 @app.command("list")
-def list_calendars(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_calendars(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List business calendars and the number of jobs that use each one."""
     with connected(context) as client:
         data = client.business_calendars()
@@ -41,7 +41,7 @@ def get(
     context: typer.Context,
     name: Name,
     year: Annotated[int | None, typer.Option(help="Only show closures in this year.")] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a business calendar and its closed days and times."""
     with connected(context) as client:
@@ -115,7 +115,7 @@ def countries(
     q: Annotated[
         str, typer.Option("-q", help=("Filter by part of the country's name, or by its code."))
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the countries whose public holidays are available, with their subdivision codes."""
     with connected(context) as client:

@@ -11,7 +11,7 @@ import typer
 from app.cli.assignments import patch_of
 from app.cli.documents import reference
 from app.cli.files import read_objects
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -69,7 +69,7 @@ def start(
         ),
     ] = 1.2,
     comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Start a canary: a new job version handles a percentage of the runs.
 
@@ -89,23 +89,23 @@ def start(
     request |= {"after": after} if after else {}
     with connected(context) as client:
         job = client.start_canary(ref, request)
-    show(job, output, [_shared(job)])
+    show(job, output, [_canary_summary(job)])
 
 
-def _shared(job: dict[str, Any]) -> str:
+def _canary_summary(job: dict[str, Any]) -> str:
     trial = job["canary"]
     return f"{reference(job)}: version {trial['version']} takes {trial['percent']} % of the runs"
 
 
 @app.command()
-def get(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
+def get(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Compare the old and new versions of a job by their runs since the canary started."""
     with connected(context) as client:
         data = client.canary(ref)
-    show(data, output, _compared(data))
+    show(data, output, _comparison_lines(data))
 
 
-def _compared(data: dict[str, Any]) -> Iterator[str]:
+def _comparison_lines(data: dict[str, Any]) -> Iterator[str]:
     yield (
         f"version {data['new']['version']} takes {data['percent']} %, "
         f"step {data['step']} of {len(data['steps'])}, tried since {data['started_at']}"
@@ -136,7 +136,7 @@ def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """Advance a canary to its next percentage without waiting for its conditions."""
     with connected(context) as client:
         job = client.raise_canary(ref, reason)
-    write(_shared(job))
+    write(_canary_summary(job))
 
 
 @app.command()

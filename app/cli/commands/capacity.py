@@ -6,9 +6,9 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from analytics.reports.wording import counted
+from analytics.reports.wording import count_with_noun
 from app.cli.commands.resources import add_status, commands_of
-from app.cli.output import Form, Output, columns_of, rows, show
+from app.cli.output import Output, OutputOption, columns_of, rows, show
 from app.cli.session import connected
 from app.client.transport import Json
 
@@ -59,7 +59,7 @@ def plan(
     namespace: Namespace = None,
     tag: Tag = None,
     runs_per_worker: Size = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show how many workers are needed in the next 24 hours, and which jobs run when."""
     with connected(context) as client:
@@ -68,7 +68,7 @@ def plan(
         )
     cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
     lines = [
-        f"{counted(capacity['runs'], 'run')} of {counted(capacity['jobs'], 'job')}: "
+        f"{count_with_noun(capacity['runs'], 'run')} of {count_with_noun(capacity['jobs'], 'job')}: "
         f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
         "",
         *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
@@ -91,7 +91,7 @@ def backtest(
     days: Annotated[
         int, typer.Option(min=1, max=14, help=("Maximum number of complete days to simulate."))
     ] = 7,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Simulate recent days to compare planned scaling with reactive scaling."""
     with connected(context) as client:

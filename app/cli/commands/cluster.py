@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, columns_of, fields, rows, show, write
+from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected, refuse
 
 app = typer.Typer(
@@ -34,14 +34,14 @@ PROCEDURE: Final = (
 
 
 @app.command()
-def status(context: typer.Context, output: Form = Output.TABLE) -> None:
+def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the cluster's nodes, its leader and each node's replication lag."""
     with connected(context) as client:
         data = client.cluster_status()
     plain = {key: data[key] for key in _SHOWN if key in data}
     if "dispatch" in data:  # nodes on earlier releases omit this field
-        plain["dispatch"] = _dispatch_words(data["dispatch"])
-    plain["history"] = data["history"]["fault"] or _history_words(data["history"])
+        plain["dispatch"] = _dispatch_summary(data["dispatch"])
+    plain["history"] = data["history"]["fault"] or _history_summary(data["history"])
     nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
     # The last column is added separately, because `rows` truncates long cells.
     table = columns_of([*zip(rows(nodes, COLUMNS), ["TASKS", *map(_tasks, nodes)], strict=True)])
@@ -62,7 +62,7 @@ def _tasks(node: dict[str, Any]) -> str:
     return f"failing: {', '.join(task['name'] for task in tasks)}" if tasks else "ok"
 
 
-def _history_words(history: dict[str, Any]) -> str:
+def _history_summary(history: dict[str, Any]) -> str:
     """Summarize the history's row count, oldest date and retention rules."""
     summary = f"{history['rows']} rows"
     if history.get("oldest"):
@@ -72,7 +72,7 @@ def _history_words(history: dict[str, Any]) -> str:
     return summary
 
 
-def _dispatch_words(dispatch: dict[str, Any]) -> str:
+def _dispatch_summary(dispatch: dict[str, Any]) -> str:
     """Summarize a node's in-flight and queued attempts in one line."""
     summary = f"{dispatch['in_flight']} of {dispatch['in_flight_max']} slots in use"
     if dispatch["queued"]:

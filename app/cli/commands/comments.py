@@ -7,13 +7,13 @@ from typing import Annotated, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(help="Read and write comments on jobs, runs and anomalies.", no_args_is_help=True)
 
 COLUMNS: Final = ("id", "at", "by", "text")
-_BEGINNINGS: Final = {"exe_": "run", "fin_": "finding"}
+_KINDS_BY_ID_PREFIX: Final = {"exe_": "run", "fin_": "finding"}
 About = Annotated[
     str,
     typer.Argument(
@@ -22,22 +22,24 @@ About = Annotated[
 ]
 
 
-def about(thing: str) -> str:
+def subject_reference(thing: str) -> str:
     """Convert a job name or an ID into the reference that the comments API expects.
 
-    >>> about("etl/nightly"), about("exe_1"), about("finding/fin_1")
+    >>> subject_reference("etl/nightly"), subject_reference("exe_1"), subject_reference("finding/fin_1")
     ('job/etl/nightly', 'run/exe_1', 'finding/fin_1')
     """
     if thing.partition("/")[0] in ("job", "run", "finding"):
         return thing
-    return f"{_BEGINNINGS.get(thing[:4], 'job')}/{thing}"
+    return f"{_KINDS_BY_ID_PREFIX.get(thing[:4], 'job')}/{thing}"
 
 
 @app.command("list")
-def list_comments(context: typer.Context, thing: About, output: Form = Output.TABLE) -> None:
+def list_comments(
+    context: typer.Context, thing: About, output: OutputOption = Output.TABLE
+) -> None:
     """List the comments on a job, run or anomaly, oldest first."""
     with connected(context) as client:
-        comments = client.comments(about(thing))["comments"]
+        comments = client.comments(subject_reference(thing))["comments"]
     show(comments, output, rows(comments, COLUMNS))
 
 
@@ -58,7 +60,7 @@ def add_comment(
     """Add a comment to a job, run or anomaly, and notify those mentioned in it."""
     content = sys.stdin.read() if text == "-" else text
     with connected(context) as client:
-        response = client.add_comment(about(thing), content)
+        response = client.add_comment(subject_reference(thing), content)
     write(f"comment added to {response['about']}: {response['comments'][-1]['id']}")
     for name in response["not_reached"]:
         write(f"@{name} was not notified: there is no channel or on-call schedule with that name")
@@ -72,5 +74,5 @@ def remove_comment(
 ) -> None:
     """Delete a comment from a job, run or anomaly."""
     with connected(context) as client:
-        client.remove_comment(about(thing), identity)
+        client.remove_comment(subject_reference(thing), identity)
     write(f"removed {identity}")

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import REFUSED, connected
 from app.client.compliance import status_label, totals
 
@@ -33,7 +33,7 @@ def compliance(
             "--check", help="Exit with 1 if a control fails, or 4 if one cannot be evaluated."
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Evaluate the controls of a compliance framework."""
     if file is not None and not framework:

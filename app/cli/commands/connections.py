@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.declared import said_of, with_fields_of
+from app.cli.declared import fields_from_options, with_fields_of
 from app.cli.output import write
 from app.cli.session import connected
 
@@ -29,7 +29,7 @@ Ref = Annotated[
 def set_connection(context: typer.Context, ref: Ref, **given: Any) -> None:
     """Create a connection, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("connections", ref, said_of("connection", given))
+        saved = client.set_resource("connections", ref, fields_from_options("connection", given))
     name = f"{saved['namespace']}/{saved['name']}"
     write(f"{name} saved; try it: chronosctl connection test {name}")
 

@@ -10,9 +10,9 @@ from typing import Annotated, Any, Final
 import typer
 
 from analytics.charts.units import dollars
-from analytics.reports.wording import counted
+from analytics.reports.wording import count_with_noun
 from app.cli.files import encoding, opened
-from app.cli.output import Form, Output, columns_of, rows, show, write
+from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 from app.client.bills import read_bill
 
@@ -30,12 +30,12 @@ def show_cost(
     context: typer.Context,
     period: Period = "month",
     timezone: Zone = "UTC",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the total cost of a period and its breakdown."""
     with connected(context) as client:
         summary = client.cost_summary(period=period, timezone=timezone)
-    trend, runs = summary["trend"], counted(summary["execution_count"], "run")
+    trend, runs = summary["trend"], count_with_noun(summary["execution_count"], "run")
     lines = [
         (
             f"{summary['period']}: {dollars(summary['total_cost'])} for {runs}, "
@@ -46,7 +46,7 @@ def show_cost(
     ]
     if summary["unpriced_jobs"]:
         lines.append(
-            f"{counted(summary['unpriced_jobs'], 'job')} without a price, because no rate "
+            f"{count_with_noun(summary['unpriced_jobs'], 'job')} without a price, because no rate "
             "applies; see: chronosctl explain rate"
         )
     show(summary, output, lines)
@@ -57,7 +57,7 @@ def why(
     context: typer.Context,
     period: Period = "month",
     timezone: Zone = "UTC",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Explain why a period cost more or less than the same part of the previous period."""
     with connected(context) as client:
@@ -67,7 +67,7 @@ def why(
         f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
     )
     table = [
-        [dollars(reason["change"], signed=True), job_of(reason), reason["words"]]
+        [dollars(reason["change"], signed=True), job_label(reason), reason["words"]]
         for reason in result["reasons"]
     ]
     if result["others"]["count"]:
@@ -85,7 +85,7 @@ def by_group(
     ],
     period: Period = "month",
     timezone: Zone = "UTC",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Break down a period's total cost by group of jobs."""
     with connected(context) as client:
@@ -104,7 +104,7 @@ def by_group(
 
 
 @app.command("budgets")
-def budgets(context: typer.Context, output: Form = Output.TABLE) -> None:
+def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each budget's spending, and the day on which it will be exceeded."""
     with connected(context) as client:
         states = client.budget_states()
@@ -113,12 +113,12 @@ def budgets(context: typer.Context, output: Form = Output.TABLE) -> None:
 
 
 @app.command("savings")
-def savings(context: typer.Context, output: Form = Output.TABLE) -> None:
+def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List recommendations and how much they would have saved in the last 28 days."""
     with connected(context) as client:
         suggestions = client.savings()
     table = [
-        [dollars(saving["saves"]), job_of(saving), saving["words"], saving["tested"]]
+        [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
         for saving in suggestions
     ]
     lines = columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
@@ -133,7 +133,7 @@ def savings(context: typer.Context, output: Form = Output.TABLE) -> None:
 def run(
     context: typer.Context,
     execution: Annotated[str, typer.Argument(help="ID of a finished run.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the cost of one run and its breakdown."""
     with connected(context) as client:
@@ -198,14 +198,14 @@ def calibrate(
 
 
 @app.command("prices")
-def prices(context: typer.Context, output: Form = Output.TABLE) -> None:
+def prices(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the cloud services whose published prices a `rate` can use."""
     with connected(context) as client:
         services = client.prices()
     show(services, output, rows(services, ("name", "title", "since")))
 
 
-def job_of(reason: Mapping[str, Any]) -> str:
+def job_label(reason: Mapping[str, Any]) -> str:
     """Return the display name of the job in a cost entry."""
     namespace = reason["namespace"]
     return f"{namespace}/{reason['job_name']}" if namespace else str(reason["job_name"])

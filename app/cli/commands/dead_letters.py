@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -53,7 +53,7 @@ def list_dead_letters(
         bool, typer.Option("--by-target", help=("Only show the number of dead letters per target."))
     ] = False,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""
     with connected(context) as client:
@@ -97,7 +97,7 @@ def redrive(
             "--dry-run", help=("Show how many runs would be sent and how long it would take.")
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Run dead letters again, oldest first, using each job's current version."""
     filters: dict[str, Any] = {
@@ -121,7 +121,7 @@ def redrive(
 
 
 @app.command()
-def redrives(context: typer.Context, output: Form = Output.TABLE) -> None:
+def redrives(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List redrives of dead letters and their progress, newest first."""
     with connected(context) as client:
         data = client.redrives()
@@ -132,7 +132,7 @@ def redrives(context: typer.Context, output: Form = Output.TABLE) -> None:
 def cancel(
     context: typer.Context,
     identity: Annotated[str, typer.Argument(metavar="REDRIVE", help="ID of the redrive.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Cancel a redrive. Runs that have already started continue."""
     with connected(context) as client:

@@ -9,10 +9,10 @@ from typing import Annotated
 import typer
 
 from app.cli.debugger.extension import write_extension
-from app.cli.debugger.serving import HOST, Port, converse
+from app.cli.debugger.serving import HOST, DebugServer, serve_debug_session
 from app.cli.logins import token_of
 from app.cli.output import write
-from app.cli.session import refuse, say
+from app.cli.session import print_notice, refuse
 from app.client.client import Client
 from app.environment import client_environment
 
@@ -56,16 +56,18 @@ def debug(
 
     if port is None:
         if sys.stdin.isatty():
-            say(
+            print_notice(
                 "waiting for an editor (editors normally start this command themselves); "
                 "press Ctrl+C to stop"
             )
-        converse(sys.stdin.buffer, sys.stdout.buffer, connect)
+        serve_debug_session(sys.stdin.buffer, sys.stdout.buffer, connect)
         return
     try:
-        server = Port(port, connect)
+        server = DebugServer(port, connect)
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
     with server:
-        say(f"listening for editors at {HOST}:{server.server_address[1]}; press Ctrl+C to stop")
+        print_notice(
+            f"listening for editors at {HOST}:{server.server_address[1]}; press Ctrl+C to stop"
+        )
         server.serve_forever()

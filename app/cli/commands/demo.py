@@ -9,7 +9,7 @@ import typer
 from app.cli.output import write
 from app.cli.session import connected
 
-HISTORY_PATIENCE_S: Final = 120.0
+HISTORY_TIMEOUT_S: Final = 120.0
 
 demo = typer.Typer(help="Load or remove example jobs for exploring Chronos.", no_args_is_help=True)
 
@@ -26,7 +26,7 @@ def load(
     days: Annotated[int, typer.Option(min=1, max=90)] = 90,
 ) -> None:
     """Create the example jobs in the namespace `demo`."""
-    with connected(context, patience_s=HISTORY_PATIENCE_S) as client:
+    with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:
         data = client.load_demo(f"{days}d" if history else None)
     write(f"{data['created']} jobs created in namespace {data['namespace']}")
     if past := data["history"]:

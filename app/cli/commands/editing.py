@@ -14,21 +14,21 @@ import typer
 from app.cli.commands.kinds import JOB, WORKFLOW, Kind, Ref, plural_of
 from app.cli.documents import job_ref
 from app.cli.output import write
-from app.cli.session import connected, refuse, say
+from app.cli.session import connected, print_notice, refuse
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.jobs import SET_BY_CHRONOS
 from app.client.resources import as_written
-from app.environment import editor
+from app.environment import editor_command
 from app.files.document import parse, write_yaml
-from app.files.workflow_text import SOURCE, text_of
+from app.files.workflow_text import SOURCE, workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.workflow_document import KIND
 
 Json = dict[str, Any]
-FAULT: Final = "# not saved: "
+ERROR_PREFIX: Final = "# not saved: "
 HEAD: Final = "# chronosctl edit: "
-_OURS: Final = (HEAD, FAULT)
+_GENERATED_PREFIXES: Final = (HEAD, ERROR_PREFIX)
 BAD_REQUEST: Final = 400
 
 
@@ -40,21 +40,21 @@ def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
     """
     plural = plural_of(kind)
     with connected(context) as client:
-        stored, save = _opened(client, plural, ref)
+        stored, save = _load_for_editing(client, plural, ref)
         head = f"{HEAD}{kind} {ref}, version {stored['version']}; '***' keeps a secret as it is\n"
         editable = {key: value for key, value in stored.items() if key not in SET_BY_CHRONOS}
-        text = text_of(stored) if plural in WORKFLOW else write_yaml(editable)
+        text = workflow_source_text(stored) if plural in WORKFLOW else write_yaml(editable)
         # readable only by its owner
         handle, path = tempfile.mkstemp(prefix="chronos-", suffix=".yaml")
         os.close(handle)
         file = Path(path)
         file.write_text(head + text, encoding="utf-8")
-        version = _until_saved(file, save)
+        version = _edit_until_saved(file, save)
         file.unlink()
     write(f"{kind} {ref} is at version {version}" if version else "nothing was changed")
 
 
-def _opened(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json], Json]]:
+def _load_for_editing(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json], Json]]:
     """Return an editable document, and a function that saves it if its version is unchanged."""
     if plural in JOB:
         job = client.job(job_ref(ref))
@@ -73,7 +73,7 @@ def _opened(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json
     )
 
 
-def _until_saved(file: Path, save: Callable[[Json], Json]) -> int:
+def _edit_until_saved(file: Path, save: Callable[[Json], Json]) -> int:
     """Reopen the editor until the document saves, showing errors at the top of the file.
 
     Returns the new version, or 0 if nothing was changed.
@@ -93,20 +93,20 @@ def _until_saved(file: Path, save: Callable[[Json], Json]) -> int:
             errors = [str(problem) for problem in error.problems]
         except ApiError as error:
             if error.status != BAD_REQUEST:
-                say(f"the text is in {file}")
+                print_notice(f"the text is in {file}")
                 raise
             errors = [f"{detail['field']}: {detail['reason']}" for detail in error.details]
         except Unreachable:
-            say(f"the text is in {file}")
+            print_notice(f"the text is in {file}")
             raise
         is_faulty = True
         file.write_text(
-            _with_faults(text, errors or ["the server refused the document"]), encoding="utf-8"
+            _with_errors(text, errors or ["the server refused the document"]), encoding="utf-8"
         )
 
 
 def _open_editor(file: Path) -> None:
-    command = editor()
+    command = editor_command()
     try:
         code = subprocess.run([*command, str(file)], check=False).returncode
     except OSError as error:
@@ -124,13 +124,17 @@ def _document(text: str) -> Json:
         )
     document = documents[0]
     if document.get("kind") == KIND:
-        user_lines = (line for line in text.splitlines(keepends=True) if not line.startswith(_OURS))
+        user_lines = (
+            line
+            for line in text.splitlines(keepends=True)
+            if not line.startswith(_GENERATED_PREFIXES)
+        )
         document[SOURCE] = "".join(user_lines)
     return document
 
 
-def _with_faults(text: str, errors: Iterable[str]) -> str:
+def _with_errors(text: str, errors: Iterable[str]) -> str:
     """Prepend errors to the text as comments, replacing those of the previous attempt."""
-    lines = [line for line in text.splitlines() if not line.startswith(FAULT)]
-    comments = [FAULT + " ".join(error.split()) for error in errors]
+    lines = [line for line in text.splitlines() if not line.startswith(ERROR_PREFIX)]
+    comments = [ERROR_PREFIX + " ".join(error.split()) for error in errors]
     return "\n".join([*comments, *lines]) + "\n"

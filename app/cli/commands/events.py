@@ -11,7 +11,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, cell, columns_of, show, write
+from app.cli.output import Output, OutputOption, cell, columns_of, show, write
 from app.cli.session import connected
 
 WIDTHS: Final = (27, 12, 28, 9)
@@ -37,7 +37,7 @@ def events(
         str | None, typer.Option(help="Only events after the event with this ID.")
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the latest cluster events, oldest first. With --follow, also stream new ones."""
     filters = {"kind": kind, "namespace": namespace, "q": text}

@@ -19,8 +19,8 @@ from app.cli.changes import (
     difference_lines,
 )
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, duration_words, fields, rows, show, write
-from app.cli.session import REFUSED, connected, say
+from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
+from app.cli.session import REFUSED, connected, print_notice
 from app.client.answered import answer_words, is_call, progress_words, runs_a_command
 
 app = typer.Typer(help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True)
@@ -30,7 +30,7 @@ COLUMNS: Final = (
     *("scheduled_time", "took", "attempts", "node_id"),
 )
 OPEN: Final = ("pending", "running")
-_ELSEWHERE: Final = frozenset({"attempts_detail", "response"})
+_SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
 
 Id = Annotated[str, typer.Argument(help="ID of the run.")]
 
@@ -54,7 +54,7 @@ def list_executions(
         typer.Option(help=("Only runs that ended or were due before this time."), **TIME),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs, newest first."""
     with connected(context) as client:
@@ -72,7 +72,7 @@ def list_executions(
 
 
 @app.command()
-def get(context: typer.Context, identity: Id, output: Form = Output.TABLE) -> None:
+def get(context: typer.Context, identity: Id, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
         execution = client.execution(identity)
@@ -80,7 +80,7 @@ def get(context: typer.Context, identity: Id, output: Form = Output.TABLE) -> No
 
 
 def _lines(execution: Mapping[str, Any]) -> Iterator[str]:
-    plain = {key: value for key, value in execution.items() if key not in _ELSEWHERE}
+    plain = {key: value for key, value in execution.items() if key not in _SHOWN_SEPARATELY}
     plain["duration"] = duration_words(execution["duration"])
     if progress := plain.pop("progress", None):
         ends = f", ends about {progress['ends_at']}" if progress["ends_at"] else ""
@@ -122,7 +122,7 @@ def output(
                 break
             written = client.execution_output(identity, written["next"], "20s")
     if written["status"] in OPEN and not written["text"]:
-        say(
+        print_notice(
             "no output yet; live output is only available from the node that runs it: "
             f"{written['node_id'] or 'none so far'}"
         )

@@ -8,7 +8,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.commands.resources import add_status, commands_of
-from app.cli.output import Form, Output, fields, rows, show
+from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
@@ -31,8 +31,8 @@ def _lines(status: Json) -> list[str]:
     """Format the status of one chaos experiment for display."""
     summary = {
         **{column: status[column] for column in (*COLUMNS[:3], "ends_at", *COLUMNS[3:])},
-        "before": _words(status["before"]),
-        "during": _words(status["during"]),
+        "before": _format_counts(status["before"]),
+        "during": _format_counts(status["during"]),
     }
     return [*fields(summary), "", *rows(status["notes"], ("at", "text"))]
 
@@ -51,7 +51,7 @@ def run(
             help=("Wait for the result, and exit with code 1 unless it is `held` (passed)."),
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Start a chaos experiment."""
     if not wait:
@@ -95,7 +95,7 @@ def stop(
     name: Annotated[
         str, typer.Argument(help=("Name of the experiment to stop. By default, all are stopped."))
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Stop one chaos experiment, or all of them, immediately."""
     with connected(context) as client:
@@ -103,7 +103,7 @@ def stop(
     show(response, output, [f"{name or 'every experiment'} ends"])
 
 
-def _words(counts: dict[str, float]) -> str:
+def _format_counts(counts: dict[str, float]) -> str:
     """Summarize a period's run counts in one line. Earlier releases omit some counts."""
     names = ("skipped", "unrecorded", "open", "excluded")
     extra = "".join(f"{counts[name]} {name}, " for name in names if counts.get(name))

@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -38,7 +38,7 @@ def list_findings(
         ),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List anomalies, newest first."""
     with connected(context) as client:
@@ -47,7 +47,7 @@ def list_findings(
 
 
 @app.command("show")
-def show_finding(context: typer.Context, identity: Id, output: Form = Output.YAML) -> None:
+def show_finding(context: typer.Context, identity: Id, output: OutputOption = Output.YAML) -> None:
     """Show an anomaly: its evidence, when it started, and how users triaged it."""
     with connected(context) as client:
         finding = client.finding(identity)
@@ -57,28 +57,28 @@ def show_finding(context: typer.Context, identity: Id, output: Form = Output.YAM
 @app.command()
 def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Acknowledge an anomaly, to show that someone is aware of it."""
-    _judge(context, identity, "acknowledge", note)
+    _triage(context, identity, "acknowledge", note)
 
 
 @app.command()
 def mute(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Mute an anomaly, hiding it until it ends."""
-    _judge(context, identity, "mute", note)
+    _triage(context, identity, "mute", note)
 
 
 @app.command()
 def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Mark an anomaly as resolved. It is not reported again."""
-    _judge(context, identity, "resolve", note)
+    _triage(context, identity, "resolve", note)
 
 
 @app.command()
 def reopen(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Reopen an anomaly that was acknowledged, muted or resolved."""
-    _judge(context, identity, "reopen", note)
+    _triage(context, identity, "reopen", note)
 
 
-def _judge(context: typer.Context, identity: str, action: str, note: str) -> None:
+def _triage(context: typer.Context, identity: str, action: str, note: str) -> None:
     with connected(context) as client:
         finding = client.judge_finding(identity, action, note)
     name = f"{finding['namespace']}/{finding['job_name']}"

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.declared import said_of, with_fields_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.declared import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import REFUSED, connected
 
 app = commands_of(
@@ -19,7 +19,7 @@ app = commands_of(
 )
 COLUMNS: Final = (*("cluster", "state", "since", "version", "nodes", "jobs", "failed", "why"),)
 
-PARTS: Final = ("wave", "cluster", "version", "state", "why")
+UPGRADE_COLUMNS: Final = ("wave", "cluster", "version", "state", "why")
 Version = Annotated[
     str | None,
     typer.Option(
@@ -32,7 +32,7 @@ Version = Annotated[
 
 
 @app.command()
-def status(context: typer.Context, output: Form = Output.TABLE) -> None:
+def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the health of each cluster in the fleet, unhealthy ones first."""
     with connected(context) as client:
         clusters = client.fleet()
@@ -46,11 +46,13 @@ def status(context: typer.Context, output: Form = Output.TABLE) -> None:
 
 
 @app.command()
-def order(context: typer.Context, version: Version = None, output: Form = Output.TABLE) -> None:
+def order(
+    context: typer.Context, version: Version = None, output: OutputOption = Output.TABLE
+) -> None:
     """Show the fleet's upgrade order: which clusters are next, and what the others wait for."""
     with connected(context) as client:
         upgrade = client.upgrade_order(version)
-    show(upgrade, output, rows(upgrade["clusters"], PARTS, whole=["why"]))
+    show(upgrade, output, rows(upgrade["clusters"], UPGRADE_COLUMNS, whole=["why"]))
 
 
 @app.command("next")
@@ -65,7 +67,7 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
         write(name)
     if not upgrade["next"] and not upgrade["done"]:
         unfinished = [cluster for cluster in upgrade["clusters"] if cluster["state"] != "done"]
-        for line in rows(unfinished, PARTS, whole=["why"]):
+        for line in rows(unfinished, UPGRADE_COLUMNS, whole=["why"]):
             typer.echo(line, err=True)
         raise typer.Exit(REFUSED)
 
@@ -75,5 +77,5 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
 def set_cluster(context: typer.Context, name: str, **given: Any) -> None:
     """Add a cluster to the fleet, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("clusters", name, said_of("cluster", given))
+        saved = client.set_resource("clusters", name, fields_from_options("cluster", given))
     write(f"{saved['name']} is part of the fleet")

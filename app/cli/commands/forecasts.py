@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, columns_of, fields, rows, show, write
+from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected
 
 models = typer.Typer(
@@ -29,26 +29,26 @@ def forecast(
     horizon: Annotated[
         str, typer.Option(help="How far ahead to forecast, such as 24h or 7d.")
     ] = "24h",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Forecast the load of the coming hours and, for a JOB, the duration of its next runs."""
     with connected(context) as client:
         if job is None:
             result = client.load_forecast(horizon)
-            lines = [line for measure in result["measures"] for line in _load(measure)]
+            lines = [line for measure in result["measures"] for line in _load_lines(measure)]
         else:
             result = client.job_forecast(job, horizon)
-            lines = _load(result["load"]) + _durations(result)
+            lines = _load_lines(result["load"]) + _duration_lines(result)
     show(result, output, lines)
 
 
-def _load(measure: Mapping[str, Any]) -> list[str]:
+def _load_lines(measure: Mapping[str, Any]) -> list[str]:
     card = measure["card"]
     reason = card["why"] if card else "no model was trained yet"
     return [f"{measure['unit']}: {reason}", *_points(measure["points"][-48:], 1.0), ""]
 
 
-def _durations(result: Mapping[str, Any]) -> list[str]:
+def _duration_lines(result: Mapping[str, Any]) -> list[str]:
     card = result["duration_card"]
     reason = card["why"] if card else "no model was trained yet"
     return [f"seconds per run: {reason}", *_points(result["runs"], 1000.0)]
@@ -62,19 +62,19 @@ def _points(points: Sequence[Mapping[str, Any]], unit: float) -> list[str]:
     return columns_of([["AT", "EXPECTED", "LOW", "HIGH"], *lines])
 
 
-def risk(context: typer.Context, job: Job = None, output: Form = Output.TABLE) -> None:
+def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.TABLE) -> None:
     """Rank upcoming runs by risk, or explain a JOB's risks of failing and of being slow."""
     with connected(context) as client:
         result = client.risks() if job is None else client.job_risk(job)
     lines = columns_of(
-        [["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk, result["risks"])]
+        [["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, result["risks"])]
     )
     if job is None and not result["risks"]:
         lines = [f"(none: no model beats its base rate; {result['silent']} make no prediction)"]
     show(result, output, lines)
 
 
-def _risk(prediction: Mapping[str, Any]) -> list[str]:
+def _risk_row(prediction: Mapping[str, Any]) -> list[str]:
     has_prediction = prediction["probability"] is not None
     explanation = (
         "; ".join(reason["text"] for reason in prediction["reasons"])
@@ -126,7 +126,7 @@ def batch(
     all_day: Annotated[
         bool, typer.Option("--all-day", help="Include jobs that run throughout the day.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Forecast when the jobs that fire in a period will finish, and which finishes last."""
     with connected(context) as client:
@@ -154,7 +154,7 @@ def batch(
     if left_out := result.get("all_day"):
         lines += [f"left out, as they run all day long: {_names(left_out)} (--all-day)"]
     if ends := result.get("ends"):
-        table = [["JOB", "BEGINS", "OVER (HALF)", "OVER (9 OF 10)"], *map(_end, ends)]
+        table = [["JOB", "BEGINS", "OVER (HALF)", "OVER (9 OF 10)"], *map(_end_row, ends)]
         lines += ["", *columns_of(table)]
     show(result, output, lines)
 
@@ -164,7 +164,7 @@ def _names(jobs: Sequence[Mapping[str, Any]]) -> str:
     return ", ".join(job["job_name"] for job in jobs[:NAMED_MAX]) + suffix
 
 
-def _end(job: Mapping[str, Any]) -> list[str]:
+def _end_row(job: Mapping[str, Any]) -> list[str]:
     times = [job[name][:19] + "Z" for name in ("begins", "p50", "p90")]
     return [f"{job['namespace']}/{job['job_name']}", *times]
 
@@ -189,7 +189,7 @@ def list_models(
         typer.Option("--job", help=("Only models of this job, given by ID or as namespace/name.")),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 200,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest forecast model of each kind and job."""
     with connected(context) as client:
@@ -201,7 +201,7 @@ def list_models(
 def show_model(
     context: typer.Context,
     identity: Annotated[str, typer.Argument(help="ID of the forecast model.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a forecast model's card: how it was tested, and its earlier versions."""
     with connected(context) as client:

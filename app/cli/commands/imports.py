@@ -11,18 +11,18 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.crontabs import (
-    commands_of,
+    command_location,
     crontabs_of,
-    imported,
-    machines_zone,
-    names_present,
+    existing_job_names,
+    import_crontab_file,
+    local_timezone,
     report_lines,
 )
 from app.cli.files import encoding, opened
-from app.cli.importing import item_lines, packed
-from app.cli.output import Form, Output, show
+from app.cli.importing import item_lines, pack_import_input
+from app.cli.output import Output, OutputOption, show
 from app.cli.session import REFUSED as EXIT_REFUSED
-from app.cli.session import connected, say
+from app.cli.session import connected, print_notice
 from app.client.columns import Plan, make_plan
 from app.client.history_import import REFUSALS_MAX, Account, import_lines, label_of
 from app.client.past_runs import Reading, own_words, settled, zone_note, zone_of
@@ -139,7 +139,7 @@ def crontab(
             "--dry-run", help=("Report what would be imported, without creating anything.")
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Import a crontab, creating one job for each line.
 
@@ -154,9 +154,11 @@ def crontab(
         connection_ref = (
             connection if "/" in connection or not connection else f"{namespace}/{connection}"
         )
-        commands = commands_of(client, here=here, host=host, connection=connection_ref, user=user)
+        commands = command_location(
+            client, here=here, host=host, connection=connection_ref, user=user
+        )
         if commands is not None:
-            timezone = machines_zone() if left_out("timezone") else timezone
+            timezone = local_timezone() if left_out("timezone") else timezone
             timeout = "24h" if left_out("timeout") else timeout
         options = Options(
             url_template=url_template,
@@ -174,30 +176,32 @@ def crontab(
         files = crontabs_of(file)
         contents = [read_bytes(path) for path in files]
         read_crontab(b"", options)  # validate the options before sending any request
-        options = replace(options, present=names_present(client, namespace, dry_run=dry_run))
+        options = replace(options, present=existing_job_names(client, namespace, dry_run=dry_run))
         report = [
             line
             for path, data in zip(files, contents, strict=True)
-            for line in imported(client, path, data, options, dry_run=dry_run)
+            for line in import_crontab_file(client, path, data, options, dry_run=dry_run)
         ]
     if commands is not None and left_out("timezone"):
-        say(f"the jobs use the time zone of this machine, {timezone} (change it with --timezone)")
+        print_notice(
+            f"the jobs use the time zone of this machine, {timezone} (change it with --timezone)"
+        )
     if system is None and any(line["user"] for line in report):
-        say(
+        print_notice(
             "read as a system crontab, with a user before each command (use --no-system if "
             "it is not)"
         )
     counts = Counter(line["outcome"] for line in report)
     show(report, output, report_lines(report, [*map(str, files)]))
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
-    say(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
+    print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
     if not enable and counts[IMPORTED] and not dry_run:
-        say("the jobs are disabled: remove them from cron, then run chronosctl job enable")
+        print_notice("the jobs are disabled: remove them from cron, then run chronosctl job enable")
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)
 
 
-def _declare(system: str, importer: Importer) -> None:
+def _register_importer(system: str, importer: Importer) -> None:
     """Register the import command for one source system. All share the same options."""
     about = f"Import {importer.title} {importer.things} as jobs, all in one step."
     export = "\n\n".join(importer.export)
@@ -254,12 +258,12 @@ def _declare(system: str, importer: Importer) -> None:
                 "--dry-run", help=("Report what would be imported, without creating anything.")
             ),
         ] = False,
-        output: Form = Output.TABLE,
+        output: OutputOption = Output.TABLE,
     ) -> None:
         with connected(context, patience_s=60) as client:
             report = client.import_jobs(
                 system,
-                packed(file),
+                pack_import_input(file),
                 dry_run=dry_run,
                 idempotency_key=new_request_id(),
                 here=here,
@@ -275,20 +279,22 @@ def _declare(system: str, importer: Importer) -> None:
             )
         show(report, output, item_lines(report["items"]))
         for remark in report["remarks"]:
-            say(remark)
+            print_notice(remark)
         total = ", ".join(
             f"{count} {outcome}" for outcome, count in report["counts"].items() if count
         )
-        say(f"{total}{' (dry run: nothing was written)' if dry_run else ''}")
+        print_notice(f"{total}{' (dry run: nothing was written)' if dry_run else ''}")
         if report["created"] and not enable:
-            say("the jobs are disabled: stop the originals, then run chronosctl job enable")
+            print_notice(
+                "the jobs are disabled: stop the originals, then run chronosctl job enable"
+            )
         if report["counts"]["refused"]:
             raise typer.Exit(EXIT_REFUSED)
 
 
 for _name in importers.names():
     if _name != "crontab":  # crontab has its own command, with more options and an offline dry run
-        _declare(_name, importers.get(_name))
+        _register_importer(_name, importers.get(_name))
 
 
 @app.command()
@@ -357,7 +363,7 @@ def history(
             "--dry-run", help=("Report what would be imported, without writing anything.")
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Import runs that finished in another system into the history.
 
@@ -379,16 +385,16 @@ def history(
         )
         reading = settled((line.values for line in sheet.lines()), plan, reading)
         label = label or label_of(file.name)
-        _say_plan(plan, reading)
+        _print_plan(plan, reading)
         if note := zone_note(sample, plan, reading):
-            say(f"  {note} (--timezone)")
+            print_notice(f"  {note} (--timezone)")
         account, reported = Account(), 0
         for account in import_lines(client, label, sheet.lines(), plan, reading, dry_run=dry_run):
             if account.lines - reported >= PROGRESS_LINES:
                 reported = account.lines
-                say(f"{reported} rows read")
+                print_notice(f"{reported} rows read")
     for entry in account.told_words():
-        say(f"  {entry['word']!r} is read as {entry['status']} ({entry['rows']} rows)")
+        print_notice(f"  {entry['word']!r} is read as {entry['status']} ({entry['rows']} rows)")
     report = {
         "label": label,
         "dry_run": dry_run,
@@ -399,7 +405,9 @@ def history(
     show(report, output, _refusal_lines(account))
     verb = "would be imported" if dry_run else "imported"
     counts = f"{account.duplicates} there already, {account.refused} refused"
-    say(f"{account.imported} {verb}, {counts}, of {account.lines} rows, under the label {label}")
+    print_notice(
+        f"{account.imported} {verb}, {counts}, of {account.lines} rows, under the label {label}"
+    )
     if account.refused:
         raise typer.Exit(EXIT_REFUSED)
 
@@ -417,17 +425,17 @@ def _mapping(assignments: list[str]) -> dict[str, str]:
     return columns
 
 
-def _say_plan(plan: Plan, reading: Reading) -> None:
+def _print_plan(plan: Plan, reading: Reading) -> None:
     for target, column in plan.columns.items():
-        say(f"  {column} -> {target}")
+        print_notice(f"  {column} -> {target}")
     if plan.unused:
         suffix = f" and {len(plan.unused) - SHOWN} more" if len(plan.unused) > SHOWN else ""
-        say(f"  not read: {', '.join(plan.unused[:SHOWN])}{suffix}")
+        print_notice(f"  not read: {', '.join(plan.unused[:SHOWN])}{suffix}")
     for note in plan.notes:
-        say(f"  {note}")
+        print_notice(f"  {note}")
     if reading.dates:
         first = "day" if reading.dates == "dmy" else "month"
-        say(f"  in dates such as 03/04/2026 the {first} comes first")
+        print_notice(f"  in dates such as 03/04/2026 the {first} comes first")
 
 
 def _refusal_lines(account: Account) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 channels = commands_of(
@@ -98,7 +98,7 @@ def list_incidents(
         ),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List incidents, newest first."""
     with connected(context) as client:
@@ -107,7 +107,9 @@ def list_incidents(
 
 
 @app.command("show")
-def show_incident(context: typer.Context, identity: Id, output: Form = Output.TABLE) -> None:
+def show_incident(
+    context: typer.Context, identity: Id, output: OutputOption = Output.TABLE
+) -> None:
     """Show an incident with its jobs, its notifications, and who responded."""
     with connected(context) as client:
         incident = client.incident(identity)
@@ -129,16 +131,16 @@ def show_incident(context: typer.Context, identity: Id, output: Form = Output.TA
 @app.command()
 def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Acknowledge an incident, which stops it from being escalated to others."""
-    _answer(context, identity, "acknowledge", note)
+    _update_incident(context, identity, "acknowledge", note)
 
 
 @app.command()
 def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
     """Mark an incident as resolved. If the problem persists, a new incident opens."""
-    _answer(context, identity, "resolve", note)
+    _update_incident(context, identity, "resolve", note)
 
 
-def _answer(context: typer.Context, identity: str, action: str, note: str) -> None:
+def _update_incident(context: typer.Context, identity: str, action: str, note: str) -> None:
     with connected(context) as client:
         incident = client.answer_incident(identity, action, note)
     write(f"{incident['title']}: {incident['state']}")

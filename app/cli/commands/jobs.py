@@ -10,18 +10,18 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.applying import (
-    PATIENCE_S,
+    APPLY_TIMEOUT_S,
     check_new,
     jobs_of,
     plan,
-    refuse_twins,
+    reject_duplicate_jobs,
     write_changes,
 )
 from app.cli.assignments import patch_of
 from app.cli.differences import difference
 from app.cli.documents import read_jobs, reference
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, fields, rows, show, write
+from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
 from engine.core.durations import parse_duration
@@ -69,7 +69,7 @@ def list_jobs(
     ] = None,
     sort: str = "name",
     limit: Annotated[int, typer.Option(help="0 lists all.")] = 0,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List jobs."""
     with connected(context) as client:
@@ -93,7 +93,7 @@ def _all_jobs(client: Client, limit: int, **filters: Any) -> list[dict[str, Any]
 
 
 @app.command()
-def groups(context: typer.Context, output: Form = Output.TABLE) -> None:
+def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the namespaces and tags in use by jobs, largest group first."""
     with connected(context) as client:
         by_kind = client.groups()
@@ -102,7 +102,7 @@ def groups(context: typer.Context, output: Form = Output.TABLE) -> None:
 
 
 @app.command()
-def get(context: typer.Context, ref: Ref, output: Form = Output.YAML) -> None:
+def get(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
     """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
         job = client.job(ref)
@@ -111,7 +111,7 @@ def get(context: typer.Context, ref: Ref, output: Form = Output.YAML) -> None:
 
 @app.command()
 def create(
-    context: typer.Context, file: File, dry_run: DryRun = False, output: Form = Output.TABLE
+    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
 ) -> None:
     """Create the jobs defined in a file. Either all are created or none."""
     with connected(context) as client:
@@ -130,12 +130,12 @@ def create(
 
 @app.command()
 def apply(
-    context: typer.Context, file: File, dry_run: DryRun = False, output: Form = Output.TABLE
+    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
 ) -> None:
     """Create or update the jobs defined in a file. Jobs that already match are not touched."""
-    with connected(context, patience_s=PATIENCE_S) as client:
+    with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
         documents = read_jobs(file)
-        refuse_twins(documents)
+        reject_duplicate_jobs(documents)
         # Validate all documents before writing any.
         plans = list(plan(client, documents))
         if not dry_run:
@@ -180,9 +180,9 @@ def set_fields(
 def diff(context: typer.Context, file: File) -> None:
     """Show what `apply` would change. Exits with code 1 if there are differences."""
     differs = False
-    with connected(context, patience_s=PATIENCE_S) as client:
+    with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
         documents = read_jobs(file)
-        refuse_twins(documents)
+        reject_duplicate_jobs(documents)
         for planned in plan(client, documents, detail=True):
             if planned["result"] == "unchanged":
                 continue
@@ -236,10 +236,10 @@ def trigger(
     version: Annotated[
         int, typer.Option(help=("The job version to run, if the job has a canary in progress."))
     ] = 0,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
-    with connected(context, patience_s=_patience_s(wait)) as client:
+    with connected(context, patience_s=_wait_seconds(wait)) as client:
         execution = client.trigger_job(
             ref, wait=wait, inputs=patch_of(inputs or ()), version=version
         )
@@ -248,7 +248,7 @@ def trigger(
         refuse(f"the run is {execution['status']}: {execution['error'] or execution['reason']}")
 
 
-def _patience_s(wait: str | None) -> float:
+def _wait_seconds(wait: str | None) -> float:
     """Return the extra seconds to allow for a response. The node validates `wait` itself."""
     try:
         return parse_duration(wait) / 1e6 if wait else 0.0
@@ -262,7 +262,7 @@ def next_runs(
     ref: Ref,
     count: int = 10,
     past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a job's upcoming fire times, in UTC and in the job's time zone."""
     with connected(context) as client:
@@ -309,7 +309,7 @@ def explain(
         str, typer.Option("--for", help=("Show what the schedule would change for this job."))
     ] = "",
     count: int = 5,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Describe a schedule in words and list its upcoming fire times.
 
@@ -345,7 +345,7 @@ def _timing(data: Mapping[str, Any]) -> Iterator[str]:
 
 
 @app.command()
-def statistics(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
+def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     with connected(context) as client:
         data = client.job_statistics(ref)
@@ -381,7 +381,7 @@ def anomalies(
     runs: Annotated[
         int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
     ] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Check a job's latest runs for anomalies, and list those outside the expected range."""
     with connected(context) as client:
@@ -408,7 +408,7 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @app.command()
-def history(context: typer.Context, ref: Ref, output: Form = Output.TABLE) -> None:
+def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """List the versions of a job. To list its runs, use `execution list --job`."""
     with connected(context) as client:
         versions = client.job_versions(ref)["versions"]

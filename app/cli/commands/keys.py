@@ -6,8 +6,8 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
-from app.cli.session import connected, say
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.session import connected, print_notice
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 
@@ -18,7 +18,7 @@ Name = Annotated[str, typer.Argument(metavar="KEY", help="Name of the API key.")
 
 
 @app.command("list")
-def list_keys(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_keys(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the API keys that you may see, and when each was last used."""
     with connected(context) as client:
         keys = client.resources("keys")
@@ -57,7 +57,7 @@ def create(
     """Create an API key and print its secret. The secret cannot be shown again."""
     document: dict[str, Any] = {"name": name, "roles": role or [], "namespaces": namespace or []}
     if expires:
-        document["expires_at"] = _moment(expires)
+        document["expires_at"] = _expiry_time(expires)
     document |= {"owner": owner} if owner else {}
     document |= {"description": description} if description else {}
     with connected(context) as client:
@@ -88,10 +88,10 @@ def delete(context: typer.Context, name: Name) -> None:
 def _print(key: dict[str, Any], outcome: str) -> None:
     """Print a key's secret alone on standard output, so that scripts can capture it."""
     write(key["secret"])
-    say(f"{key['name']} {outcome}. Save the printed secret: it cannot be shown again")
+    print_notice(f"{key['name']} {outcome}. Save the printed secret: it cannot be shown again")
 
 
-def _moment(text: str) -> str:
+def _expiry_time(text: str) -> str:
     if "T" in text:
         return text
     return rfc3339(SystemClock().now_us() + parse_duration(text, "expires")) or ""

@@ -10,7 +10,7 @@ import typer
 from app.cli.commands.kinds import JOB, Kind, Ref, plural_of
 from app.cli.differences import difference
 from app.cli.documents import job_ref
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 
@@ -21,7 +21,7 @@ def history(
     patch: Annotated[
         bool, typer.Option("--patch", "-p", help="Show what each version changed.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the versions of a job or resource with author, time and comment, newest first.
 

@@ -20,20 +20,20 @@ from app.api.schemas.templates import TemplateDocument
 from app.api.schemas.workflows import WorkflowDocument
 from app.cli.differences import difference
 from app.cli.documents import job_ref, read_documents
-from app.cli.explaining import UnknownWord, explained
-from app.cli.output import Form, Output, columns_of, fields, rows, show, write
+from app.cli.explaining import UnknownKindOrField, describe_field_path
+from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
-from app.files.workflow_text import text_of
+from app.files.workflow_text import workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.job_references import creation_order
 from engine.model.kinds import KINDS
 from engine.model.reader import one_of
 
-ENDINGS: Final = (".yaml", ".yml", ".json")
-AT_ONCE: Final = 500
+SUFFIXES: Final = (".yaml", ".yml", ".json")
+BATCH_SIZE: Final = 500
 JOB: Final = ("job", "jobs")
 WORKFLOW: Final = ("workflow", "workflows")
-WRITTEN: Final[dict[str, type[BaseModel]]] = {
+DOCUMENT_MODELS: Final[dict[str, type[BaseModel]]] = {
     "job": JobDocument,
     "calendar": CalendarRequest,
     "query": QueryRequest,
@@ -62,7 +62,7 @@ def apply(
     dry_run: Annotated[
         bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create or update jobs and resources from documents.
 
@@ -101,11 +101,11 @@ def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
     # Send referenced objects first, because the documents that use them may be in a later request.
     job_kinds = ("job", "workflow")
     jobs = [document for document in documents if document.get("kind", "job") in job_kinds]
-    if len(documents) > AT_ONCE:
+    if len(documents) > BATCH_SIZE:
         jobs = [jobs[index] for index in creation_order(jobs)]
     documents = [item for item in documents if item.get("kind", "job") not in job_kinds] + jobs
-    for first in range(0, len(documents), AT_ONCE):
-        yield documents[first : first + AT_ONCE]
+    for first in range(0, len(documents), BATCH_SIZE):
+        yield documents[first : first + BATCH_SIZE]
 
 
 def _files(paths: Iterable[Path]) -> Iterator[Path]:
@@ -113,7 +113,7 @@ def _files(paths: Iterable[Path]) -> Iterator[Path]:
         if not path.is_dir():
             yield path
             continue
-        files = sorted(file for file in path.rglob("*") if file.suffix.lower() in ENDINGS)
+        files = sorted(file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
         if not files:
             raise InvalidDocument([Problem(str(path), "contains no documents", "*.yaml or *.json")])
         yield from files
@@ -157,7 +157,7 @@ def get(
         if plural in WORKFLOW:
             item = client.workflow(job_ref(ref))
             if output is None:
-                sys.stdout.write(text_of(item))
+                sys.stdout.write(workflow_source_text(item))
                 return
         else:
             item = client.job(job_ref(ref)) if plural in JOB else client.resource(plural, ref)
@@ -184,7 +184,7 @@ def explain(
     """
     try:
         write("\n".join(explanation(kind)))
-    except UnknownWord as error:
+    except UnknownKindOrField as error:
         refuse(str(error), WRONG_USAGE)
 
 
@@ -192,9 +192,9 @@ def explanation(kind: str | None) -> list[str]:
     """Return the lines that list all kinds, or that describe one kind or field.
 
     Raises:
-        UnknownWord: there is no such kind or field.
+        UnknownKindOrField: there is no such kind or field.
     """
-    models = WRITTEN | {name: declared.spec for name, declared in KINDS.items()}
+    models = DOCUMENT_MODELS | {name: declared.spec for name, declared in KINDS.items()}
     if not kind:
         lines = [[name, (models[name].__doc__ or "").partition("\n")[0]] for name in sorted(models)]
         return columns_of(lines)
@@ -204,15 +204,15 @@ def explanation(kind: str | None) -> list[str]:
     }
     plurals |= {"jobs": JobDocument, "workflows": WorkflowDocument}
     if (spec := (models | plurals).get(name)) is None:
-        raise UnknownWord(f"{name} is not a kind: {one_of(name, models)}")
-    return explained(spec.model_json_schema(), name, path)
+        raise UnknownKindOrField(f"{name} is not a kind: {one_of(name, models)}")
+    return describe_field_path(spec.model_json_schema(), name, path)
 
 
 def plural_of(kind: str) -> str:
     """Return the plural of a kind given in singular or plural, exiting if it is unknown."""
     try:
         return find_plural(kind)
-    except UnknownWord as error:
+    except UnknownKindOrField as error:
         refuse(str(error), WRONG_USAGE)
 
 
@@ -220,9 +220,9 @@ def find_plural(kind: str) -> str:
     """Return the plural of a kind given in singular or plural.
 
     Raises:
-        UnknownWord: there is no such kind.
+        UnknownKindOrField: there is no such kind.
     """
     names = {name: declared.plural for name, declared in KINDS.items()} | dict([JOB, WORKFLOW])
     if kind not in (*names, *names.values()):
-        raise UnknownWord(f"{kind} is not a kind: {one_of(kind, names)}")
+        raise UnknownKindOrField(f"{kind} is not a kind: {one_of(kind, names)}")
     return names.get(kind, kind)

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from app.cli.logins import forget, keep
+from app.cli.logins import delete_session, save_session
 from app.cli.output import write
 from app.cli.session import connected
 from app.cli.sso import log_in
@@ -51,7 +51,7 @@ def login(
             session = log_in(client, by_browser=has_browser() if browser is None else browser)
         else:
             session = client.log_in(name, read_password())
-        keep(client.url, session)
+        save_session(client.url, session)
     write(f"{session['user']} is logged in at {client.url} until {session['expires_at']}")
     if url and client.url != usual.rstrip("/"):
         write(f"to use this node in other commands, set CHRONOS_URL={client.url}")
@@ -73,7 +73,7 @@ def logout(
         except ApiError as error:
             if not error.is_of_stranger:  # the session has already ended
                 raise
-        forget(client.url)
+        delete_session(client.url)
     write("logged out")
 
 

@@ -10,7 +10,7 @@ from typing import Annotated
 import typer
 
 from app.cli.logins import token_of
-from app.cli.session import refuse, say
+from app.cli.session import print_notice, refuse
 from app.client.client import Client
 from app.environment import client_environment
 
@@ -66,7 +66,7 @@ def mcp(
     assistant = Assistant(connect, read_only=read_only, by_code=by_code)
     if port is None:
         if sys.stdin.isatty():
-            say(
+            print_notice(
                 "waiting for an assistant (assistants normally start this command); press "
                 "Ctrl+C to stop"
             )
@@ -76,5 +76,5 @@ def mcp(
         listening = socket.create_server(("127.0.0.1", port))
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
-    say(f"assistants can reach {url} at http://127.0.0.1:{port}/mcp")
+    print_notice(f"assistants can reach {url} at http://127.0.0.1:{port}/mcp")
     asyncio.run(serve_http(assistant, url, listening))

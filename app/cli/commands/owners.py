@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -24,7 +24,7 @@ def list_owned(
     suspended: Annotated[
         bool, typer.Option("--suspended", help=("Only suspended jobs and resources."))
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the jobs and resources that act with their owner's permissions."""
     with connected(context) as client:
@@ -45,7 +45,7 @@ def transfer(
     previous: Annotated[
         str, typer.Option("--from", help=("Transfer all jobs and resources of this owner."))
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Transfer jobs and resources to a new owner, and resume any that were suspended."""
     with connected(context) as client:

@@ -7,11 +7,11 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note")
-_KINDS: Final = ("job:", "tag:", "namespace:", "all")
+_SCOPE_PREFIXES: Final = ("job:", "tag:", "namespace:", "all")
 
 
 def pause(
@@ -31,12 +31,12 @@ def pause(
         str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Pause jobs. Their fire times during the pause are recorded as skipped."""
     written = {"for": length, "until": until, "from": start, "note": note}
     document: dict[str, Any] = {name: text for name, text in written.items() if text}
-    document["scope"] = scope if scope.startswith(_KINDS) else f"job:{scope}"
+    document["scope"] = scope if scope.startswith(_SCOPE_PREFIXES) else f"job:{scope}"
     with connected(context) as client:
         data = client.pause_jobs(document)
     show(data, output, rows([data], COLUMNS))
@@ -45,7 +45,7 @@ def pause(
 def resume(
     context: typer.Context,
     identity: Annotated[str, typer.Argument(metavar="PAUSE", help="ID of the pause.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """End a pause now, or cancel it if it has not started yet."""
     with connected(context) as client:
@@ -56,7 +56,7 @@ def resume(
 def pauses(
     context: typer.Context,
     past: Annotated[bool, typer.Option("--past", help="Include pauses that have ended.")] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List pauses, newest first."""
     with connected(context) as client:
@@ -73,7 +73,7 @@ def why(
             help=("The time to explain. Defaults to the job's latest fire time."), **TIME
         ),
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Explain why a job did or did not run at a given time, or whether it will.
 

@@ -17,11 +17,11 @@ from urllib.parse import urlencode, urljoin
 import httpx
 import typer
 
-from app.cli.output import Form, Output, show
-from app.cli.session import WRONG_USAGE, connected, refuse, say
+from app.cli.output import Output, OutputOption, show
+from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
 from app.client.reaching import reaching
 
-KEPT: Final = 10_000
+OUTPUT_BYTES_MAX: Final = 10_000
 """Number of bytes from the end of a command's output that are reported."""
 PIPE_BYTES: Final = 65_536
 TIMEOUT_S: Final = 10.0
@@ -44,7 +44,7 @@ def watch(
     ] = "UTC",
     grace: Annotated[str, typer.Option(help="How late a run's first ping may arrive.")] = "5m",
     longest: Annotated[str, typer.Option(help="Maximum duration of a run.")] = "1h",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create a heartbeat monitor that alerts when an external job stops pinging."""
     namespace, _, short = name.rpartition("/")
@@ -114,13 +114,13 @@ def execute(
         if "://" not in address:
             address = urljoin(url, f"/ping/{address.removeprefix('/ping/')}")
         prefix, headers = f"{address}/", {}
-    _report(f"{prefix}start", headers, b"", 1)
+    _send_ping(f"{prefix}start", headers, b"", 1)
     try:
         process = subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.PIPE
         )  # runs the command that the user gave
     except OSError as error:
-        _report(f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
+        _send_ping(f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
         refuse(str(error), NOT_FOUND)
     tail = bytearray()
     assert process.stdout is not None, "both are pipes"
@@ -135,7 +135,7 @@ def execute(
     status = process.wait()
     # shells report death by a signal as 128 + the signal number
     status = status if status >= 0 else 128 - status
-    _report(f"{prefix}{status}", headers, bytes(tail[-KEPT:]), tries)
+    _send_ping(f"{prefix}{status}", headers, bytes(tail[-OUTPUT_BYTES_MAX:]), tries)
     raise typer.Exit(status)
 
 
@@ -148,15 +148,15 @@ def _copy(source: IO[bytes], target: IO[bytes], tail: bytearray) -> None:
         # buffer.
         lines, ends, line = (line + part).rpartition(b"\n")
         tail += lines + ends
-        del tail[:-KEPT]
-        line = line[-KEPT:]
+        del tail[:-OUTPUT_BYTES_MAX]
+        line = line[-OUTPUT_BYTES_MAX:]
         with suppress(OSError):  # the reader has closed the pipe
             target.write(part)
             target.flush()
     tail += line
 
 
-def _report(address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
+def _send_ping(address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
     """Send a ping, retrying temporary errors. A failure is printed but is not fatal."""
     problem = ""
     for number in range(tries):
@@ -178,4 +178,4 @@ def _report(address: str, headers: dict[str, str], text: bytes, tries: int) -> N
             problem = f"HTTP {response.status_code} {response.text[:300]}"
             if response.is_client_error:
                 break
-    say(f"not reported to {address}: {problem}")
+    print_notice(f"not reported to {address}: {problem}")

@@ -10,19 +10,19 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.declared import said_of, with_fields_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.declared import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
 from app.client.transport import Json
 from app.files.text import read_bytes
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
-from engine.core.extras import lacks
+from engine.core.extras import missing_extra
 from engine.core.program import ROOT
 
 EXAMPLES: Final = ROOT / "data" / "plugins"
 LANGUAGES: Final = ("assemblyscript", "c", "go", "rust")
-INSTALLED: Final = ("name", "adds", "package", "version", "nodes", "problem")
+EXTENSION_COLUMNS: Final = ("name", "adds", "package", "version", "nodes", "problem")
 COLUMNS: Final = ("name", "state", "hooks", "calls", "mean_us", "p99_us", "faults", "fault")
 
 app = commands_of(
@@ -40,7 +40,7 @@ Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.
 
 
 @app.command("list")
-def list_plugins(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_plugins(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List plugins with their status on all nodes and the time that their calls take."""
     with connected(context) as client:
         data = client.plugin_states()
@@ -50,17 +50,17 @@ def list_plugins(context: typer.Context, output: Form = Output.TABLE) -> None:
 def _table(data: Json) -> Iterator[str]:
     if data["lacking"]:
         yield f"plugins cannot run on this node: {data['lacking']}"
-    yield from rows([_summed(plugin) for plugin in data["plugins"]], COLUMNS)
+    yield from rows([_plugin_row(plugin) for plugin in data["plugins"]], COLUMNS)
     if data["installed"]:
         yield ""
         yield "installed with Python:"
         extensions = [
             {**extension, "nodes": " ".join(extension["nodes"])} for extension in data["installed"]
         ]
-        yield from rows(extensions, INSTALLED)
+        yield from rows(extensions, EXTENSION_COLUMNS)
 
 
-def _summed(plugin: Json) -> Json:
+def _plugin_row(plugin: Json) -> Json:
     """Summarize a plugin as one table row, adding up the statistics of its hooks."""
     hooks = plugin["calls"].values()
     calls = sum(hook["calls"] for hook in hooks)
@@ -84,7 +84,7 @@ def add(context: typer.Context, name: Name, file: File, **given: Any) -> None:
     """
     with connected(context) as client:
         uploaded = client.send_plugin_module(read_bytes(file))
-        changes = said_of("plugin", given) | {"module": uploaded["module"]}
+        changes = fields_from_options("plugin", given) | {"module": uploaded["module"]}
         saved = client.set_resource("plugins", name, changes)
     hooks = ", ".join(uploaded["hooks"])
     write(f"{saved['name']} is at version {saved['version']}, and called for: {hooks}")
@@ -95,7 +95,7 @@ def add(context: typer.Context, name: Name, file: File, **given: Any) -> None:
 def set_plugin(context: typer.Context, name: Name, **given: Any) -> None:
     """Update the given settings of a plugin and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.patch_resource("plugins", name, said_of("plugin", given))
+        saved = client.patch_resource("plugins", name, fields_from_options("plugin", given))
     write(f"{saved['name']} is at version {saved['version']}")
 
 
@@ -131,16 +131,16 @@ def check(
         str, typer.Option(help="CPU time limit for each call to the plugin.")
     ] = "100ms",
     memory: Annotated[int, typer.Option(help="Memory limit for the plugin, in MiB.")] = 32,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Test a plugin module locally by loading it and calling its hooks with examples.
 
     No node is contacted. Exits with code 1 if the module has a problem.
     """
-    if missing := lacks("plugins"):
+    if missing := missing_extra("plugins"):
         refuse(missing)
     from app.plugins import kit  # its optional dependency may be missing
-    from app.plugins.terms import Terms  # as above
+    from app.plugins.terms import CallLimits  # as above
 
     settings = {key: text for key, _, text in (pair.partition("=") for pair in setting or ())}
     try:
@@ -148,7 +148,7 @@ def check(
         module = read_bytes(file)
     except InvalidDocument as error:
         refuse(str(error.problems[0]), WRONG_USAGE)
-    terms = Terms(timeout_ms=timeout_ms, memory_mib=memory, grants=tuple(sorted(grant or ())))
+    terms = CallLimits(timeout_ms=timeout_ms, memory_mib=memory, grants=tuple(sorted(grant or ())))
     inspected, tried = kit.check(module, terms, settings)
     data = {
         "module": inspected.digest,

@@ -10,11 +10,11 @@ import typer
 
 from app.cli.commands.resources import commands_of
 from app.cli.documents import read_documents
-from app.cli.output import Form, Output, rows, show, write
-from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse, say
-from app.workbench.policy_shelf import shelf
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
+from app.workbench.policy_shelf import load_builtin_policies
 from engine.core.errors import InvalidDocument
-from engine.guard.policy.samples import faults
+from engine.guard.policy.samples import failed_policy_tests
 from engine.model.kinds import KINDS
 from engine.model.kinds.policy import PolicySpec
 
@@ -41,7 +41,7 @@ Policy = Annotated[
 
 
 @app.command()
-def preview(context: typer.Context, policy: Policy, output: Form = Output.TABLE) -> None:
+def preview(context: typer.Context, policy: Policy, output: OutputOption = Output.TABLE) -> None:
     """Preview a policy's effect on existing jobs and resources, without saving it."""
     with connected(context) as client:
         for document in _documents(context, policy):
@@ -51,13 +51,13 @@ def preview(context: typer.Context, policy: Policy, output: Form = Output.TABLE)
                 for offender in result["first"]
                 for violation in offender["violations"]
             ]
-            table = [f"{result['policy']} {result['words']}", *_oddities(result)]
+            table = [f"{result['policy']} {result['words']}", *_warning_lines(result)]
             if broken:
                 table += rows(broken, ("name", "rule_name", "message", "excepted_until"))
             show(result, output, table)
 
 
-def _oddities(result: Mapping[str, Any]) -> Iterator[str]:
+def _warning_lines(result: Mapping[str, Any]) -> Iterator[str]:
     for item in result["advice"]:
         yield _ADVICE[item["says"]].format(**item)
     for item in result["unknown_fields"]:
@@ -76,9 +76,9 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
             spec = PolicySpec.model_validate(written.body)
         except InvalidDocument as error:
             for problem in error.problems:
-                say(str(problem))
+                print_notice(str(problem))
             raise typer.Exit(WRONG_USAGE) from None
-        failures = faults(written.name, spec)
+        failures = failed_policy_tests(written.name, spec)
         for problem in failures:
             write(f"{written.name}: {problem}")
         failed = failed or bool(failures)
@@ -90,9 +90,9 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
 
 
 @app.command()
-def library(output: Form = Output.TABLE) -> None:
+def library(output: OutputOption = Output.TABLE) -> None:
     """List the policies that come with Chronos."""
-    policies = list(shelf())
+    policies = list(load_builtin_policies())
     show(policies, output, rows(policies, ("id", "name", "type", "action")))
 
 
@@ -110,7 +110,7 @@ def install(
 
     Run `chronosctl policy preview ID` first to see what they would do.
     """
-    by_id = {policy["id"]: policy for policy in shelf()}
+    by_id = {policy["id"]: policy for policy in load_builtin_policies()}
     if unknown := [name for name in names if name not in by_id]:
         refuse(f"the library has no {unknown[0]}: one of {', '.join(by_id)}", WRONG_USAGE)
     with connected(context) as client:
@@ -138,7 +138,7 @@ def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:
         except InvalidDocument as error:
             refuse(str(error), WRONG_USAGE)
         return [document for document in documents if document.get("kind", "policy") == "policy"]
-    library = [dict(policy) for policy in shelf() if policy["id"] == source]
+    library = [dict(policy) for policy in load_builtin_policies() if policy["id"] == source]
     with connected(context) as client:
         stored = [policy for policy in client.resources("policies") if policy["id"] == source]
     if not stored and not library:

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.declared import said_of, with_fields_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.declared import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = commands_of(
@@ -29,7 +29,7 @@ JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
 
 
 @app.command()
-def status(context: typer.Context, output: Form = Output.TABLE) -> None:
+def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each region's status, its number of jobs, and which regions took over its jobs."""
     with connected(context) as client:
         states = client.region_states()
@@ -67,7 +67,7 @@ def jobs(
     owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",
     limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
     offset: Annotated[int, typer.Option(min=0)] = 0,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the region in which each job runs, and the reason."""
     with connected(context) as client:
@@ -86,7 +86,7 @@ def jobs(
 def conflicts(
     context: typer.Context,
     limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List conflicts between concurrent edits, and what differs between regions."""
     with connected(context) as client:
@@ -113,7 +113,7 @@ def resolve(
             )
         ),
     ] = "present",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Resolve an edit conflict in all regions."""
     with connected(context) as client:
@@ -126,7 +126,7 @@ def resolve(
 def set_region(context: typer.Context, name: str, **given: Any) -> None:
     """Add a region to this cluster, or update the given fields of an existing one."""
     with connected(context) as client:
-        saved = client.set_resource("regions", name, said_of("region", given))
+        saved = client.set_resource("regions", name, fields_from_options("region", given))
     write(f"{saved['name']} saved; check it with: chronosctl region status")
 
 
@@ -135,5 +135,5 @@ def set_region(context: typer.Context, name: str, **given: Any) -> None:
 def set_placement(context: typer.Context, name: str, **given: Any) -> None:
     """Create a placement, which shares jobs between regions, or update the given fields."""
     with connected(context) as client:
-        saved = client.set_resource("placements", name, said_of("placement", given))
+        saved = client.set_resource("placements", name, fields_from_options("placement", given))
     write(f"{saved['name']} saved; where jobs run: chronosctl region jobs")

@@ -15,18 +15,18 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import read_session
 from analytics.replay.session import Session
 from app.cli.files import read_text
-from app.cli.output import Form, Output, cell, columns_of, show, write
-from app.cli.session import REFUSED, connected, refuse, say
+from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.stepper import Stepper
 from app.files.document import parse_json
-from app.files.text import name_of
+from app.files.text import file_display_name
 
 app = typer.Typer(
     help="Step through, compare and export the recordings of runs.", no_args_is_help=True
 )
 
 FILE_BYTES_MAX: Final = 256 * 1024 * 1024
-TOLD_MAX: Final = 2
+DIFFERENCES_SHOWN: Final = 2
 VALUE_WIDTH: Final = 28
 
 Id = Annotated[str, typer.Argument(help="ID of the run.")]
@@ -47,7 +47,7 @@ Watches = Annotated[
 ]
 
 
-class Kind(StrEnum):
+class ReplayFormat(StrEnum):
     """The file formats in which a replay session can be exported."""
 
     HTML = "html"
@@ -65,7 +65,7 @@ def step(
     """
     with connected(context) as client:
         session = read_session(json.loads(client.export_replay(identity, "json")))
-        stepper = Stepper(_with(session, breaks, watches), write)
+        stepper = Stepper(_with_options(session, breaks, watches), write)
     stepper.run(sys.stdin, prompt=sys.stdin.isatty())
 
 
@@ -81,7 +81,7 @@ def import_file(
 ) -> None:
     """Step through an exported run without contacting a node."""
     with connected(context):
-        session = _with(read_session(_document(file)), breaks, watches)
+        session = _with_options(read_session(_document(file)), breaks, watches)
     if str(file) == "-":
         Stepper(session, write).show_all()
         return
@@ -93,12 +93,12 @@ def compare(
     context: typer.Context,
     left: Annotated[str, typer.Argument(help="ID of the first run.")],
     right: Annotated[str, typer.Argument(help="Another's.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Compare two runs side by side. Exits with code 1 if they behaved differently."""
     with connected(context) as client:
         data = client.compare_executions(left, right)
-    show(data, output, _compared(data))
+    show(data, output, _comparison_lines(data))
     if data["first_difference"] is not None:
         raise typer.Exit(REFUSED)
 
@@ -108,7 +108,7 @@ def export(
     context: typer.Context,
     identity: Id,
     form: Annotated[
-        Kind,
+        ReplayFormat,
         typer.Option(
             "--format",
             help=("Export format: html for viewing in a browser, or json for importing later."),
@@ -132,10 +132,10 @@ def export(
         output.write_bytes(data)
     except OSError as error:
         refuse(f"{output} cannot be written: {error.strerror}")
-    say(f"wrote {output}, {len(data)} bytes")
+    print_notice(f"wrote {output}, {len(data)} bytes")
 
 
-def _with(session: Session, breaks: list[str] | None, watches: list[str] | None) -> Session:
+def _with_options(session: Session, breaks: list[str] | None, watches: list[str] | None) -> Session:
     """Return a replay session with the breakpoints and watches from the command line added."""
     parsed = [
         parse_breakpoint(text, f"-b {number}") for number, text in enumerate(breaks or [], start=1)
@@ -149,10 +149,10 @@ def _with(session: Session, breaks: list[str] | None, watches: list[str] | None)
 
 
 def _document(file: Path) -> Any:
-    return parse_json(read_text(file, bytes_max=FILE_BYTES_MAX), name_of(file))
+    return parse_json(read_text(file, bytes_max=FILE_BYTES_MAX), file_display_name(file))
 
 
-def _compared(data: Mapping[str, Any]) -> Iterator[str]:
+def _comparison_lines(data: Mapping[str, Any]) -> Iterator[str]:
     sides = [data["left"], data["right"]]
     yield "   ".join(f"{side['id']} ({side['status']})" for side in sides)
     yield ""
@@ -173,8 +173,8 @@ def _row(row: Mapping[str, Any]) -> list[str]:
         f"{change['field']}: {_short(change['left'])} / {_short(change['right'])}"
         for change in differences
     ]
-    if len(texts) > TOLD_MAX:
-        texts[TOLD_MAX:] = [f"and {len(texts) - TOLD_MAX} more"]
+    if len(texts) > DIFFERENCES_SHOWN:
+        texts[DIFFERENCES_SHOWN:] = [f"and {len(texts) - DIFFERENCES_SHOWN} more"]
     if row["left"] is None or row["right"] is None:
         texts = texts if row["kind"] == "outcome" else ["on one side only"]
     return [

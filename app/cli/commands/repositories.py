@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import add_status, commands_of
-from app.cli.output import Form, Output, fields, rows, show
+from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.session import REFUSED, connected
 from app.client.transport import Json
 
@@ -54,7 +54,7 @@ def plan(
             help=("Plan another branch, or a ref such as refs/pull/7/head, as if it were merged.")
         ),
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show what syncing a repository's latest commit would change.
 
@@ -87,17 +87,17 @@ def promote(
     merge: Annotated[
         bool, typer.Option("--merge", help="Merge immediately instead of opening a pull request.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Promote another branch into a repository's synced branch through a pull request."""
     with connected(context) as client:
         done = client.promote_branch(name, branch, merge=merge)
-    outcome = f"merged as {done['commit'][:SHOWN]}" if merge else done["url"]
+    outcome = f"merged as {done['commit'][:COMMIT_CHARS_SHOWN]}" if merge else done["url"]
     show(done, output, [*_plan_lines(done["plan"]), "", outcome])
 
 
 @app.command()
-def sync(context: typer.Context, name: Name, output: Form = Output.TABLE) -> None:
+def sync(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Sync a Git repository now."""
     with connected(context) as client:
         response = client.sync_repository(name)
@@ -109,16 +109,18 @@ def agree(
     context: typer.Context,
     name: Name,
     commit: Annotated[str, typer.Argument(help="The commit whose deletions you confirm.")],
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Confirm that a commit may delete the jobs and resources that it removes."""
     with connected(context) as client:
         latest = client.repository_status(name)["tried"]
-        full_commit = latest if latest.startswith(commit) and len(commit) >= SHORT else commit
+        full_commit = (
+            latest if latest.startswith(commit) and len(commit) >= COMMIT_PREFIX_MIN else commit
+        )
         response = client.sync_repository(name, full_commit)
     show(response, output, [f"{name} may remove {len(response['removing'])} things"])
 
 
-SHORT: Final = 7
-SHOWN: Final = 12
+COMMIT_PREFIX_MIN: Final = 7
+COMMIT_CHARS_SHOWN: Final = 12
 """Number of characters of a commit hash to display."""

@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from app.cli.documents import read_documents
-from app.cli.output import Form, Output, fields, rows, show, write
+from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import connected
 from app.client.transport import Json
 
@@ -36,7 +36,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     def list_all(
         context: typer.Context,
         namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-        output: Form = Output.TABLE,
+        output: OutputOption = Output.TABLE,
     ) -> None:
         """List the resources of this kind, sorted by namespace and name."""
         with connected(context) as client:
@@ -45,7 +45,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         show(data, output, rows(resources, ("namespace", "name", *columns)))
 
     @app.command("show")
-    def show_one(context: typer.Context, ref: str, output: Form = Output.YAML) -> None:
+    def show_one(context: typer.Context, ref: str, output: OutputOption = Output.YAML) -> None:
         """Show one resource, given by name or as namespace/name."""
         with connected(context) as client:
             data = client.resource(plural, ref)
@@ -94,7 +94,7 @@ def add_status(
         name: Annotated[
             str, typer.Argument(help=("Name of the resource to show. By default, all are listed."))
         ] = "",
-        output: Form = Output.TABLE,
+        output: OutputOption = Output.TABLE,
     ) -> None:
         with connected(context) as client:
             if not name:

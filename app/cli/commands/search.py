@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 COLUMNS: Final = ("kind", "title", "detail", "id")
@@ -23,7 +23,7 @@ def search(
         ),
     ],
     limit: Annotated[int, typer.Option(min=1, max=50)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Search jobs, runs, anomalies, templates, pages and actions, best match first."""
     with connected(context) as client:

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.files import read_text, typed_secret
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.files import prompt_secret, read_text
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -28,7 +28,7 @@ Ref = Annotated[
 def list_secrets(
     context: typer.Context,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List secrets, and how many jobs use each one."""
     with connected(context) as client:
@@ -68,7 +68,7 @@ def set_secret(
     Settings that you omit stay unchanged.
     """
     if file is None:
-        value = typed_secret("Value")
+        value = prompt_secret("Value")
     else:
         value = read_text(file, is_secret=True).rstrip("\r\n")
     changes: dict[str, Any] = {"value": value}
@@ -93,7 +93,7 @@ def move(
         bool,
         typer.Option("--dry-run", help=("Show what would be moved, without changing anything.")),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Move credentials embedded in jobs into separate secrets that the jobs refer to."""
     with connected(context) as client:

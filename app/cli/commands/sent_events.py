@@ -9,7 +9,7 @@ import typer
 
 from app.cli.commands.resources import commands_of
 from app.cli.files import text_or_file
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(help="Send events, and see how triggers handled them.", no_args_is_help=True)
@@ -58,7 +58,7 @@ def send(
             "--dry-run", help=("Show what the event would trigger, without starting anything.")
         ),
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Send an event, and show which triggers accepted it and why others did not."""
     value = _value(text_or_file(data))
@@ -88,7 +88,7 @@ def list_events(
     context: typer.Context,
     trigger: Annotated[str, typer.Argument(help="The trigger, by name or as namespace/name.")],
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest events that a trigger accepted or ignored, newest first."""
     with connected(context) as client:
@@ -97,7 +97,7 @@ def list_events(
 
 
 @triggers.command()
-def sources(context: typer.Context, output: Form = Output.TABLE) -> None:
+def sources(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show whether the servers that triggers read are reachable, and their backlog."""
     with connected(context) as client:
         states = client.trigger_sources()

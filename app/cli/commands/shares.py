@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.client import Client
 from app.client.errors import ApiError
@@ -21,7 +21,7 @@ semaphores = commands_of(
     ("permits", "description", "updated_by"),
     "Manage semaphores, which limit how many runs use something at the same time.",
 )
-USED: Final = {
+QUOTA_BY_COUNTER: Final = {
     "jobs": "max_jobs",
     "running": "max_concurrent_jobs",
     "begun_this_minute": "max_executions_per_minute",
@@ -31,17 +31,19 @@ USED: Final = {
 
 
 @quotas.command("list")
-def list_quotas(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List namespaces with their usage of each quota."""
     with connected(context) as client:
         usage = client.use_of_namespaces()
-    table = [entry | {name: _of(entry, name) for name in USED} for entry in usage]
-    show(usage, output, rows(table, ("name", "owner", *USED, "waiting", "weight")))
+    table = [
+        entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
+    ]
+    show(usage, output, rows(table, ("name", "owner", *QUOTA_BY_COUNTER, "waiting", "weight")))
 
 
-def _of(namespace: dict[str, Any], name: str) -> str:
+def _format_usage(namespace: dict[str, Any], name: str) -> str:
     """Format a namespace's usage of one quota, such as "3 of 50"."""
-    used, most = namespace[name], namespace["quotas"].get(USED[name])
+    used, most = namespace[name], namespace["quotas"].get(QUOTA_BY_COUNTER[name])
     text = "-" if used is None else f"{used}"
     return text if most is None else f"{text} of {most}"
 
@@ -65,14 +67,18 @@ def set_quotas(
     changes: dict[str, int | None] = {}
     for assignment in given:
         name, mark, number = assignment.partition("=")
-        if name not in USED.values() or not mark or not (number.isdecimal() or not number):
+        if (
+            name not in QUOTA_BY_COUNTER.values()
+            or not mark
+            or not (number.isdecimal() or not number)
+        ):
             refuse(
-                f"{assignment} is not QUOTA=NUMBER; quotas are {', '.join(USED.values())}",
+                f"{assignment} is not QUOTA=NUMBER; quotas are {', '.join(QUOTA_BY_COUNTER.values())}",
                 WRONG_USAGE,
             )
         changes[name] = int(number) if number else None
     with connected(context) as client:
-        existing = _described(client, namespace)
+        existing = _namespace_document(client, namespace)
         quotas = {**existing.get("quotas", {}), **changes}
         limits = {name: most for name, most in quotas.items() if most is not None}
         saved = client.save_resource("namespaces", existing | {"name": namespace, "quotas": limits})
@@ -80,7 +86,7 @@ def set_quotas(
     write(f"{namespace}: {summary or 'no quotas'}")
 
 
-def _described(client: Client, namespace: str) -> dict[str, Any]:
+def _namespace_document(client: Client, namespace: str) -> dict[str, Any]:
     try:
         return client.resource("namespaces", namespace)
     except ApiError as error:
@@ -113,7 +119,7 @@ def set_semaphore(
 
 
 @semaphores.command("who")
-def who(context: typer.Context, output: Form = Output.TABLE) -> None:
+def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the runs that hold a semaphore permit, and those that are waiting for one."""
     with connected(context) as client:
         usage = client.use_of_semaphores()

@@ -10,8 +10,8 @@ import typer
 
 from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
-from app.cli.output import Form, Output, cell, columns_of, rows, show, write
-from app.cli.session import connected, refuse, say
+from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, write
+from app.cli.session import connected, print_notice, refuse
 from app.client.client import Client
 from app.client.errors import ApiError
 from app.client.sql import MEDIA
@@ -27,7 +27,7 @@ app = typer.Typer(
 
 COLUMNS: Final = ("name", "version", "title", "owner", "description")
 T = TypeVar("T")
-NOT_THERE: Final = 404
+HTTP_NOT_FOUND: Final = 404
 INTERRUPTED: Final = 130
 
 Name = Annotated[str, typer.Argument(help="Name of the saved query.")]
@@ -61,7 +61,7 @@ def sql(
     explain: Explain = False,
     analyze: Analyze = False,
     file: File = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Query the run history with read-only SQL. Ctrl+C cancels the query on the node."""
     options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
@@ -71,7 +71,9 @@ def sql(
         if file is not None:
             _write_rows(client, text, options, file)
             return
-        show_answer(_cancellable(client, lambda key: client.sql(text, id=key, **options)), output)
+        show_sql_result(
+            _cancellable(client, lambda key: client.sql(text, id=key, **options)), output
+        )
 
 
 @app.command("list")
@@ -80,7 +82,7 @@ def list_queries(
     q: Annotated[
         str | None, typer.Option("-q", help="Only saved queries that match these words.")
     ] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List saved queries, with user-defined queries before the built-in ones."""
     with connected(context) as client:
@@ -89,7 +91,7 @@ def list_queries(
 
 
 @app.command("show")
-def show_query(context: typer.Context, name: Name, output: Form = Output.YAML) -> None:
+def show_query(context: typer.Context, name: Name, output: OutputOption = Output.YAML) -> None:
     """Show a saved query in a form that you can edit and save again."""
     with connected(context) as client:
         data = client.saved_query(name)
@@ -123,7 +125,7 @@ def run(
     explain: Explain = False,
     analyze: Analyze = False,
     file: File = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a saved query; Ctrl+C cancels it on the node."""
     options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
@@ -132,7 +134,7 @@ def run(
         if file is not None:
             _write_rows(client, client.saved_query(name)["sql"], options, file)
             return
-        show_answer(
+        show_sql_result(
             _cancellable(client, lambda key: client.run_query(name, id=key, **options)), output
         )
 
@@ -146,7 +148,7 @@ def delete(context: typer.Context, name: Name) -> None:
 
 
 @app.command()
-def running(context: typer.Context, output: Form = Output.TABLE) -> None:
+def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the SQL queries that are running on the node."""
     with connected(context) as client:
         queries = client.sql_running()["queries"]
@@ -176,11 +178,11 @@ def parameters_of(pairs: list[str] | None) -> Document:
         name, _, kind = key.partition(":")
         if not mark or not name:
             raise InvalidDocument([Problem("--param", "is not name=value", "--param days=30")])
-        parameters[name] = {"type": kind, "value": value} if kind else _plain(value)
+        parameters[name] = {"type": kind, "value": value} if kind else _parse_value(value)
     return parameters
 
 
-def _plain(text: str) -> Any:
+def _parse_value(text: str) -> Any:
     for read in (int, float):
         try:
             return read(text)
@@ -222,12 +224,12 @@ def _write_rows(client: Client, text: str, options: Document, file: Path) -> Non
         raise InvalidDocument(
             [Problem(str(file), reason, "choose a file in an existing directory")]
         ) from None
-    say(f"{len(result.data):,} bytes in {file}")
+    print_notice(f"{len(result.data):,} bytes in {file}")
     if result.truncated:
-        _say_cut(limit)
+        _warn_truncated(limit)
 
 
-def show_answer(data: Document, output: Output) -> None:
+def show_sql_result(data: Document, output: Output) -> None:
     """Print the rows of a query result, or its plan."""
     if data["plan"] is not None:
         show(data["plan"], output, data["plan"]["text"].splitlines())
@@ -237,11 +239,11 @@ def show_answer(data: Document, output: Output) -> None:
     records = [dict(zip(head, row, strict=True)) for row in data["rows"]]
     show(records, output, lines)
     if data["truncated"]:
-        _say_cut(len(records))
+        _warn_truncated(len(records))
 
 
-def _say_cut(count: int) -> None:
-    say(f"there are more than {count} rows; raise --limit or narrow the query")
+def _warn_truncated(count: int) -> None:
+    print_notice(f"there are more than {count} rows; raise --limit or narrow the query")
 
 
 def _save(client: Client, document: Document) -> Document:
@@ -250,7 +252,7 @@ def _save(client: Client, document: Document) -> Document:
     try:
         client.saved_query(str(document.get("name", "")) or "?")
     except ApiError as error:
-        if error.status == NOT_THERE:
+        if error.status == HTTP_NOT_FOUND:
             return client.create_query(document)
         raise
     return client.update_query(document)

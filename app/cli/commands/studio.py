@@ -16,14 +16,14 @@ import httpx
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.output import Form, Output, fields, rows, show, write
-from app.cli.session import connected, say
+from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.session import connected, print_notice
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.reaching import reaching
 from app.client.studio import LATEST
 from app.client.transport import Json
-from app.environment import own_folder
+from app.environment import user_config_dir
 
 app = commands_of(
     "bin",
@@ -32,12 +32,12 @@ app = commands_of(
     "Webhook studio: capture requests in request bins, then inspect, resend or convert them.",
 )
 COLUMNS: Final = ("at", "id", "method", "path", "size", "status", "signed", "client")
-PLACES: Final = "listened.json"
+CURSORS_FILE: Final = "listened.json"
 WAIT: Final = "20s"
-AGAIN_S: Final = 1.0
+RETRY_DELAY_S: Final = 1.0
 TEMPORARY_STATUSES: Final = (429, 502, 503, 504)
 T = TypeVar("T")
-OWN: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
+HOP_HEADERS: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
 Bin = Annotated[str, typer.Argument(help="The request bin, by name or as namespace/name.")]
 Capture = Annotated[
     str, typer.Argument(help=("ID of the captured request. Defaults to the newest."))
@@ -77,13 +77,13 @@ def captures(
     context: typer.Context,
     name: Bin,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the requests that a request bin captured, newest first."""
     with connected(context) as client:
         page = client.captures(name, limit)
     _warn(page["missing"])
-    show(page, output, map(_shown, rows(page["captures"], COLUMNS)))
+    show(page, output, map(_printable, rows(page["captures"], COLUMNS)))
 
 
 @app.command()
@@ -97,7 +97,7 @@ def capture(
     raw: Annotated[
         bool, typer.Option("--raw", help=("Write the raw bytes exactly as they were received."))
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show one captured request as it was received."""
     with connected(context) as client:
@@ -113,7 +113,7 @@ def capture(
         if captured["body"] is not None
         else f"({captured['size']:,} bytes, no text)",
     ]
-    show(captured, output, map(_shown, lines))
+    show(captured, output, map(_printable, lines))
 
 
 @app.command()
@@ -124,13 +124,13 @@ def compare(
     right: Annotated[
         str, typer.Argument(help=("ID of the second captured request. Defaults to the newest."))
     ] = LATEST,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the differences between two captured requests."""
     with connected(context) as client:
         result = client.compare_captures(name, left, right)
     table = rows(result["differences"], ("field", "left", "right"))
-    show(result, output, map(_shown, table) if result["differences"] else ["they are equal"])
+    show(result, output, map(_printable, table) if result["differences"] else ["they are equal"])
 
 
 @app.command()
@@ -155,12 +155,12 @@ def diagnose(
         str | None,
         typer.Option(help=("The signature that your own program computed, for comparison.")),
     ] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Check a captured request's webhook signature, and explain why it is invalid if it is."""
     options = {"sender": sender, "secret": secret, "trigger": trigger, "computed": computed}
     with connected(context) as client:
-        diagnosis = client.diagnose_capture(name, identity, **_said(options))
+        diagnosis = client.diagnose_capture(name, identity, **_without_none(options))
     verdict = "is signed" if diagnosis["signed"] else "is not signed"
     lines = [f"it {verdict} as {diagnosis['title']} does it"]
     for reason in diagnosis["reasons"]:
@@ -193,15 +193,15 @@ def send(
         typer.Option(help=("Sign the request again with a scheme such as github or stripe.")),
     ] = None,
     secret: Secret = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Resend a captured request, unchanged or with modifications."""
     changes = {"method": method, "body": body, "sign": sign, "secret": secret}
     with connected(context, patience_s=30) as client:
         response = client.send_capture(
-            name, identity, url=url, headers=_headers(header), **_said(changes)
+            name, identity, url=url, headers=_headers(header), **_without_none(changes)
         )
-    show(response, output, _came(response))
+    show(response, output, _response_lines(response))
 
 
 @app.command("try")
@@ -226,19 +226,19 @@ def try_request(
             help=("The request may only call URLs that jobs in this namespace may call."),
         ),
     ] = "default",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Send a test request from the node, and show the response."""
     options = {"method": method, "body": body, "namespace": namespace}
     with connected(context, patience_s=30) as client:
         response = client.try_request(url=url, headers=_headers(header), **options)
-    show(response, output, _came(response))
+    show(response, output, _response_lines(response))
 
 
-def _shown(text: str) -> str:
+def _printable(text: str) -> str:
     r"""Replace control characters in untrusted text, so that it is safe to print.
 
-    >>> _shown("a\x1b[2Jb\n") == "a\ufffd[2Jb\n"
+    >>> _printable("a\x1b[2Jb\n") == "a\ufffd[2Jb\n"
     True
     """
     return "".join(char if char.isprintable() or char in "\n\t" else "\ufffd" for char in text)
@@ -249,7 +249,7 @@ def _headers(lines: list[str] | None) -> dict[str, str | None]:
     return {name.strip(): text.strip() or None for name, _, text in pairs}
 
 
-def _came(response: Json) -> list[str]:
+def _response_lines(response: Json) -> list[str]:
     """Format a target's response for display."""
     took = f"{response['duration'] / 1e6:,.0f} ms"
     line = (
@@ -257,7 +257,7 @@ def _came(response: Json) -> list[str]:
         if response["status_code"]
         else (f"no response after {took}")
     )
-    return [line, *map(_shown, filter(None, (response["error"], response["body"])))]
+    return [line, *map(_printable, filter(None, (response["error"], response["body"])))]
 
 
 @app.command()
@@ -283,11 +283,13 @@ def turn(
         converted = client.turn_capture(name, identity, form, url=url, job=job, name=as_name)
     sys.stdout.write(converted["text"])
     if converted["left_out"]:
-        say(f"left out because they hold credentials: {', '.join(converted['left_out'])}")
+        print_notice(f"left out because they hold credentials: {', '.join(converted['left_out'])}")
 
 
 @app.command("job")
-def job_request(context: typer.Context, name: Bin, job: str, output: Form = Output.TABLE) -> None:
+def job_request(
+    context: typer.Context, name: Bin, job: str, output: OutputOption = Output.TABLE
+) -> None:
     """Capture in a request bin the request that a job would send now."""
     with connected(context) as client:
         captured = client.capture_job(name, job)
@@ -327,20 +329,20 @@ def listen(
     """
     with connected(context, patience_s=30) as client, suppress(KeyboardInterrupt):
         cursor_key = f"{client.url} {name}"
-        cursor = _places().get(cursor_key)
+        cursor = _load_cursors().get(cursor_key)
         if everything or cursor is None:
             newest = [] if everything else client.captures(name, 1_000)["captures"]
             cursor = {item["node_id"]: item["id"] for item in reversed(newest)}
-            _keep(cursor_key, cursor)
-        say(f"{client.url}{client.resource('bins', name)['capture_path']} -> {forward}")
+            _save_cursor(cursor_key, cursor)
+        print_notice(f"{client.url}{client.resource('bins', name)['capture_path']} -> {forward}")
         with httpx.Client(timeout=60, **reaching(forward)) as local:
             while True:
                 page = _retry(partial(client.later_captures, name, [*cursor.values()], wait=WAIT))
                 for item in page["captures"]:
-                    write(_bring(client, local, name, item, forward))
+                    write(_forward_capture(client, local, name, item, forward))
                     sys.stdout.flush()
                     cursor[item["node_id"]] = item["id"]
-                    _keep(cursor_key, cursor)
+                    _save_cursor(cursor_key, cursor)
 
 
 def _retry(call: Callable[[], T]) -> T:
@@ -353,23 +355,25 @@ def _retry(call: Callable[[], T]) -> T:
             if isinstance(error, ApiError) and error.status not in TEMPORARY_STATUSES:
                 raise
             if not is_disconnected:
-                say(f"{error}; reconnecting")
+                print_notice(f"{error}; reconnecting")
             is_disconnected = True
-            time.sleep(AGAIN_S)
+            time.sleep(RETRY_DELAY_S)
         else:
             if is_disconnected:
-                say("reconnected")
+                print_notice("reconnected")
             return result
 
 
-def _bring(client: Client, local: httpx.Client, name: str, item: Json, forward: str) -> str:
+def _forward_capture(
+    client: Client, local: httpx.Client, name: str, item: Json, forward: str
+) -> str:
     """Forward one capture, waiting for the local program to be up, and return a log line."""
     head, _, body = _retry(partial(client.capture_bytes, name, item["id"])).partition(b"\r\n\r\n")
     line, *lines = head.split(b"\r\n")
     pairs = (raw.partition(b":") for raw in lines)
-    headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in OWN]
+    headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in HOP_HEADERS]
     target = line.split(b" ")[1].decode("latin-1")
-    url = forward.rstrip("/") + _rest(target)
+    url = forward.rstrip("/") + _path_suffix(target)
     is_told = False
     while True:
         begun = time.monotonic()
@@ -377,9 +381,9 @@ def _bring(client: Client, local: httpx.Client, name: str, item: Json, forward: 
             response = local.request(item["method"], url, headers=headers, content=body)
         except httpx.ConnectError:
             if not is_told:
-                say(f"cannot connect to {forward}; retrying until it is up")
+                print_notice(f"cannot connect to {forward}; retrying until it is up")
                 is_told = True
-            time.sleep(AGAIN_S)
+            time.sleep(RETRY_DELAY_S)
             continue
         except httpx.HTTPError as error:
             return f"{item['at']}  {item['method']} {item['path']}  {error or type(error).__name__}"
@@ -389,37 +393,39 @@ def _bring(client: Client, local: httpx.Client, name: str, item: Json, forward: 
         )
 
 
-def _rest(target: str) -> str:
+def _path_suffix(target: str) -> str:
     """Return the part of a request target that follows the bin's four path segments.
 
-    >>> _rest("/in/default/hooks/KEY/a?b=1"), _rest("/in/default/hooks/KEY?b=1")
+    >>> _path_suffix("/in/default/hooks/KEY/a?b=1"), _path_suffix("/in/default/hooks/KEY?b=1")
     ('/a?b=1', '?b=1')
     """
     path, mark, query = target.partition("?")
     return "".join(f"/{part}" for part in path.split("/")[5:]) + mark + query
 
 
-def _places() -> dict[str, dict[str, str]]:
+def _load_cursors() -> dict[str, dict[str, str]]:
     """Load the ID of the last forwarded capture, for each request bin and node."""
     try:
-        cursors = json.loads((own_folder() / PLACES).read_text(encoding="utf-8"))
+        cursors = json.loads((user_config_dir() / CURSORS_FILE).read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
     return cursors if isinstance(cursors, dict) else {}
 
 
-def _keep(cursor_key: str, cursor: dict[str, str]) -> None:
-    folder: Path = own_folder()
+def _save_cursor(cursor_key: str, cursor: dict[str, str]) -> None:
+    folder: Path = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    partial = folder / f"{PLACES}.{os.getpid()}"
-    partial.write_text(json.dumps(_places() | {cursor_key: cursor}, indent=1), encoding="utf-8")
-    partial.replace(folder / PLACES)
+    partial = folder / f"{CURSORS_FILE}.{os.getpid()}"
+    partial.write_text(
+        json.dumps(_load_cursors() | {cursor_key: cursor}, indent=1), encoding="utf-8"
+    )
+    partial.replace(folder / CURSORS_FILE)
 
 
-def _said(values: dict[str, Any]) -> dict[str, Any]:
+def _without_none(values: dict[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if value is not None}
 
 
 def _warn(missing: Iterable[str]) -> None:
     for node in missing:
-        say(f"{node} did not respond, and may hold more captured requests")
+        print_notice(f"{node} did not respond, and may hold more captured requests")

@@ -8,7 +8,7 @@ import typer
 
 from app.cli.commands.resources import commands_of
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = commands_of(
@@ -26,7 +26,7 @@ def status(
     context: typer.Context,
     name: Name,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a subscription's delivery status and the events that could not be delivered."""
     with connected(context) as client:
@@ -57,7 +57,7 @@ def resend(
             **TIME,
         ),
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Redeliver events to a subscription."""
     with connected(context) as client:

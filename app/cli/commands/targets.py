@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, fields, rows, show, write
+from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -35,7 +35,7 @@ Reason = Annotated[
 
 
 @app.command("list")
-def list_targets(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the targets called in the last 15 minutes, first those that runs are waiting for."""
     with connected(context) as client:
         targets = client.use_of_targets()
@@ -43,7 +43,7 @@ def list_targets(context: typer.Context, output: Form = Output.TABLE) -> None:
 
 
 @app.command("show")
-def show_target(context: typer.Context, target: Name, output: Form = Output.YAML) -> None:
+def show_target(context: typer.Context, target: Name, output: OutputOption = Output.YAML) -> None:
     """Show one target with all of the jobs that call it."""
     with connected(context) as client:
         (data,) = client.use_of_targets(target)

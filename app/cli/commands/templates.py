@@ -11,7 +11,7 @@ import typer
 
 from app.cli.documents import reference
 from app.cli.files import read_objects, read_text
-from app.cli.output import Form, Output, cell, columns_of, fields, rows, show, write
+from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.files.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
@@ -63,7 +63,7 @@ def list_templates(
     category: str | None = None,
     tag: str | None = None,
     namespace: Namespace = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List job templates, best match first."""
     with connected(context) as client:
@@ -81,7 +81,7 @@ def get(
     template: Template,
     namespace: Namespace = None,
     version: Version = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a template's description and its variables."""
     with connected(context) as client:
@@ -127,11 +127,11 @@ def preview(
     name: Name = None,
     namespace: Namespace = None,
     version: Version = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Preview the job that a template would create, and its next fire times."""
     with connected(context) as client:
-        request = _request(_given(values, set_values, set_files), name, namespace, version)
+        request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
         data = client.preview_template(template, request)
     job = write_yaml(data["job"]).splitlines()
     show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
@@ -150,11 +150,11 @@ def install(
     enable: Annotated[
         bool, typer.Option("--enable", help="Enable the new job immediately.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create a job from a template. The job is disabled unless you pass --enable."""
     with connected(context) as client:
-        request = _request(_given(values, set_values, set_files), name, namespace, version)
+        request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
         job = client.install_template(template, {**request, "enabled": enable})
     state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
@@ -167,7 +167,7 @@ def instances(
         str | None, typer.Argument(help=("Only jobs from this template, given as category/name."))
     ] = None,
     namespace: Namespace = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the jobs created from templates, and whether each can be upgraded."""
     with connected(context) as client:
@@ -196,24 +196,24 @@ def upgrade(
     dry_run: Annotated[
         bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Upgrade a job to a later version of its template, preserving local edits.
 
     With --dry-run, exits with code 1 if a value is missing or a conflict is unresolved.
     """
     with connected(context) as client:
-        variables = _given(values, set_values, set_files)
+        variables = _collect_values(values, set_values, set_files)
         decided = _pairs(resolve, "--resolve") | ({"*": take} if take else {})
         data = client.upgrade_job(
             ref, variables, version=version or "", resolve=decided, dry_run=dry_run
         )
-    show(data, output, _told(data, dry_run))
+    show(data, output, _upgrade_lines(data, dry_run))
     if dry_run and (data["conflicts"] or data["needs"]):
-        refuse(_open(data), REFUSED)
+        refuse(_unresolved_message(data), REFUSED)
 
 
-def _told(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
+def _upgrade_lines(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
     verb = "would go" if dry_run else "went"
     span = f"from {data['from_version']} to {data['to_version']}"
     yield f"{reference(data['job'])} {verb} {span} of {data['template']}"
@@ -225,7 +225,7 @@ def _told(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
     yield from columns_of([[name.upper() for name in CHANGE_COLUMNS], *table])
 
 
-def _open(data: dict[str, Any]) -> str:
+def _unresolved_message(data: dict[str, Any]) -> str:
     asks = [f"--set {variable['name']}=... ({variable['reason']})" for variable in data["needs"]]
     asks += [f"--resolve {name}=mine or theirs" for name in data["conflicts"]]
     return "still needed: " + ", ".join(asks)
@@ -270,7 +270,7 @@ def withdraw(
 # ---- helpers ------------------------------------------------------------------------------------
 
 
-def _given(
+def _collect_values(
     file: Path | None, pairs: Sequence[str] | None, files: Sequence[str] | None
 ) -> dict[str, Any]:
     """Merge values from a file, `--set` and `--set-file`. Later sources take precedence."""

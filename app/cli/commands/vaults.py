@@ -7,8 +7,8 @@ from typing import Annotated, Any
 import typer
 
 from app.cli.commands.resources import commands_of
-from app.cli.declared import said_of, with_fields_of
-from app.cli.output import Form, Output, rows, show, write
+from app.cli.declared import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import REFUSED, connected
 
 app = commands_of(
@@ -28,7 +28,7 @@ def set_vault(
 ) -> None:
     """Create a vault, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("vaults", ref, said_of("vault", given))
+        saved = client.set_resource("vaults", ref, fields_from_options("vault", given))
     write(f"{saved['name']} saved; try it: chronosctl vault test {saved['name']}")
 
 
@@ -38,7 +38,7 @@ def ask_vaults(
     name: Annotated[
         str, typer.Argument(metavar="[VAULT]", help=("The vault to test. Defaults to all."))
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
     with connected(context) as client:

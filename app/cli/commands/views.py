@@ -7,7 +7,7 @@ from typing import Annotated, Final
 import typer
 
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 LANES: Final = ("lane", "runs", "failed", "open", "planned", "next")
@@ -39,7 +39,7 @@ def timeline(
     status: Annotated[
         str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
     ] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Summarize the finished, running and planned runs in a time window, by lane.
 
@@ -75,7 +75,7 @@ def calendar(
         typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a year's runs by day. The JSON output also groups them by hour of the week."""
     with connected(context) as client:

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import typer
 
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(
@@ -24,7 +24,7 @@ def workers() -> None:
 
 
 @app.command("list")
-def list_workers(context: typer.Context, output: Form = Output.TABLE) -> None:
+def list_workers(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List workers, and the runs that are waiting because no worker matches them."""
     with connected(context) as client:
         result = client.workers()

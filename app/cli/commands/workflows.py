@@ -10,7 +10,7 @@ import typer
 from app.cli.assignments import patch_of
 from app.cli.documents import job_ref, read_documents
 from app.cli.moments import TIME
-from app.cli.output import Form, Output, rows, show
+from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.client.done_by import done_by
 
@@ -21,7 +21,7 @@ app = typer.Typer(
 
 WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "last_status", "next_run")
 RUNS: Final = ("id", "status", "trigger", "scheduled_time", "ended_at", "error")
-PLANNED: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
+PLAN_COLUMNS: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
 STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_id", "error")
 WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
 
@@ -47,7 +47,7 @@ def list_workflows(
     context: typer.Context,
     namespace: Annotated[str, typer.Option("--namespace", "-n")] = "",
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List workflows."""
     with connected(context) as client:
@@ -80,7 +80,7 @@ def plan(
             ),
         ),
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Predict a workflow's step times, its critical path and how to meet a deadline."""
     if bool(ref) == (file is not None):
@@ -93,12 +93,12 @@ def plan(
         for name, timing in planned["steps"].items()
     ]
     summary = [f"{planned['begins']} to {planned['ends']}", *done_by(planned)]
-    show(planned, output, [*summary, *rows(steps, PLANNED)])
+    show(planned, output, [*summary, *rows(steps, PLAN_COLUMNS)])
 
 
 @app.command()
 def run(
-    context: typer.Context, ref: Ref, inputs: Inputs = None, output: Form = Output.TABLE
+    context: typer.Context, ref: Ref, inputs: Inputs = None, output: OutputOption = Output.TABLE
 ) -> None:
     """Run a workflow now."""
     with connected(context) as client:
@@ -111,7 +111,7 @@ def runs(
     context: typer.Context,
     ref: Ref,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the runs of a workflow, newest first."""
     with connected(context) as client:
@@ -127,7 +127,7 @@ def status(
         str,
         typer.Argument(metavar="[RUN]", help=("ID of the workflow run. Defaults to the latest.")),
     ] = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the state of each step of a workflow run."""
     with connected(context) as client:
@@ -142,7 +142,7 @@ def status(
 
 
 @app.command()
-def cancel(context: typer.Context, ref: Ref, run: Run, output: Form = Output.TABLE) -> None:
+def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Output.TABLE) -> None:
     """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
     with connected(context) as client:
         data = client.cancel_workflow_run(job_ref(ref), run)
@@ -166,7 +166,7 @@ def restart(
     force: Annotated[
         bool, typer.Option("--force", help="Resume even if that may repeat work.")
     ] = False,
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Resume a workflow run. Only steps that failed or were compensated run again."""
     with connected(context) as client:
@@ -182,7 +182,7 @@ def approve(
     run: Run,
     step: Step,
     note: Note = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
     with connected(context) as client:
@@ -197,7 +197,7 @@ def reject(
     run: Run,
     step: Step,
     note: Note = "",
-    output: Form = Output.TABLE,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
     with connected(context) as client:

@@ -17,9 +17,9 @@ from analytics.replay.view import View
 from app.cli.debugger import asked
 from app.cli.debugger.job_text import JobText
 from app.cli.debugger.loading import load
-from app.cli.debugger.stops import DEFAULT, FILTERS, Hit, Stops
+from app.cli.debugger.stops import DEFAULT, FILTERS, BreakpointSet, Hit
 from app.cli.debugger.trail import Trail
-from app.cli.debugger.values import Values, written
+from app.cli.debugger.values import VariableTree, format_variable
 from app.client.client import Client
 from app.sdk.chronos_client.errors import ChronosError as ClientError
 from engine.core.errors import ChronosError
@@ -50,21 +50,21 @@ CAPABILITIES: Final = {
 }
 
 
-class Refused(ChronosError):
+class RequestRefused(ChronosError):
     """Raised when a debugger request cannot be carried out. The message gives the reason."""
 
 
 class _Handler(NamedTuple):
-    kind: type[asked.Asked]
+    kind: type[asked.DapArguments]
     run: Callable[[Adapter, Any], Json | None]
 
 
 _HANDLERS: Final[dict[str, _Handler]] = {}
-A = TypeVar("A", bound=asked.Asked)
+A = TypeVar("A", bound=asked.DapArguments)
 Handle = Callable[["Adapter", A], Json | None]
 
 
-def _answers(command: str, kind: type[A]) -> Callable[[Handle[A]], Handle[A]]:
+def _handles(command: str, kind: type[A]) -> Callable[[Handle[A]], Handle[A]]:
     """Register the handler for a debugger request. Its return value is the response body."""
 
     def keep(run: Handle[A]) -> Handle[A]:
@@ -84,12 +84,12 @@ class Adapter:
     def __init__(self, connect: Connect):
         self.is_over = False
         self._connect = connect
-        self._editor = asked.Editor()
-        self._launch = asked.Launch()
+        self._editor = asked.InitializeArguments()
+        self._launch = asked.LaunchArguments()
         self._opened: Trail | None = None
-        self._place = 0
-        self._stops = Stops()
-        self._values = Values()
+        self._position = 0
+        self._stops = BreakpointSet()
+        self._values = VariableTree()
         self._events: list[Json] = []
 
     def take(self, message: Json) -> Iterator[Json]:
@@ -101,7 +101,7 @@ class Adapter:
         try:
             handler = _HANDLERS.get(command)
             if handler is None:
-                raise Refused(f"{command[:40]!r} is not supported")
+                raise RequestRefused(f"{command[:40]!r} is not supported")
             arguments = msgspec.convert(message.get("arguments") or {}, handler.kind)
             body = handler.run(self, arguments)
         except (ChronosError, ClientError, msgspec.ValidationError, UnicodeError) as error:
@@ -112,45 +112,45 @@ class Adapter:
         yield from self._events
         self._events.clear()
 
-    def _say(self, event: str, **body: Any) -> None:
+    def _emit(self, event: str, **body: Any) -> None:
         self._events.append({"type": "event", "event": event, "body": body})
 
     @property
     def _trail(self) -> Trail:
         if self._opened is None:
-            raise Refused("no run is open; launch one first")
+            raise RequestRefused("no run is open; launch one first")
         return self._opened
 
     # ---- starting and ending a session ----------------------------------------------------------
 
-    @_answers("initialize", asked.Editor)
-    def _initialize(self, editor: asked.Editor) -> Json:
+    @_handles("initialize", asked.InitializeArguments)
+    def _initialize(self, editor: asked.InitializeArguments) -> Json:
         self._editor = editor
         self._values.names_types = editor.supports_variable_type
         return CAPABILITIES
 
-    @_answers("attach", asked.Launch)
-    @_answers("launch", asked.Launch)
-    def _start(self, wanted: asked.Launch) -> None:
+    @_handles("attach", asked.LaunchArguments)
+    @_handles("launch", asked.LaunchArguments)
+    def _start(self, wanted: asked.LaunchArguments) -> None:
         self._launch = wanted
         self._open()
-        self._say("initialized")
+        self._emit("initialized")
 
-    @_answers("configurationDone", asked.Nothing)
-    def _begin(self, _: asked.Nothing) -> None:
+    @_handles("configurationDone", asked.NoArguments)
+    def _begin(self, _: asked.NoArguments) -> None:
         if self._launch.stop_on_entry:
-            self._stand(0, "entry")
+            self._stop_at(0, "entry")
         else:
-            self._go_on(self._stops.after(-1))
+            self._move_to_hit(self._stops.after(-1))
 
-    @_answers("restart", asked.Again)
-    def _restart(self, again: asked.Again) -> None:
+    @_handles("restart", asked.RestartArguments)
+    def _restart(self, again: asked.RestartArguments) -> None:
         """Reload the run, which may have progressed if it was still running."""
         if again.arguments:
-            self._launch = msgspec.convert(again.arguments, asked.Launch)
+            self._launch = msgspec.convert(again.arguments, asked.LaunchArguments)
         self._open()
-        self._stops.look_again(self._trail)
-        self._begin(asked.Nothing())
+        self._stops.recompute(self._trail)
+        self._begin(asked.NoArguments())
 
     def _open(self) -> None:
         client = self._connect(self._launch.url)
@@ -161,43 +161,43 @@ class Adapter:
         for thread in self._opened.threads:
             facts = thread.recording.execution
             steps = f"{len(thread.recording)} steps"
-            self._say(
+            self._emit(
                 "output",
                 category="console",
                 output=f"{thread.name} {facts['id']}: {facts['status']}, {steps}\n",
             )
 
-    @_answers("terminate", asked.Nothing)
-    def _terminate(self, _: asked.Nothing) -> None:
-        self._say("terminated")
+    @_handles("terminate", asked.NoArguments)
+    def _terminate(self, _: asked.NoArguments) -> None:
+        self._emit("terminated")
 
-    @_answers("disconnect", asked.Nothing)
-    def _disconnect(self, _: asked.Nothing) -> None:
+    @_handles("disconnect", asked.NoArguments)
+    def _disconnect(self, _: asked.NoArguments) -> None:
         self.is_over = True
 
     # ---- job documents and their breakpoints ----------------------------------------------------
 
-    @_answers("loadedSources", asked.Nothing)
-    def _sources(self, _: asked.Nothing) -> Json:
+    @_handles("loadedSources", asked.NoArguments)
+    def _sources(self, _: asked.NoArguments) -> Json:
         return {"sources": [self._source(document) for document in self._trail.documents]}
 
-    @_answers("source", asked.Wanted)
-    def _text(self, wanted: asked.Wanted) -> Json:
+    @_handles("source", asked.SourceArguments)
+    def _text(self, wanted: asked.SourceArguments) -> Json:
         number = wanted.source_reference or wanted.source.source_reference
         document = self._document(asked.Source(wanted.source.path, source_reference=number))
         if document is None:
-            raise Refused("there is no such document in this run")
+            raise RequestRefused("there is no such document in this run")
         return {"content": document.text}
 
-    @_answers("setBreakpoints", asked.Lines)
-    def _set_lines(self, wanted: asked.Lines) -> Json:
+    @_handles("setBreakpoints", asked.SetBreakpointsArguments)
+    def _set_lines(self, wanted: asked.SetBreakpointsArguments) -> Json:
         lines = wanted.breakpoints or []
         document = self._document(wanted.source)
         if document is None:
             reason = "set breakpoints in the job's document, which opens automatically"
             return {"breakpoints": [{"verified": False, "message": reason} for _ in lines]}
         shift = self._first_line - 1
-        shifted = [asked.Line(line.line - shift, line.condition) for line in lines]
+        shifted = [asked.LineBreakpoint(line.line - shift, line.condition) for line in lines]
         results = self._stops.on_lines(self._trail, document, shifted)
         source = self._source(document)
         return {
@@ -206,12 +206,12 @@ class Adapter:
             ]
         }
 
-    @_answers("setFunctionBreakpoints", asked.Names)
-    def _set_names(self, wanted: asked.Names) -> Json:
+    @_handles("setFunctionBreakpoints", asked.NamedBreakpointsArguments)
+    def _set_names(self, wanted: asked.NamedBreakpointsArguments) -> Json:
         return {"breakpoints": [*self._stops.on_steps(self._trail, wanted.breakpoints)]}
 
-    @_answers("setExceptionBreakpoints", asked.Filters)
-    def _set_filters(self, wanted: asked.Filters) -> None:
+    @_handles("setExceptionBreakpoints", asked.ExceptionFilterArguments)
+    def _set_filters(self, wanted: asked.ExceptionFilterArguments) -> None:
         self._stops.on_failures(self._trail, wanted.filters)
 
     @property
@@ -237,108 +237,108 @@ class Adapter:
 
     # ---- stepping -------------------------------------------------------------------------------
 
-    @_answers("continue", asked.InThread)
-    def _continue(self, _: asked.InThread) -> Json:
-        if self._place == len(self._trail) - 1:
+    @_handles("continue", asked.ThreadArguments)
+    def _continue(self, _: asked.ThreadArguments) -> Json:
+        if self._position == len(self._trail) - 1:
             failed = any(
                 thread.recording.execution["status"] == "failed" for thread in self._trail.threads
             )
-            self._say("exited", exitCode=int(failed))
-            self._say("terminated")
+            self._emit("exited", exitCode=int(failed))
+            self._emit("terminated")
         else:
-            self._go_on(self._stops.after(self._place))
+            self._move_to_hit(self._stops.after(self._position))
         return {"allThreadsContinued": True}
 
-    @_answers("reverseContinue", asked.InThread)
-    def _reverse(self, _: asked.InThread) -> None:
-        self._go_on(self._stops.before(self._place), is_back=True)
+    @_handles("reverseContinue", asked.ThreadArguments)
+    def _reverse(self, _: asked.ThreadArguments) -> None:
+        self._move_to_hit(self._stops.before(self._position), is_back=True)
 
-    @_answers("next", asked.InThread)
-    def _next(self, wanted: asked.InThread) -> None:
-        self._stand(self._trail.next(self._thread(wanted), self._place))
+    @_handles("next", asked.ThreadArguments)
+    def _next(self, wanted: asked.ThreadArguments) -> None:
+        self._stop_at(self._trail.next(self._thread(wanted), self._position))
 
-    @_answers("stepIn", asked.InThread)
-    def _step_in(self, _: asked.InThread) -> None:
+    @_handles("stepIn", asked.ThreadArguments)
+    def _step_in(self, _: asked.ThreadArguments) -> None:
         """Move to the next step of any thread, which in a workflow may belong to another job."""
-        self._stand(min(self._place + 1, len(self._trail) - 1))
+        self._stop_at(min(self._position + 1, len(self._trail) - 1))
 
-    @_answers("stepOut", asked.InThread)
-    def _step_out(self, wanted: asked.InThread) -> None:
-        self._stand(self._trail.after_attempt(self._thread(wanted), self._place))
+    @_handles("stepOut", asked.ThreadArguments)
+    def _step_out(self, wanted: asked.ThreadArguments) -> None:
+        self._stop_at(self._trail.after_attempt(self._thread(wanted), self._position))
 
-    @_answers("stepBack", asked.InThread)
-    def _step_back(self, wanted: asked.InThread) -> None:
-        self._stand(self._trail.before(self._thread(wanted), self._place))
+    @_handles("stepBack", asked.ThreadArguments)
+    def _step_back(self, wanted: asked.ThreadArguments) -> None:
+        self._stop_at(self._trail.before(self._thread(wanted), self._position))
 
-    @_answers("pause", asked.InThread)
-    def _pause(self, _: asked.InThread) -> None:
-        self._stand(self._place, "pause")
+    @_handles("pause", asked.ThreadArguments)
+    def _pause(self, _: asked.ThreadArguments) -> None:
+        self._stop_at(self._position, "pause")
 
-    @_answers("restartFrame", asked.InFrame)
-    def _back_to(self, wanted: asked.InFrame) -> None:
+    @_handles("restartFrame", asked.FrameArguments)
+    def _back_to(self, wanted: asked.FrameArguments) -> None:
         """Go back to the step at which a stack frame was on top."""
         thread, step = self._frame(wanted.frame_id)
-        self._stand(self._trail.place(thread, step), "restart")
+        self._stop_at(self._trail.place(thread, step), "restart")
 
-    @_answers("gotoTargets", asked.Place)
-    def _targets(self, wanted: asked.Place) -> Json:
+    @_handles("gotoTargets", asked.GotoTargetsArguments)
+    def _targets(self, wanted: asked.GotoTargetsArguments) -> Json:
         document = self._document(wanted.source)
         line = wanted.line - self._first_line + 1
         positions = self._trail.where((), document, line) if document else []
         return {
             "targets": [
-                {"id": position, "label": self._name(*self._at(position)), "line": wanted.line}
+                {"id": position, "label": self._name(*self._step_at(position)), "line": wanted.line}
                 for position in positions
             ]
         }
 
-    @_answers("goto", asked.Jump)
-    def _goto(self, wanted: asked.Jump) -> None:
+    @_handles("goto", asked.GotoArguments)
+    def _goto(self, wanted: asked.GotoArguments) -> None:
         if not 0 <= wanted.target_id < len(self._trail):
-            raise Refused("there is no such step")
-        self._stand(wanted.target_id, "goto")
+            raise RequestRefused("there is no such step")
+        self._stop_at(wanted.target_id, "goto")
 
-    def _go_on(self, hit: Hit | None, *, is_back: bool = False) -> None:
+    def _move_to_hit(self, hit: Hit | None, *, is_back: bool = False) -> None:
         """Move to a breakpoint hit or, if there is none, to the start or end of the run."""
         if hit is not None:
-            self._stand(hit.place, hit.reason, hitBreakpointIds=[*hit.numbers])
+            self._stop_at(hit.place, hit.reason, hitBreakpointIds=[*hit.numbers])
         elif is_back:
-            self._stand(0, "entry", description="The run began here")
+            self._stop_at(0, "entry", description="The run began here")
         else:
-            self._stand(len(self._trail) - 1, "pause", description="The run ended here")
+            self._stop_at(len(self._trail) - 1, "pause", description="The run ended here")
 
-    def _stand(self, position: int, reason: str = "step", **extra: Any) -> None:
-        self._place = position
+    def _stop_at(self, position: int, reason: str = "step", **extra: Any) -> None:
+        self._position = position
         self._values.forget()
-        thread, step = self._at(position)
+        thread, step = self._step_at(position)
         if reason == "exception":
             extra["text"] = self._name(thread, step)
-        self._say("stopped", reason=reason, threadId=thread + 1, allThreadsStopped=True, **extra)
+        self._emit("stopped", reason=reason, threadId=thread + 1, allThreadsStopped=True, **extra)
 
-    def _at(self, position: int) -> tuple[int, int]:
+    def _step_at(self, position: int) -> tuple[int, int]:
         """Return the thread and step number at a position in the timeline."""
         moment = self._trail.moments[position]
         return moment.thread, moment.step + 1
 
     # ---- inspecting -----------------------------------------------------------------------------
 
-    @_answers("threads", asked.Nothing)
-    def _threads(self, _: asked.Nothing) -> Json:
+    @_handles("threads", asked.NoArguments)
+    def _threads(self, _: asked.NoArguments) -> Json:
         """List the threads that have started by the current position."""
         trail = self._trail
         return {
             "threads": [
                 {"id": number + 1, "name": thread.name}
                 for number, thread in enumerate(trail.threads)
-                if trail.taken(number, self._place)
+                if trail.taken(number, self._position)
             ]
         }
 
-    @_answers("stackTrace", asked.InThread)
-    def _frames(self, wanted: asked.InThread) -> Json:
+    @_handles("stackTrace", asked.ThreadArguments)
+    def _frames(self, wanted: asked.ThreadArguments) -> Json:
         """Return a thread's steps so far as stack frames, with the latest on top."""
         thread = self._thread(wanted)
-        run, step_count = self._trail.threads[thread], self._trail.taken(thread, self._place)
+        run, step_count = self._trail.threads[thread], self._trail.taken(thread, self._position)
         first = max(step_count - wanted.start_frame, 0)
         last = max(first - wanted.levels, 0) if wanted.levels else 0
         source = self._source(run.document)
@@ -355,34 +355,34 @@ class Adapter:
         ]
         return {"stackFrames": frames, "totalFrames": step_count}
 
-    @_answers("scopes", asked.InFrame)
-    def _scopes(self, wanted: asked.InFrame) -> Json:
+    @_handles("scopes", asked.FrameArguments)
+    def _scopes(self, wanted: asked.FrameArguments) -> Json:
         return {"scopes": [*self._values.scopes(self._view(wanted.frame_id))]}
 
-    @_answers("variables", asked.Inside)
-    def _variables(self, wanted: asked.Inside) -> Json:
+    @_handles("variables", asked.VariablesArguments)
+    def _variables(self, wanted: asked.VariablesArguments) -> Json:
         try:
-            variables = self._values.inside(
+            variables = self._values.children(
                 wanted.variables_reference, wanted.filter, wanted.start, wanted.count
             )
         except LookupError:
-            raise Refused(
+            raise RequestRefused(
                 "this variable is no longer available, because the debugger has moved to "
                 "another step"
             ) from None
         return {"variables": variables}
 
-    @_answers("evaluate", asked.Expression)
-    def _evaluate(self, wanted: asked.Expression) -> Json:
+    @_handles("evaluate", asked.EvaluateArguments)
+    def _evaluate(self, wanted: asked.EvaluateArguments) -> Json:
         view, path = self._view(wanted.frame_id), wanted.expression.strip()
         if wanted.context == "hover":
-            path = _pointed_at(path, view)
+            path = _hover_expression(path, view)
         value = parse(path).value(view)
         return self._values.result(value, path, is_whole=wanted.context == "clipboard")
 
-    @_answers("exceptionInfo", asked.InThread)
-    def _exception(self, _: asked.InThread) -> Json:
-        thread, step = self._at(self._place)
+    @_handles("exceptionInfo", asked.ThreadArguments)
+    def _exception(self, _: asked.ThreadArguments) -> Json:
+        thread, step = self._step_at(self._position)
         view = self._view(None)
         reason = str(view.state.error or self._name(thread, step))
         body = (view.response or {}).get("body") or ""
@@ -393,7 +393,7 @@ class Adapter:
         }
 
     def _view(self, frame: int | None) -> View:
-        thread, step = self._at(self._place) if frame is None else self._frame(frame)
+        thread, step = self._step_at(self._position) if frame is None else self._frame(frame)
         return View.at(self._trail.threads[thread].recording, step)
 
     def _frame(self, number: int) -> tuple[int, int]:
@@ -401,22 +401,22 @@ class Adapter:
         thread, step = number >> STEP_BITS, number & (1 << STEP_BITS) - 1
         threads = self._trail.threads
         if not (0 <= thread < len(threads) and 0 < step <= len(threads[thread].recording)):
-            raise Refused("there is no such step")
+            raise RequestRefused("there is no such step")
         return thread, step
 
-    def _thread(self, request: asked.InThread) -> int:
+    def _thread(self, request: asked.ThreadArguments) -> int:
         if not 0 < request.thread_id <= len(self._trail.threads):
-            raise Refused("there is no such thread")
+            raise RequestRefused("there is no such thread")
         return request.thread_id - 1
 
     def _name(self, thread: int, number: int) -> str:
         recording = self._trail.threads[thread].recording
         step = recording.steps[number - 1]
         tries = f"#{step.attempt} " if recording.steps[-1].attempt > 1 else ""
-        return f"{tries}{_words(step)}"
+        return f"{tries}{_step_label(step)}"
 
 
-def _pointed_at(word: str, view: View) -> str:
+def _hover_expression(word: str, view: View) -> str:
     """Expand a word in a job document to an expression, such as `url` to the request's URL."""
     for name, message in (("request", view.request), ("response", view.response)):
         if word in (message or {}):
@@ -424,14 +424,14 @@ def _pointed_at(word: str, view: View) -> str:
     return word
 
 
-def _words(step: Step) -> str:
+def _step_label(step: Step) -> str:
     """Return a short label for a recorded step."""
     detail = step.detail
     match step.kind:
         case "request":
             summary = f"{detail.get('method', '')} {detail.get('url', '')}"
         case "response":
-            summary = written(detail.get("status"))
+            summary = format_variable(detail.get("status"))
         case "error":
             summary = step.error or ""
         case "retry":

@@ -9,15 +9,15 @@ from msgspec import Meta, Struct
 Count = Annotated[int, Meta(ge=0)]
 
 
-class Asked(Struct, rename="camel", frozen=True):
+class DapArguments(Struct, rename="camel", frozen=True):
     """Base class for the arguments of a debugger request. Unknown fields are ignored."""
 
 
-class Nothing(Asked, frozen=True):
+class NoArguments(DapArguments, frozen=True):
     """Arguments of a debugger request that needs none."""
 
 
-class Editor(Asked, frozen=True):
+class InitializeArguments(DapArguments, frozen=True):
     """Arguments of `initialize`: the editor's line and column numbering and capabilities."""
 
     lines_start_at1: bool = True
@@ -25,7 +25,7 @@ class Editor(Asked, frozen=True):
     supports_variable_type: bool = False
 
 
-class Launch(Asked, frozen=True):
+class LaunchArguments(DapArguments, frozen=True):
     """Selects the run to debug: one by ID, a job's latest run, or the latest failure."""
 
     run: str = ""
@@ -34,7 +34,7 @@ class Launch(Asked, frozen=True):
     stop_on_entry: bool = False
 
 
-class Source(Asked, frozen=True):
+class Source(DapArguments, frozen=True):
     """A source document, which an editor identifies by path or by reference number."""
 
     path: str | None = None
@@ -42,47 +42,47 @@ class Source(Asked, frozen=True):
     source_reference: int | None = None
 
 
-class Wanted(Asked, frozen=True):
+class SourceArguments(DapArguments, frozen=True):
     """Arguments of a `source` request, which fetches a document's text."""
 
     source_reference: int = 0
     source: Source = Source()
 
 
-class Line(Asked, frozen=True):
+class LineBreakpoint(DapArguments, frozen=True):
     """A breakpoint on a line of a job document."""
 
     line: int
     condition: str | None = None
 
 
-class Lines(Asked, frozen=True):
+class SetBreakpointsArguments(DapArguments, frozen=True):
     """Arguments of `setBreakpoints`: all breakpoints of one document."""
 
     source: Source
-    breakpoints: list[Line] | None = None
+    breakpoints: list[LineBreakpoint] | None = None
 
 
-class Named(Asked, frozen=True):
+class NamedBreakpoint(DapArguments, frozen=True):
     """A breakpoint on a type of step, or wherever an expression is true."""
 
     name: str
     condition: str | None = None
 
 
-class Names(Asked, frozen=True):
+class NamedBreakpointsArguments(DapArguments, frozen=True):
     """Arguments of `setFunctionBreakpoints`: all named breakpoints."""
 
-    breakpoints: list[Named] = []
+    breakpoints: list[NamedBreakpoint] = []
 
 
-class Filters(Asked, frozen=True):
+class ExceptionFilterArguments(DapArguments, frozen=True):
     """Arguments of `setExceptionBreakpoints`: which events count as exceptions."""
 
     filters: list[str] = []
 
 
-class InThread(Asked, frozen=True):
+class ThreadArguments(DapArguments, frozen=True):
     """Arguments of a request that steps through or inspects one thread."""
 
     thread_id: int
@@ -90,13 +90,13 @@ class InThread(Asked, frozen=True):
     levels: Count = 0
 
 
-class InFrame(Asked, frozen=True):
+class FrameArguments(DapArguments, frozen=True):
     """Arguments of a request about one stack frame."""
 
     frame_id: int
 
 
-class Inside(Asked, frozen=True):
+class VariablesArguments(DapArguments, frozen=True):
     """Arguments of a `variables` request, which expands a structured value."""
 
     variables_reference: int
@@ -105,7 +105,7 @@ class Inside(Asked, frozen=True):
     count: Count = 0
 
 
-class Expression(Asked, frozen=True):
+class EvaluateArguments(DapArguments, frozen=True):
     """Arguments of an `evaluate` request: the expression and its frame."""
 
     expression: str
@@ -113,21 +113,21 @@ class Expression(Asked, frozen=True):
     context: str = ""
 
 
-class Place(Asked, frozen=True):
+class GotoTargetsArguments(DapArguments, frozen=True):
     """Arguments of a `gotoTargets` request: the line that the user wants to jump to."""
 
     source: Source
     line: int
 
 
-class Jump(Asked, frozen=True):
-    """Arguments of a `goto` request: one of the targets returned for a `Place`."""
+class GotoArguments(DapArguments, frozen=True):
+    """Arguments of a `goto` request: one of the targets returned for a `GotoTargetsArguments`."""
 
     thread_id: int
     target_id: int
 
 
-class Again(Asked, frozen=True):
+class RestartArguments(DapArguments, frozen=True):
     """Arguments of a `restart` request, including any changed launch configuration."""
 
     arguments: Any = None

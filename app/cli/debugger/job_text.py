@@ -10,7 +10,7 @@ import yaml
 from analytics.replay.state import Step
 from app.client.jobs import SET_BY_CHRONOS
 from app.files.document import write_yaml
-from app.files.workflow_text import text_of
+from app.files.workflow_text import workflow_source_text
 from engine.core.errors import InvalidDocument
 from engine.model.document import parse_job
 from engine.model.job import WORKFLOW
@@ -21,7 +21,7 @@ Json = Mapping[str, Any]
 Path: TypeAlias = tuple[str, ...]
 _CALL: Final = "<call>"
 """Placeholder in a field path for the section that describes the job's target."""
-_PLACES: Final[Mapping[str, tuple[Path, ...]]] = {
+_STEP_FIELDS: Final[Mapping[str, tuple[Path, ...]]] = {
     "schedule": (("schedule",),),
     "prepare": (("name",),),
     "auth": ((_CALL, "auth"), (_CALL, "connection"), (_CALL,)),
@@ -53,7 +53,7 @@ class JobText(NamedTuple):
         """Return the line that a step points to. In a workflow, look within the given node."""
         inner: Path = ("nodes", node) if node else ()
         call = (*inner, "config") if node else self.call
-        candidates = _PLACES.get(step.kind, ((_CALL,),))
+        candidates = _STEP_FIELDS.get(step.kind, ((_CALL,),))
         if step.detail.get("waited_for"):
             candidates = (("dependencies",), *candidates)
         for candidate in candidates:
@@ -67,13 +67,17 @@ def job_text(config: Json, version: int) -> JobText:
     """Render a job version from the API as YAML, omitting default values."""
     dispatch = config.get("dispatch") or {}
     kind = str(dispatch.get("type", ""))
-    text = text_of(as_workflow(dict(config))) if kind == WORKFLOW else _short(config)
+    text = (
+        workflow_source_text(as_workflow(dict(config)))
+        if kind == WORKFLOW
+        else _compact_yaml(config)
+    )
     call = ("dispatch", kind) if kind else ("webhook",)
     path = f"{config['namespace']}/{config['name']}.v{version}.yaml"
     return JobText(path, text, lines_of(text), call)
 
 
-def _short(config: Json) -> str:
+def _compact_yaml(config: Json) -> str:
     try:
         return write_yaml(as_written(*parse_job(config)))
     except InvalidDocument:  # a newer node may use fields that this release does not know

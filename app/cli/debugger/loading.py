@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
-from app.cli.debugger.asked import Launch
+from app.cli.debugger.asked import LaunchArguments
 from app.cli.debugger.job_text import JobText, job_text
 from app.cli.debugger.trail import Thread, Trail
 from app.cli.documents import job_ref
@@ -28,7 +28,7 @@ class NothingRecorded(ChronosError):
     """Raised when the run to debug does not exist or has no recorded steps."""
 
 
-def load(client: Client, wanted: Launch) -> Trail:
+def load(client: Client, wanted: LaunchArguments) -> Trail:
     """Load the run selected by a launch configuration.
 
     Raises:
@@ -36,8 +36,8 @@ def load(client: Client, wanted: Launch) -> Trail:
         ApiError: the node refused a request.
         Unreachable: the node did not respond.
     """
-    run = wanted.run or _chosen(client, wanted.job)
-    threads = [thread for thread in _Loading(client).threads(run) if len(thread.recording)]
+    run = wanted.run or _default_run(client, wanted.job)
+    threads = [thread for thread in _RunLoader(client).threads(run) if len(thread.recording)]
     if not threads:
         raise NothingRecorded(
             f"{run} has no recorded steps: it is still waiting, was skipped, or is too old"
@@ -45,7 +45,7 @@ def load(client: Client, wanted: Launch) -> Trail:
     return Trail(threads)
 
 
-def _chosen(client: Client, job: str) -> str:
+def _default_run(client: Client, job: str) -> str:
     """Return the ID of the latest failed run of one job or of all jobs.
 
     If the given job has no failed run, its latest run is used.
@@ -62,7 +62,7 @@ def _chosen(client: Client, job: str) -> str:
     return str(chosen)
 
 
-class _Loading:
+class _RunLoader:
     """Loads the recordings of runs, fetching each job version only once."""
 
     def __init__(self, client: Client):

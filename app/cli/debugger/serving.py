@@ -6,13 +6,13 @@ import socketserver
 from typing import Final
 
 from app.cli.debugger.adapter import Adapter, Connect
-from app.cli.debugger.wire import Garbled, Stream, read_message, write_message
-from app.cli.session import say
+from app.cli.debugger.wire import MalformedMessage, Stream, read_message, write_message
+from app.cli.session import print_notice
 
 HOST: Final = "127.0.0.1"
 
 
-def converse(reader: Stream, writer: Stream, connect: Connect) -> None:
+def serve_debug_session(reader: Stream, writer: Stream, connect: Connect) -> None:
     """Serve one debugger session until the editor ends it or disconnects."""
     adapter, number = Adapter(connect), 0
     try:
@@ -20,13 +20,13 @@ def converse(reader: Stream, writer: Stream, connect: Connect) -> None:
             for reply in adapter.take(message):
                 number += 1
                 write_message(writer, {"seq": number, **reply})
-    except Garbled as error:
-        say(str(error))
+    except MalformedMessage as error:
+        print_notice(str(error))
     except (BrokenPipeError, ConnectionError):
         pass  # the editor closed the connection without a disconnect request
 
 
-class Port(socketserver.ThreadingTCPServer):
+class DebugServer(socketserver.ThreadingTCPServer):
     """A TCP server that accepts debugger sessions from editors on this machine."""
 
     allow_reuse_address = True
@@ -35,6 +35,6 @@ class Port(socketserver.ThreadingTCPServer):
     def __init__(self, port: int, connect: Connect):
         class Session(socketserver.StreamRequestHandler):
             def handle(self) -> None:
-                converse(self.rfile, self.wfile, connect)
+                serve_debug_session(self.rfile, self.wfile, connect)
 
         super().__init__((HOST, port), Session)

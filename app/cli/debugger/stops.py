@@ -8,7 +8,7 @@ from itertools import count
 from typing import Any, Final, NamedTuple
 
 from analytics.replay.breakpoints import Breakpoint, parse_breakpoint
-from app.cli.debugger.asked import Line, Named
+from app.cli.debugger.asked import LineBreakpoint, NamedBreakpoint
 from app.cli.debugger.job_text import JobText
 from app.cli.debugger.trail import Trail
 from engine.core.errors import InvalidDocument
@@ -45,7 +45,7 @@ class Hit(NamedTuple):
     numbers: tuple[int, ...]
 
 
-class Stops:
+class BreakpointSet:
     """The breakpoints of a debugger session. An editor replaces a whole group at a time."""
 
     def __init__(self) -> None:
@@ -54,7 +54,7 @@ class Stops:
         self._numbers = count(1)
 
     def on_lines(
-        self, trail: Trail, document: JobText, requested: Iterable[Line]
+        self, trail: Trail, document: JobText, requested: Iterable[LineBreakpoint]
     ) -> Iterator[Json]:
         """Replace the line breakpoints of a document, yielding the actual line of each."""
         lines = trail.lines(document)
@@ -62,32 +62,32 @@ class Stops:
         for request in requested:
             line = _nearest(lines, request.line)
             conditions = [f"if {request.condition}"] if request.condition else []
-            stop, response = self._made("breakpoint", conditions, document.path, line)
+            stop, response = self._create("breakpoint", conditions, document.path, line)
             stops += [stop] if stop else []
             responses.append(response | {"line": line})
-        self._keep(trail, f"lines {document.path}", stops)
+        self._replace_group(trail, f"lines {document.path}", stops)
         yield from responses
 
-    def on_steps(self, trail: Trail, requested: Iterable[Named]) -> Iterator[Json]:
+    def on_steps(self, trail: Trail, requested: Iterable[NamedBreakpoint]) -> Iterator[Json]:
         """Replace the breakpoints on types of steps and on expressions."""
         stops, responses = [], []
         for request in requested:
             conditions = [request.name, *([f"if {request.condition}"] if request.condition else [])]
-            stop, response = self._made("function breakpoint", conditions)
+            stop, response = self._create("function breakpoint", conditions)
             stops += [stop] if stop else []
             responses.append(response)
-        self._keep(trail, "steps", stops)
+        self._replace_group(trail, "steps", stops)
         yield from responses
 
     def on_failures(self, trail: Trail, filters: Iterable[str]) -> None:
         """Replace the active exception filters."""
         conditions = [FILTERS[name][1] for name in filters if name in FILTERS]
-        stops = [self._made("exception", [condition])[0] for condition in conditions]
-        self._keep(trail, "failures", [stop for stop in stops if stop])
+        stops = [self._create("exception", [condition])[0] for condition in conditions]
+        self._replace_group(trail, "failures", [stop for stop in stops if stop])
 
-    def look_again(self, trail: Trail) -> None:
+    def recompute(self, trail: Trail) -> None:
         """Recompute where the breakpoints are hit after the run was reloaded."""
-        self._places = {stop.number: _places(trail, stop) for stop in self._all}
+        self._places = {stop.number: _hit_positions(trail, stop) for stop in self._all}
 
     def after(self, place: int) -> Hit | None:
         """Return the first breakpoint hit after a position, if any."""
@@ -113,7 +113,7 @@ class Stops:
             position, reason, tuple(stop.number for stop in matching if stop.reason != "exception")
         )
 
-    def _made(
+    def _create(
         self, reason: str, conditions: Iterable[str], path: str = "", line: int = 0
     ) -> tuple[Stop | None, Json]:
         """Create a breakpoint and its response, or None and an error if it cannot be parsed."""
@@ -124,14 +124,14 @@ class Stops:
             return None, {"id": number, "verified": False, "message": str(error)}
         return Stop(number, reason, read, path, line), {"id": number, "verified": True}
 
-    def _keep(self, trail: Trail, group: str, stops: Iterable[Stop]) -> None:
+    def _replace_group(self, trail: Trail, group: str, stops: Iterable[Stop]) -> None:
         for stop in self._groups.get(group, ()):
             del self._places[stop.number]
         self._groups[group] = tuple(stops)
-        self._places |= {stop.number: _places(trail, stop) for stop in self._groups[group]}
+        self._places |= {stop.number: _hit_positions(trail, stop) for stop in self._groups[group]}
 
 
-def _places(trail: Trail, stop: Stop) -> list[int]:
+def _hit_positions(trail: Trail, stop: Stop) -> list[int]:
     document = next(
         (candidate for candidate in trail.documents if candidate.path == stop.path), None
     )

@@ -50,9 +50,9 @@ class Trail:
             for step, timestamp in enumerate(_times(run.recording.steps))
         ]
         self.moments = [Moment(thread, step) for _, thread, step in sorted(timed)]
-        self._places: list[list[int]] = [[] for _ in self.threads]
+        self._positions: list[list[int]] = [[] for _ in self.threads]
         for position, moment in enumerate(self.moments):
-            self._places[moment.thread].append(position)
+            self._positions[moment.thread].append(position)
 
     def __len__(self) -> int:
         return len(self.moments)
@@ -64,15 +64,15 @@ class Trail:
 
     def taken(self, thread: int, position: int) -> int:
         """Return how many steps a thread has taken at a position in the timeline."""
-        return bisect_right(self._places[thread], position)
+        return bisect_right(self._positions[thread], position)
 
     def place(self, thread: int, step: int) -> int:
         """Return the timeline position of a thread's step, where steps count from 1."""
-        return self._places[thread][step - 1]
+        return self._positions[thread][step - 1]
 
     def next(self, thread: int, position: int) -> int:
         """Return the position of a thread's next step or, if it has none, of any thread's."""
-        step_count, positions = self.taken(thread, position), self._places[thread]
+        step_count, positions = self.taken(thread, position), self._positions[thread]
         return (
             positions[step_count]
             if step_count < len(positions)
@@ -81,7 +81,7 @@ class Trail:
 
     def before(self, thread: int, place: int) -> int:
         """Return the position of a thread's previous step or, if it has none, of any thread's."""
-        step_count, positions = self.taken(thread, place), self._places[thread]
+        step_count, positions = self.taken(thread, place), self._positions[thread]
         earlier = (
             step_count - 1 if step_count and positions[step_count - 1] == place else step_count
         )

@@ -12,7 +12,7 @@ from analytics.replay.expression import KEYWORDS
 from analytics.replay.view import View
 
 Json = dict[str, Any]
-SHORT: Final = 120
+PREVIEW_LENGTH_MAX: Final = 120
 """Maximum length of the one-line preview of an expandable value."""
 WAITS: Final = (
     *("waited_for", "late_ms", "dns_us", "connect_us", "tls_us", "first_byte_us"),
@@ -22,19 +22,19 @@ _APART: Final = ("request", "response")
 _PLAIN: Final = re.compile(r"[^\W\d]\w*")
 
 
-class Inner(NamedTuple):
+class ExpandableValue(NamedTuple):
     """An expandable value. `path` is the expression that evaluates to it, if there is one."""
 
     value: Any
     path: str = ""
 
 
-class Values:
+class VariableTree:
     """Assigns reference numbers to expandable values, valid until the debugger moves."""
 
     def __init__(self) -> None:
         self.names_types = False
-        self._opened: list[Inner] = []
+        self._opened: list[ExpandableValue] = []
 
     def forget(self) -> None:
         """Discard all variable references, because the debugger has moved to another step."""
@@ -46,18 +46,18 @@ class Values:
         step = {name: value for name, value in view.step.document().items() if name != "detail"}
         state = {name: value for name, value in view.summary().items() if name not in _APART}
         for name, inner in (
-            ("Detail", Inner(view.step.detail, "detail")),
-            ("Request", Inner(view.request, "state.request")),
-            ("Answer", Inner(view.response, "state.response")),
-            ("Waits", Inner(waits(view))),
-            ("Step", Inner(step, "step")),
-            ("State", Inner(state, "state")),
-            ("Run", Inner(view.recording.execution, "execution")),
+            ("Detail", ExpandableValue(view.step.detail, "detail")),
+            ("Request", ExpandableValue(view.request, "state.request")),
+            ("Answer", ExpandableValue(view.response, "state.response")),
+            ("Waits", ExpandableValue(waits(view))),
+            ("Step", ExpandableValue(step, "step")),
+            ("State", ExpandableValue(state, "state")),
+            ("Run", ExpandableValue(view.recording.execution, "execution")),
         ):
             if inner.value:
                 yield {"name": name, "expensive": False, **self._sizes(inner)}
 
-    def inside(self, number: int, which: str, start: int, count: int) -> list[Json]:
+    def children(self, number: int, which: str, start: int, count: int) -> list[Json]:
         """Return the children of an expandable value. `which` is indexed, named, or "" for both.
 
         Raises:
@@ -75,22 +75,27 @@ class Values:
 
     def result(self, value: Any, path: str = "", *, is_whole: bool = False) -> Json:
         """Return the response body for an evaluated expression."""
-        return {"result": written(value, is_whole=is_whole), **self._more(value, path)}
+        return {"result": format_variable(value, is_whole=is_whole), **self._more(value, path)}
 
     def _variable(self, key: str | int, value: Any, parent: str) -> Json:
-        path = f"{parent}{_part(key)}" if parent else ""
+        path = f"{parent}{_accessor(key)}" if parent else ""
         named = {"evaluateName": path} if path else {}
-        return {"name": str(key), "value": written(value), **named, **self._more(value, path)}
+        return {
+            "name": str(key),
+            "value": format_variable(value),
+            **named,
+            **self._more(value, path),
+        }
 
     def _more(self, value: Any, path: str) -> Json:
         typed = {"type": type_of(value)} if self.names_types else {}
-        inner = Inner(value, path)
+        inner = ExpandableValue(value, path)
         # a JSON body can be expanded too, but expressions cannot reach into it
         if isinstance(value, str):
-            inner = Inner(_in_json(value))
+            inner = ExpandableValue(_parse_json(value))
         return typed | self._sizes(inner)
 
-    def _sizes(self, inner: Inner) -> Json:
+    def _sizes(self, inner: ExpandableValue) -> Json:
         if not isinstance(inner.value, Mapping | list) or not inner.value:
             return {"variablesReference": 0}
         self._opened.append(inner)
@@ -108,11 +113,11 @@ def waits(view: View) -> Json:
     return {name: collected[name] for name in WAITS if collected.get(name) is not None}
 
 
-def written(value: Any, *, is_whole: bool = False) -> str:
+def format_variable(value: Any, *, is_whole: bool = False) -> str:
     """Format a value on one line, truncating expandable values unless `is_whole` is set."""
     text = json.dumps(value, ensure_ascii=False, default=dict)
-    is_cut = not is_whole and not isinstance(value, str) and len(text) > SHORT
-    return f"{text[: SHORT - 1]}…" if is_cut else text
+    is_cut = not is_whole and not isinstance(value, str) and len(text) > PREVIEW_LENGTH_MAX
+    return f"{text[: PREVIEW_LENGTH_MAX - 1]}…" if is_cut else text
 
 
 def type_of(value: Any) -> str:
@@ -126,10 +131,10 @@ def type_of(value: Any) -> str:
     return "array" if isinstance(value, list) else "object"
 
 
-def _part(key: str | int) -> str:
+def _accessor(key: str | int) -> str:
     """Return the expression suffix that selects a key or index within a value.
 
-    >>> _part("url"), _part("X-Team"), _part(0)
+    >>> _accessor("url"), _accessor("X-Team"), _accessor(0)
     ('.url', '["X-Team"]', '[0]')
     """
     if isinstance(key, str) and _PLAIN.fullmatch(key) and key not in KEYWORDS:
@@ -137,7 +142,7 @@ def _part(key: str | int) -> str:
     return f"[{json.dumps(key, ensure_ascii=False)}]"
 
 
-def _in_json(text: str) -> Any:
+def _parse_json(text: str) -> Any:
     if text[:1] not in ("{", "["):
         return None
     try:

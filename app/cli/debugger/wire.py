@@ -16,7 +16,7 @@ HEAD_LINES_MAX: Final = 16
 LENGTH: Final = b"content-length"
 
 
-class Garbled(ChronosError):
+class MalformedMessage(ChronosError):
     """Raised when input is not a valid message, so the start of the next one is unknown."""
 
 
@@ -24,20 +24,20 @@ def read_message(stream: Stream) -> Json | None:
     """Read the next debugger message, or return None if the editor has disconnected.
 
     Raises:
-        Garbled: the input is not a valid message.
+        MalformedMessage: the input is not a valid message.
     """
     size = _size(stream)
     if size is None:
         return None
     content = stream.read(size)
     if len(content) < size:
-        raise Garbled(f"a message of {size} bytes ends after {len(content)}")
+        raise MalformedMessage(f"a message of {size} bytes ends after {len(content)}")
     try:
         message = json.loads(content)
     except (ValueError, RecursionError) as error:
-        raise Garbled(f"a message is not JSON: {error}") from None
+        raise MalformedMessage(f"a message is not JSON: {error}") from None
     if not isinstance(message, dict):
-        raise Garbled("a message is not an object")
+        raise MalformedMessage("a message is not an object")
     return message
 
 
@@ -67,6 +67,8 @@ def _size(stream: Stream) -> int | None:
         if name.strip().lower() == LENGTH:
             text = value.strip()
             if not text.isdigit() or len(text) > 9 or int(text) > CONTENT_MAX:
-                raise Garbled(f"{text[:20]!r} is not a valid length of at most {CONTENT_MAX} bytes")
+                raise MalformedMessage(
+                    f"{text[:20]!r} is not a valid length of at most {CONTENT_MAX} bytes"
+                )
             size = int(text)
-    raise Garbled("a message must start with Content-Length: N and an empty line")
+    raise MalformedMessage("a message must start with Content-Length: N and an empty line")

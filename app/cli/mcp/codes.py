@@ -15,11 +15,11 @@ from typing import Final
 
 from app.cli.mcp.tool import Change
 
-LASTS_S: Final = 900
+CODE_LIFETIME_S: Final = 900
 _MAC_LENGTH: Final = 24
 
 
-class Codes:
+class ConfirmationCodes:
     """Issues and verifies the confirmation codes of one MCP server."""
 
     def __init__(self) -> None:
@@ -27,7 +27,7 @@ class Codes:
 
     def make(self, tool: str, arguments: object, change: Change) -> str:
         """Return a confirmation code for a change that a tool planned."""
-        head = f"{int(time.time()) + LASTS_S:x}-{secrets.token_hex(8)}"
+        head = f"{int(time.time()) + CODE_LIFETIME_S:x}-{secrets.token_hex(8)}"
         return f"{head}-{self._mac(head, tool, arguments, change)}"
 
     def fits(self, code: str, tool: str, arguments: object, change: Change) -> bool:

@@ -22,8 +22,8 @@ from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import GenerateJsonSchema
 
 from app.cli.mcp import tools
-from app.cli.mcp.answers import NOTICE, short, trouble, visible
-from app.cli.mcp.codes import Codes
+from app.cli.mcp.answers import NOTICE, describe_tool_error, escape_hidden, truncate_result
+from app.cli.mcp.codes import ConfirmationCodes
 from app.cli.mcp.tool import CONFIRM, TOOLS, Change, Json, Outcome, Tool
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
@@ -39,17 +39,17 @@ INSTRUCTIONS: Final = f"""Chronos runs jobs on schedules. These tools read, plan
 Nothing changes before the person says yes: they are asked, or you get a plan with a code. Then show
 them the plan, and call again with the code only after they agreed to it in this conversation.
 Times without an offset are in UTC. Name the zone when you speak of times."""
-ASKED: Final = "yes"
-QUESTION: Final[dict[str, Any]] = {
+CONFIRM_FIELD: Final = "yes"
+CONFIRM_FORM: Final[dict[str, Any]] = {
     "type": "object",
     "properties": {
-        ASKED: {"type": "boolean", "title": "Do it", "default": False},
+        CONFIRM_FIELD: {"type": "boolean", "title": "Do it", "default": False},
     },
-    "required": [ASKED],
+    "required": [CONFIRM_FIELD],
 }
 """Schema of the confirmation form. It needs a field, as some clients hang on empty forms."""
-_SHOWN: Final = 3_000
-_AGAIN: Final = (
+_DETAILS_CHARS_MAX: Final = 3_000
+_CONFIRM_INSTRUCTIONS: Final = (
     "Nothing has changed yet. Show this plan to the user. Only if they agree, call "
     f"{{tool}} again with the same arguments and this code as `{CONFIRM}`."
 )
@@ -88,7 +88,7 @@ class Assistant:
     ):
         self._connect = connect
         self._by_code = by_code
-        self._codes = Codes()
+        self._codes = ConfirmationCodes()
         self.tools = {
             name: tool for name, tool in sorted(TOOLS.items()) if not (read_only and tool.is_change)
         }
@@ -111,17 +111,17 @@ class Assistant:
         with suppress(ApiError, Unreachable, ValueError):  # each tool call will report the error
             caller, _ = await self._run(context, Client.whoami)
             available = [tool for tool in available if tool.is_for(caller["permissions"])]
-        return types.ListToolsResult(tools=[described(tool) for tool in available])
+        return types.ListToolsResult(tools=[describe_tool(tool) for tool in available])
 
     async def _call(
         self, context: Context, params: types.CallToolRequestParams
     ) -> types.CallToolResult | types.InputRequiredResult:
         if (tool := self.tools.get(params.name)) is None:
-            return _failed(f"There is no tool {params.name}: {', '.join(self.tools)}")
+            return _error_result(f"There is no tool {params.name}: {', '.join(self.tools)}")
         try:
             parsed = tool.takes.model_validate(params.arguments or {})
         except ValidationError as error:
-            return _failed("\n".join(map(_fault, error.errors())))
+            return _error_result("\n".join(map(_format_argument_error, error.errors())))
         arguments = {name: getattr(parsed, name) for name in tool.takes.model_fields}
         code = arguments.pop(CONFIRM, "")
         call = partial(tool.call, **arguments)
@@ -130,8 +130,8 @@ class Assistant:
                 return await self._change(context, params, call, code)
             result, warnings = await self._run(context, call)
         except (ApiError, Unreachable, InvalidDocument, ValueError) as error:
-            return _failed(trouble(error))
-        return _answered(result, warnings)
+            return _error_result(describe_tool_error(error))
+        return _tool_result(result, warnings)
 
     async def _run(self, context: Context, call: Callable[[Client], Any]) -> tuple[Any, list[str]]:
         """Run an API call in a thread, returning its result and any policy warnings."""
@@ -154,7 +154,7 @@ class Assistant:
         change, warnings = await self._run(context, plan)
 
         def outcome(status: Any, **extra: Any) -> types.CallToolResult:
-            return _answered(Outcome(status=status, change=change.words, **extra), warnings)
+            return _tool_result(Outcome(status=status, change=change.words, **extra), warnings)
 
         if change.carry_out is None:
             return outcome("unchanged")
@@ -163,18 +163,23 @@ class Assistant:
         fresh = self._codes.make(*made_for, change)
         if self._by_code or not _can_ask(context):
             if not code:
-                after = _AGAIN.format(tool=params.name)
+                after = _CONFIRM_INSTRUCTIONS.format(tool=params.name)
                 return outcome("planned", details=change.details, next=after, confirm=fresh)
         else:
             question = _question(change, warnings)
             reply: object
-            if not _asks_by_answer(context):
-                code, reply = fresh, await context.session.elicit_form(question, QUESTION)
+            if not _prompts_via_result(context):
+                code, reply = fresh, await context.session.elicit_form(question, CONFIRM_FORM)
             elif params.request_state:
-                code, reply = params.request_state, (params.input_responses or {}).get(ASKED)
+                code, reply = (
+                    params.request_state,
+                    (params.input_responses or {}).get(CONFIRM_FIELD),
+                )
             else:
-                form = types.ElicitRequestFormParams(message=question, requested_schema=QUESTION)
-                requests: types.InputRequests = {ASKED: types.ElicitRequest(params=form)}
+                form = types.ElicitRequestFormParams(
+                    message=question, requested_schema=CONFIRM_FORM
+                )
+                requests: types.InputRequests = {CONFIRM_FIELD: types.ElicitRequest(params=form)}
                 return types.InputRequiredResult(input_requests=requests, request_state=fresh)
             if not _is_yes(reply):
                 return outcome("declined", next=_DECLINED)
@@ -182,7 +187,7 @@ class Assistant:
                 change, warnings = await self._run(context, plan)
         carry_out = change.carry_out
         if carry_out is None or not self._codes.fits(code, *made_for, change):
-            return _failed(_STALE)
+            return _error_result(_STALE)
         key = f"mcp-{code}"
         result, new_warnings = await self._run(context, lambda client: carry_out(client, key))
         warnings += [warning for warning in new_warnings if warning not in warnings]
@@ -196,7 +201,7 @@ class _Untitled(GenerateJsonSchema):
         return False
 
 
-def described(tool: Tool) -> types.Tool:
+def describe_tool(tool: Tool) -> types.Tool:
     """Return the description of a tool that MCP clients see in the tool list."""
     return types.Tool(
         name=tool.name,
@@ -227,21 +232,21 @@ def _envelope(schema: Json) -> Json:
     return envelope | ({"$defs": definitions} if definitions else {})
 
 
-def _answered(result: BaseModel, warnings: list[str]) -> types.CallToolResult:
-    payload, cut = short(result.model_dump(exclude_defaults=True))
+def _tool_result(result: BaseModel, warnings: list[str]) -> types.CallToolResult:
+    payload, cut = truncate_result(result.model_dump(exclude_defaults=True))
     envelope = {"notice": NOTICE, "answer": payload}
-    envelope |= {"warnings": [visible(warning) for warning in warnings]} if warnings else {}
+    envelope |= {"warnings": [escape_hidden(warning) for warning in warnings]} if warnings else {}
     envelope |= {"cut": cut} if cut else {}
     text = types.TextContent(type="text", text=json.dumps(envelope, ensure_ascii=False))
     return types.CallToolResult(content=[text], structured_content=envelope)
 
 
-def _failed(text: str) -> types.CallToolResult:
+def _error_result(text: str) -> types.CallToolResult:
     content = types.TextContent(type="text", text=text)
     return types.CallToolResult(content=[content], is_error=True)
 
 
-def _fault(error: Mapping[str, Any]) -> str:
+def _format_argument_error(error: Mapping[str, Any]) -> str:
     """Format a validation error for a tool argument."""
     return f"{'.'.join(map(str, error['loc']))}: {error['msg']}"
 
@@ -253,7 +258,7 @@ def _key(context: Context) -> str | None:
     return key.strip() if scheme.lower() == "bearer" else None
 
 
-def _asks_by_answer(context: Context) -> bool:
+def _prompts_via_result(context: Context) -> bool:
     """Return whether the client takes prompts as tool results instead of as requests."""
     return is_version_at_least(context.protocol_version, "2026-07-28")
 
@@ -261,21 +266,23 @@ def _asks_by_answer(context: Context) -> bool:
 def _can_ask(context: Context) -> bool:
     """Return whether the client can show a confirmation prompt to the user."""
     session = context.session
-    reaches = session.can_send_request or _asks_by_answer(context)
+    reaches = session.can_send_request or _prompts_via_result(context)
     return reaches and session.check_client_capability(_FORM)
 
 
 def _question(change: Change, warnings: list[str]) -> str:
     """Return the text of the prompt that asks the user to confirm a change."""
     details = change.details
-    if len(details) > _SHOWN:
-        details = f"{details[:_SHOWN]}\n… ({len(details) - _SHOWN:,} more characters)"
-    return visible("\n\n".join(part for part in (f"{change.words}?", details, *warnings) if part))
+    if len(details) > _DETAILS_CHARS_MAX:
+        details = f"{details[:_DETAILS_CHARS_MAX]}\n… ({len(details) - _DETAILS_CHARS_MAX:,} more characters)"
+    return escape_hidden(
+        "\n\n".join(part for part in (f"{change.words}?", details, *warnings) if part)
+    )
 
 
 def _is_yes(reply: object) -> bool:
     return (
         isinstance(reply, types.ElicitResult)
         and reply.action == "accept"
-        and (reply.content or {}).get(ASKED) is True
+        and (reply.content or {}).get(CONFIRM_FIELD) is True
     )

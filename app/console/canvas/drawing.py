@@ -10,16 +10,16 @@ import streamlit as st
 
 from app.console.canvas.edits import with_edit
 from app.console.canvas.graph import graph_of
-from app.console.writing import Writing
-from app.files.spliced import Place, with_values, without
+from app.console.writing import YamlDraft
+from app.files.spliced import YamlPath, with_values, without_values
 from engine.core.errors import InvalidDocument
 
-BACK_MAX: Final = 200
-_DRAWING: Final = "_drawing_"
+UNDO_STEPS_MAX: Final = 200
+_SESSION_KEY_PREFIX: Final = "_drawing_"
 
 
 @dataclass(slots=True)
-class Drawing:
+class CanvasState:
     """The canvas editor's state for one workflow text, including its undo history.
 
     Attributes:
@@ -31,7 +31,7 @@ class Drawing:
         fault: the reason why the last edit was rejected.
     """
 
-    writing: Writing
+    writing: YamlDraft
     shown: str
     past: list[tuple[str, str]] = field(default_factory=list)
     future: list[tuple[str, str]] = field(default_factory=list)
@@ -50,26 +50,30 @@ class Drawing:
         self.fault, self.writing.faults = "", []
         for edit in fresh:
             self.taken = edit["number"] + 1
-            self._follow()
+            self._record_undo_step()
             if edit["do"] in ("undo", "redo"):
                 ways = (self.past, self.future)
-                self._go(*(ways if edit["do"] == "undo" else ways[::-1]))
+                self._move_in_history(*(ways if edit["do"] == "undo" else ways[::-1]))
                 continue
             try:
                 self.writing.text = with_edit(self.writing.text, edit)
             except InvalidDocument as error:
                 self.fault = str(error.problems[0])
 
-    def put(self, place: Place, value: Any) -> None:
+    def put(self, place: YamlPath, value: Any) -> None:
         """Set the value at a path in the YAML text, or remove it if `value` is None."""
         self.fault, self.writing.faults, text = "", [], self.writing.text
         try:
-            text = without(text, [place]) if value is None else with_values(text, {place: value})
+            text = (
+                without_values(text, [place])
+                if value is None
+                else with_values(text, {place: value})
+            )
             self.writing.text = text
         except InvalidDocument as error:
             self.fault = str(error.problems[0])
 
-    def _go(self, stack: list[tuple[str, str]], back: list[tuple[str, str]]) -> None:
+    def _move_in_history(self, stack: list[tuple[str, str]], back: list[tuple[str, str]]) -> None:
         if stack:
             now, then = stack.pop()
             back.append((then, now))
@@ -78,7 +82,7 @@ class Drawing:
                 self.writing.heard = now
             self.shown = self.writing.text = then
 
-    def _follow(self) -> None:
+    def _record_undo_step(self) -> None:
         """Record an undo step if the text has changed.
 
         Text typed in the collaborative editor is skipped, because that editor has its own undo
@@ -86,13 +90,13 @@ class Drawing:
         """
         text = self.writing.text
         if text != self.shown and text != self.writing.heard:
-            self.past = [*self.past[1 - BACK_MAX :], (text, self.shown)]
+            self.past = [*self.past[1 - UNDO_STEPS_MAX :], (text, self.shown)]
             self.future.clear()
         self.shown = text
 
     def data(self) -> dict[str, Any]:
         """Return the data for the canvas, which is read-only while the text cannot be parsed."""
-        self._follow()
+        self._record_undo_step()
         document, error = self.writing.read()
         if not error:
             self.graph = graph_of(document)
@@ -106,9 +110,11 @@ class Drawing:
         }
 
 
-def drawing_of(writing: Writing) -> Drawing:
+def canvas_state_for(writing: YamlDraft) -> CanvasState:
     """Return this tab's canvas state for a text, creating a new one if the text is new."""
-    state: Drawing | None = st.session_state.get(_DRAWING + writing.name)
+    state: CanvasState | None = st.session_state.get(_SESSION_KEY_PREFIX + writing.name)
     if state is None or state.writing is not writing:
-        state = st.session_state[_DRAWING + writing.name] = Drawing(writing, writing.text)
+        state = st.session_state[_SESSION_KEY_PREFIX + writing.name] = CanvasState(
+            writing, writing.text
+        )
     return state

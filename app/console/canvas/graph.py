@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from app.console.canvas.layout import laid_out
+from app.console.canvas.layout import compute_layout
 from engine.model.targets.workflow import read_edge
 
 NODES: Final = "nodes"
@@ -74,7 +74,7 @@ def graph_of(document: Mapping[str, Any]) -> dict[str, Any]:
     steps = steps_of(document)
     edges = [edge for edge in edges_of(document) if edge.source in steps and edge.target in steps]
     placed = {name: position for name, step in steps.items() if (position := position_of(step))}
-    positions = laid_out(list(steps), [(edge.source, edge.target) for edge in edges]) | placed
+    positions = compute_layout(list(steps), [(edge.source, edge.target) for edge in edges]) | placed
     return {
         "nodes": [
             {

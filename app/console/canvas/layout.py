@@ -15,10 +15,12 @@ ROW: Final = 110
 _SWEEPS: Final = 4
 
 
-def laid_out(nodes: Sequence[str], edges: Iterable[tuple[str, str]]) -> dict[str, tuple[int, int]]:
+def compute_layout(
+    nodes: Sequence[str], edges: Iterable[tuple[str, str]]
+) -> dict[str, tuple[int, int]]:
     """Return each node's (x, y) position by name. Nodes in a cycle are put at the top.
 
-    >>> laid_out("abcd", [("a", "b"), ("a", "c"), ("b", "d"), ("c", "d")])
+    >>> compute_layout("abcd", [("a", "b"), ("a", "c"), ("b", "d"), ("c", "d")])
     {'a': (115, 0), 'b': (0, 110), 'c': (230, 110), 'd': (115, 220)}
     """
     after, before = defaultdict[str, list[str]](list), defaultdict[str, list[str]](list)

@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
-from app.console.widgets.layout import card, confirmed, empty_state
+from app.console.widgets.layout import card, confirm_button, empty_state
 
 PLAN: Final = "baseline_planned"
 COLORS: Final = {
@@ -122,4 +122,4 @@ def _plan(console: Console, name: str) -> None:
             )
         if console.may("baseline:update"):
             effect = "This version will be enforced on these clusters until the next push."
-            confirmed("Push", "push", effect, push, ":material/publish:")
+            confirm_button("Push", "push", effect, push, ":material/publish:")

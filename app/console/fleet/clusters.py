@@ -11,17 +11,17 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_error
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, unreachable
 
 CHOSEN: Final = "cluster"
-PACE: Final = "5s"
+REFRESH_INTERVAL: Final = "5s"
 COLORS: Final = {"unreachable": "red", "ailing": "orange", "new": "blue", "healthy": "green"}
 NOTICES_MAX: Final = 10
 
 
-@st.fragment(run_every=PACE, key="fleet_live")
+@st.fragment(run_every=REFRESH_INTERVAL, key="fleet_live")
 def clusters(console: Console) -> None:
     """Show all clusters, unhealthy ones first, and the details of the selected cluster."""
     try:
@@ -47,7 +47,7 @@ def clusters(console: Console) -> None:
     names = _table(console, fleet)
     chosen = st.query_params.get(CHOSEN)
     if chosen in names:
-        _one(console, fleet[names.index(chosen)])
+        _cluster_details(console, fleet[names.index(chosen)])
 
 
 def _notice(console: Console, cluster: Mapping[str, Any]) -> None:
@@ -79,7 +79,7 @@ def _table(console: Console, fleet: Sequence[Mapping[str, Any]]) -> list[str]:
     )
     st.dataframe(
         table,
-        **choosing(CHOSEN, names, "fleet_table"),
+        **url_row_selection(CHOSEN, names, "fleet_table"),
         hide_index=True,
         row_height=36,
         placeholder="–",
@@ -100,7 +100,7 @@ def _nodes(cluster: Mapping[str, Any]) -> str | None:
     return f"{cluster['nodes_up']} of {cluster['nodes']}" if cluster["nodes"] else None
 
 
-def _one(console: Console, cluster: Mapping[str, Any]) -> None:
+def _cluster_details(console: Console, cluster: Mapping[str, Any]) -> None:
     """Show a cluster's details, with links to its own console."""
     url, name = cluster["console"].rstrip("/"), cluster["cluster"]
     with card(plain(name), cluster["version"] or "", key="fleet_cluster"):

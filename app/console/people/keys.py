@@ -10,15 +10,15 @@ import streamlit as st
 
 from app.console.people.roles import role_choice
 from app.console.session import Console
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.groups import group_choice
-from app.console.widgets.layout import card, confirmed, empty_state
+from app.console.widgets.layout import card, confirm_button, empty_state
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 
 CHOSEN: Final = "key"
-LASTS: Final = ("90d", "30d", "365d", "for ever")
+LIFETIMES: Final = ("90d", "30d", "365d", "for ever")
 OVERLAPS: Final = ("24h", "7d", "0s")
 _SECRET: Final = "_key_secret"  # noqa: S105  # a session state key
 
@@ -40,7 +40,7 @@ def keys(console: Console, *, is_admin: bool) -> None:
         _table(console, keys_by_name)
         chosen = keys_by_name.get(st.query_params.get(CHOSEN, ""))
         if chosen:
-            _key(console, chosen)
+            _key_details(console, chosen)
 
 
 def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
@@ -49,17 +49,17 @@ def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
         table = pd.DataFrame(
             {
                 "name": list(keys_by_name),
-                "may": [_may(key) for key in rows],
+                "may": [_describe_access(key) for key in rows],
                 "last used": [clock(key["last_used_at"], console.zone) for key in rows],
                 "ends": [clock(key["expires_at"], console.zone) for key in rows],
             }
         )
         alt_text = f"{counted(len(keys_by_name), 'key')} and when each was last used"
-        picks = choosing(CHOSEN, list(keys_by_name), "keys_table")
+        picks = url_row_selection(CHOSEN, list(keys_by_name), "keys_table")
         st.dataframe(table, hide_index=True, alt=alt_text, **picks)
 
 
-def _may(key: dict[str, Any]) -> str:
+def _describe_access(key: dict[str, Any]) -> str:
     if not key["enabled"]:
         return "nothing: the key is locked"
     roles = ", ".join(key["roles"]) or ("all" if key["owner"] else "nothing")
@@ -74,17 +74,17 @@ def _form(console: Console, *, is_admin: bool) -> None:
         name = st.text_input("Name", key="key_name", placeholder="ci").strip()
         namespace = group_choice(console, "Namespace", key="key_place")
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
-        lasts = st.selectbox("Lasts", LASTS, key="key_lasts")
+        lasts = st.selectbox("Lasts", LIFETIMES, key="key_lasts")
         if not is_admin:
             st.caption("This key belongs to you, and never has more permissions than you do.")
         if st.button("Make it", type="primary", icon=":material/key:"):
             document: dict[str, Any] = {"name": name}
             document |= {"namespaces": [namespace]} if namespace else {}
             document |= {"roles": [role]} if role else {}
-            if lasts != LASTS[-1]:
+            if lasts != LIFETIMES[-1]:
                 ends = SystemClock().now_us() + parse_duration(lasts)
                 document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)
-            _show_once(console, f"key_{name}", partial(console.client.create_key, document))
+            _issue_secret(console, f"key_{name}", partial(console.client.create_key, document))
         if new_secret := st.session_state.get(_SECRET):
             st.markdown(
                 f"The secret of **{plain(new_secret[0])}**. Copy it now, because it is shown only "
@@ -96,7 +96,7 @@ def _form(console: Console, *, is_admin: bool) -> None:
                 st.rerun()
 
 
-def _key(console: Console, key: dict[str, Any]) -> None:
+def _key_details(console: Console, key: dict[str, Any]) -> None:
     name = key["name"]
     with card(plain(name), plain(key["description"]), key="key_chosen"):
         row = st.container(horizontal=True, vertical_alignment="bottom")
@@ -106,10 +106,10 @@ def _key(console: Console, key: dict[str, Any]) -> None:
         with row:
             if st.button("Rotate", icon=":material/sync:"):
                 rotate = partial(console.client.rotate_key, name, overlap)
-                _show_once(console, f"rotate_{name}_{key['version']}", rotate)
+                _issue_secret(console, f"rotate_{name}_{key['version']}", rotate)
             effect = f"The key **{plain(name)}** stops working immediately."
             delete = partial(_delete, console, name)
-            confirmed("Delete", f"key_{name}", effect, delete, ":material/delete:")
+            confirm_button("Delete", f"key_{name}", effect, delete, ":material/delete:")
 
 
 def _delete(console: Console, name: str) -> None:
@@ -118,7 +118,7 @@ def _delete(console: Console, name: str) -> None:
         st.rerun()
 
 
-def _show_once(console: Console, intent: str, make: Any) -> None:
+def _issue_secret(console: Console, intent: str, make: Any) -> None:
     created = console.carry_out(intent, lambda key: make(idempotency_key=key))
     if created is not None:
         st.session_state[_SECRET] = created["name"], created["secret"]

@@ -13,13 +13,13 @@ import streamlit as st
 
 from app.console.people.roles import role_choice
 from app.console.session import Console
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 from app.console.widgets.format import counted, plain
 from app.console.widgets.groups import group_choice
-from app.console.widgets.layout import card, confirmed
+from app.console.widgets.layout import card, confirm_button
 
 CHOSEN: Final = "person"
-BYTES: Final = 12
+PASSWORD_BYTES: Final = 12
 _PASSWORD: Final = "_first_password"  # noqa: S105  # a session state key
 
 Json = dict[str, Any]
@@ -29,7 +29,7 @@ def members(console: Console) -> None:
     """Show the form that grants access, the list of users and the selected user's details."""
     users = {user["name"]: user for user in console.client.resources("users")}
     teams = console.client.resources("teams")
-    access = _access(users, teams)
+    access = _roles_by_user(users, teams)
     left, right = st.columns([3, 2])
     with right:
         _form(console, users, teams)
@@ -37,12 +37,12 @@ def members(console: Console) -> None:
         _table(users, access)
         chosen = st.query_params.get(CHOSEN)
         if chosen in access:
-            _person(console, chosen, users.get(chosen), teams)
+            _user_details(console, chosen, users.get(chosen), teams)
         if teams:
             _teams(teams)
 
 
-def _access(users: dict[str, Json], teams: list[Json]) -> dict[str, list[str]]:
+def _roles_by_user(users: dict[str, Json], teams: list[Json]) -> dict[str, list[str]]:
     """Return each user's roles, with the namespaces in which they apply."""
     roles: dict[str, list[str]] = defaultdict(list)
     for name, user in users.items():
@@ -70,7 +70,7 @@ def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
             if not name or not namespace:
                 st.error("Enter a name and a namespace.")
             else:
-                _give(console, name, role, namespace, users, teams, is_local=is_local)
+                _grant_access(console, name, role, namespace, users, teams, is_local=is_local)
         new_password = st.session_state.get(_PASSWORD)
         if new_password:
             st.markdown(
@@ -82,7 +82,7 @@ def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
                 st.rerun()
 
 
-def _give(
+def _grant_access(
     console: Console,
     name: str,
     role: str,
@@ -96,7 +96,7 @@ def _give(
 
     Each step is safe to repeat.
     """
-    password = secrets.token_urlsafe(BYTES) if is_local else ""
+    password = secrets.token_urlsafe(PASSWORD_BYTES) if is_local else ""
     team = next((candidate for candidate in teams if candidate["namespaces"] == [namespace]), None)
 
     def give(key: str) -> bool:
@@ -120,17 +120,20 @@ def _give(
 
 
 def _table(users: dict[str, Json], access: dict[str, list[str]]) -> None:
-    with card("Everybody", _counted(access), key="everybody"):
+    with card("Everybody", _count_people(access), key="everybody"):
         rows = pd.DataFrame(
             {
                 "name": list(access),
                 "may": [" · ".join(roles) or "–" for roles in access.values()],
-                "logs in": [_way(users.get(name)) for name in access],
+                "logs in": [_login_method(users.get(name)) for name in access],
             }
         )
-        alt_text = f"{_counted(access)} with their roles"
+        alt_text = f"{_count_people(access)} with their roles"
         st.dataframe(
-            rows, hide_index=True, alt=alt_text, **choosing(CHOSEN, list(access), "people_table")
+            rows,
+            hide_index=True,
+            alt=alt_text,
+            **url_row_selection(CHOSEN, list(access), "people_table"),
         )
 
 
@@ -147,17 +150,17 @@ def _teams(teams: list[Json]) -> None:
         st.dataframe(rows, hide_index=True, alt="Teams with their namespaces and people")
 
 
-def _counted(people: Collection[str]) -> str:
+def _count_people(people: Collection[str]) -> str:
     return "1 person" if len(people) == 1 else f"{len(people):,} people"
 
 
-def _way(user: Json | None) -> str:
+def _login_method(user: Json | None) -> str:
     if user is not None and not user["enabled"]:
         return "locked"
     return "with a password" if user and user["has_password"] else "without a local password"
 
 
-def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
+def _user_details(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
         if owned := console.client.owned_resources(owner=name)["total"]:
             st.info(
@@ -170,7 +173,7 @@ def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -
             row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
             if row.button("Take away", key=f"leave_{team['name']}"):
                 leave = partial(console.client.join_team, team["name"], name, None)
-                _do(console, f"leave_{name}_{team['name']}", leave, "Taken away")
+                _apply_change(console, f"leave_{name}_{team['name']}", leave, "Taken away")
         if user is None:
             return
         change = partial(console.client.change_resource, "users", name)
@@ -182,17 +185,17 @@ def _person(console: Console, name: str, user: Json | None, teams: list[Json]) -
                 help=("Locking a user immediately ends their sessions and disables their API keys"),
             ):
                 switch = partial(change, {"enabled": not user["enabled"]})
-                _do(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
+                _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
             if st.button("New password", icon=":material/password:"):
                 _new_password(console, name)
             effect = f"The user **{plain(name)}** and their API keys will be deleted."
             delete = partial(console.client.delete_resource, "users", name)
             remove = partial(_remove, console, name, teams, delete)
-            confirmed("Delete", f"person_{name}", effect, remove, ":material/delete:")
+            confirm_button("Delete", f"person_{name}", effect, remove, ":material/delete:")
 
 
 def _new_password(console: Console, name: str) -> None:
-    password = secrets.token_urlsafe(BYTES)
+    password = secrets.token_urlsafe(PASSWORD_BYTES)
     if console.attempt(lambda: console.client.set_password(name, password)) is not None:
         st.session_state[_PASSWORD] = name, password
         st.rerun()
@@ -215,6 +218,6 @@ def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None
         st.rerun()
 
 
-def _do(console: Console, intent: str, change: Any, message: str) -> None:
+def _apply_change(console: Console, intent: str, change: Any, message: str) -> None:
     if console.carry_out(intent, lambda key: change(idempotency_key=key), message) is not None:
         st.rerun()

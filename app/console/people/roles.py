@@ -15,7 +15,7 @@ from engine.guard.roles import BUILT_IN
 from engine.model.kinds.role import permissions
 from engine.model.permission import covers
 
-USUAL: Final = "job:update"
+DEFAULT_PERMISSION: Final = "job:update"
 
 
 def role_choice(console: Console, label: str, default: str, *, key: str) -> str:
@@ -33,7 +33,7 @@ def roles(console: Console) -> None:
         name = st.selectbox("Role", list(all_roles), key="role_shown", bind="query-params")
         role = all_roles[name]
         st.caption(plain(role["description"]))
-        for subject, verbs in _permitted(role).items():
+        for subject, verbs in _permitted_verbs(role).items():
             st.markdown(f"**{subject}** &nbsp; {', '.join(verbs)}")
         if role["tags"]:
             st.caption(f"This role can change only jobs tagged {plain(', '.join(role['tags']))}.")
@@ -44,7 +44,9 @@ def roles(console: Console) -> None:
             )
     with right, card("Who can do this", key="who_can"):
         every = sorted(permissions())
-        permission = st.selectbox("Permission", every, every.index(USUAL), key="who_permission")
+        permission = st.selectbox(
+            "Permission", every, every.index(DEFAULT_PERMISSION), key="who_permission"
+        )
         namespace = group_choice(console, "Namespace", key="who_place") or ""
         holders = console.client.who_can(permission, namespace)
         names = [*holders["users"], *(f"{key} (key)" for key in holders["keys"])]
@@ -58,7 +60,7 @@ def _roles(console: Console) -> dict[str, dict[str, Any]]:
     return {name: role.model_dump() for name, role in BUILT_IN.items()} | custom_roles
 
 
-def _permitted(role: dict[str, Any]) -> dict[str, list[str]]:
+def _permitted_verbs(role: dict[str, Any]) -> dict[str, list[str]]:
     """Return the verbs that a role permits for each subject, excluding denied ones."""
     verbs: dict[str, list[str]] = defaultdict(list)
     for permission in sorted(permissions()):

@@ -13,7 +13,7 @@ AROUND_PX: Final = 64
 ABOVE_PX: Final = 18
 """Space above the first row for a step's label."""
 _GREY: Final = "#7C8794"
-_HERE: Final = "#6366F1"
+_CURRENT_COLOR: Final = "#6366F1"
 
 Json = Mapping[str, Any]
 
@@ -66,7 +66,7 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
         },
     }
     states = {
-        "here": _HERE,
+        "here": _CURRENT_COLOR,
         "failed": STATUS_COLOR["failed"],
         "taken": STATUS_COLOR["success"],
         "to come": _GREY,
@@ -115,7 +115,7 @@ def _state(step: Json, cursor: int) -> str:
     return "taken" if step["number"] < cursor else "to come"
 
 
-def in_words(steps: Sequence[Json], cursor: int) -> str:
+def describe_axis(steps: Sequence[Json], cursor: int) -> str:
     """Describe the replay timeline in words, for screen readers."""
     failed = [str(step["number"]) for step in steps if step["failed"]]
     first, last = steps[0]["attempt"], steps[-1]["attempt"]

@@ -11,7 +11,7 @@ import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
-from app.console.replay.looking import word
+from app.console.replay.looking import format_cell_value
 from app.console.session import Console, show_error
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card
@@ -20,16 +20,16 @@ OTHERS_MAX: Final = 50
 ROWS_MAX: Final = 200
 LINES_MAX: Final = 400
 TABLE_PX: Final = 430
-MARKED: Final = "background-color: rgba(199, 126, 5, 0.18)"
+HIGHLIGHT_STYLE: Final = "background-color: rgba(199, 126, 5, 0.18)"
 SIDES: Final = ("left", "right")
-SAME: Final = "\N{NO-BREAK SPACE}"
+UNCHANGED_PREFIX: Final = "\N{NO-BREAK SPACE}"
 """Prefix of an unchanged diff line. After a plain space, the line is too pale to read."""
 
 
 @st.fragment(key="replay_compare")
 def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
     """Let the user select another run of the job, and compare it with this run."""
-    other_runs = _others(console, identity, facts)
+    other_runs = _other_runs(console, identity, facts)
     with card("Compare", "this run on the left, another on the right", key="replay_compare"):
         requested_id = st.query_params.get("other", "")
         if requested_id and requested_id not in other_runs:
@@ -57,7 +57,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
         _comparison(console, compared)
 
 
-def _others(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[str, str]:
+def _other_runs(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[str, str]:
     """Return labels for the job's other runs, keyed by run ID, newest first."""
     page = console.client.executions(job_id=facts["job_id"], limit=OTHERS_MAX)
     return {
@@ -120,11 +120,11 @@ def _table(rows: Sequence[Mapping[str, Any]], marked: int | None) -> Any:
             "right": [_side(row, "right") for row in rows],
             "right_ms": [row["right_offset_ms"] for row in rows],
             "slower": [row["slower_ms"] for row in rows],
-            "difference": [_told(row) for row in rows],
+            "difference": [_describe_differences(row) for row in rows],
         }
     )
     return table.style.apply(
-        lambda row: [MARKED if row.name == marked else ""] * len(row), axis="columns"
+        lambda row: [HIGHLIGHT_STYLE if row.name == marked else ""] * len(row), axis="columns"
     )
 
 
@@ -149,7 +149,7 @@ def _side(row: Mapping[str, Any], side: str) -> str:
 def _both_sides(console: Console, compared: Mapping[str, Any], row: Mapping[str, Any]) -> None:
     """Show what each run recorded at a step, side by side, with the differences marked."""
     try:
-        sides = {side: _recorded(console, compared[side]["id"], row, side) for side in SIDES}
+        sides = {side: _recorded_detail(console, compared[side]["id"], row, side) for side in SIDES}
     except ApiError as error:
         show_error(error)
         return
@@ -165,7 +165,7 @@ def _both_sides(console: Console, compared: Mapping[str, Any], row: Mapping[str,
             st.code("\n".join(lines), language="diff", wrap_lines=True)
 
 
-def _recorded(console: Console, identity: str, row: Mapping[str, Any], side: str) -> Any:
+def _recorded_detail(console: Console, identity: str, row: Mapping[str, Any], side: str) -> Any:
     """Return one run's recorded step or, for the end of an attempt, its outcome fields."""
     if row[side] is None:
         fields = {
@@ -187,8 +187,14 @@ def side_by_side(left: Any, right: Any) -> tuple[list[str], list[str]]:
     common = [{block.a + k for block in same for k in range(block.size)}]
     common.append({block.b + k for block in same for k in range(block.size)})
     return (
-        [f"{SAME if index in common[0] else '-'} {line}" for index, line in enumerate(left_lines)],
-        [f"{SAME if index in common[1] else '+'} {line}" for index, line in enumerate(right_lines)],
+        [
+            f"{UNCHANGED_PREFIX if index in common[0] else '-'} {line}"
+            for index, line in enumerate(left_lines)
+        ],
+        [
+            f"{UNCHANGED_PREFIX if index in common[1] else '+'} {line}"
+            for index, line in enumerate(right_lines)
+        ],
     )
 
 
@@ -199,12 +205,12 @@ def _lines(value: Any) -> list[str]:
     return lines if len(lines) <= LINES_MAX else [*lines[:LINES_MAX], "…"]
 
 
-def _told(row: Mapping[str, Any]) -> str:
+def _describe_differences(row: Mapping[str, Any]) -> str:
     if row["kind"] == "attempt" or (row["left"] is None) != (row["right"] is None):
         side = row["differences"][0]
         return "left only" if side["right"] is None else "right only"
     changes = [
-        f"{difference['field']}: {word(difference['left'])} → {word(difference['right'])}"
+        f"{difference['field']}: {format_cell_value(difference['left'])} → {format_cell_value(difference['right'])}"
         for difference in row["differences"]
     ]
     around = [f"({circumstance['field']})" for circumstance in row["circumstances"]]

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import streamlit as st
 
-from app.console.replay.walk import Walk
+from app.console.replay.walk import ReplayNavigator
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 
@@ -19,7 +19,7 @@ STATE_SHOWN: Final = (
 )
 
 
-def panes(walk: Walk, position: Mapping[str, Any]) -> None:
+def panes(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
     """Show the step, request and response, and the state, watches and breakpoints."""
     left, right = st.columns([3, 2])
     with left:
@@ -31,7 +31,7 @@ def panes(walk: Walk, position: Mapping[str, Any]) -> None:
         _breakpoints(walk)
 
 
-def _step(walk: Walk, place: Mapping[str, Any]) -> None:
+def _step(walk: ReplayNavigator, place: Mapping[str, Any]) -> None:
     step, state = place["step"], place["state"]
     if step is None:
         with card("Before the first step", key="replay_step"):
@@ -82,7 +82,9 @@ def _before_and_after(change: Mapping[str, Any]) -> Iterator[str]:
 def _state(position: Mapping[str, Any]) -> None:
     changed = {change["name"] for change in position["changes"]}
     with card("State", f"after step {position['cursor']}", key="replay_state"):
-        values = {name: plain(word(position["state"].get(name))) for name in STATE_SHOWN}
+        values = {
+            name: plain(format_cell_value(position["state"].get(name))) for name in STATE_SHOWN
+        }
         st.table(
             {
                 name.replace("_", " "): f":blue[**{text}**]" if name in changed else text
@@ -93,12 +95,12 @@ def _state(position: Mapping[str, Any]) -> None:
         )
 
 
-def word(value: Any) -> str:
+def format_cell_value(value: Any) -> str:
     """Format a value for a table cell, with a dash for an empty value."""
     return "–" if value is None or value == "" else str(value)
 
 
-def _watches(walk: Walk, position: Mapping[str, Any]) -> None:
+def _watches(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
     with card("Watches", "expressions evaluated at this step", key="replay_watches"):
         for number, watch in enumerate(position["watches"]):
             error = watch["error"]
@@ -108,18 +110,20 @@ def _watches(walk: Walk, position: Mapping[str, Any]) -> None:
                 if error
                 else plain(json.dumps(watch["value"], ensure_ascii=False))
             )
-            _kept_line(walk, "watches", number, f"{plain(watch['expression'])} = {result}")
-        _add(walk, "watches", "Add a watch", "state.failures")
+            _removable_line(walk, "watches", number, f"{plain(watch['expression'])} = {result}")
+        _add_field(walk, "watches", "Add a watch", "state.failures")
 
 
-def _breakpoints(walk: Walk) -> None:
+def _breakpoints(walk: ReplayNavigator) -> None:
     with card("Breakpoints", "where Continue stops", key="replay_breakpoints"):
         for number, text in enumerate(walk.kept("breakpoints")):
-            _kept_line(walk, "breakpoints", number, plain(text))
-        _add(walk, "breakpoints", "Add a breakpoint", "5, response, error, detail.status >= 500")
+            _removable_line(walk, "breakpoints", number, plain(text))
+        _add_field(
+            walk, "breakpoints", "Add a breakpoint", "5, response, error, detail.status >= 500"
+        )
 
 
-def _kept_line(walk: Walk, kind: str, number: int, text: str) -> None:
+def _removable_line(walk: ReplayNavigator, kind: str, number: int, text: str) -> None:
     """Show a watch or breakpoint with its Remove button."""
     with st.container(horizontal=True, vertical_alignment="center"):
         with st.container(width="stretch"):
@@ -134,7 +138,7 @@ def _kept_line(walk: Walk, kind: str, number: int, text: str) -> None:
         )
 
 
-def _add(walk: Walk, kind: str, label: str, example: str) -> None:
+def _add_field(walk: ReplayNavigator, kind: str, label: str, example: str) -> None:
     field = f"replay_add_{kind}"
 
     def add() -> None:
@@ -147,7 +151,7 @@ def _add(walk: Walk, kind: str, label: str, example: str) -> None:
             walk.keep(kind, expressions)
         st.session_state[field] = ""
 
-    walk.show_refusal(kind)
+    walk.show_last_error(kind)
     st.text_input(
         label,
         key=field,

@@ -7,9 +7,9 @@ from typing import Any, Final
 
 import streamlit as st
 
-from app.console.replay.axis import axis, in_words
+from app.console.replay.axis import axis, describe_axis
 from app.console.replay.playing import Player, speed_choice
-from app.console.replay.walk import Walk
+from app.console.replay.walk import ReplayNavigator
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 
@@ -30,7 +30,7 @@ def controls(player: Player, position: Mapping[str, Any]) -> None:
     with st.container(horizontal=True, vertical_alignment="center", key="replay_controls"):
         _buttons(player, position)
         speed_choice()
-        _number(player.walk, position)
+        _step_number_input(player.walk, position)
         status = position["status"]
         label = status.replace("_", " ")
         st.markdown(f"of {position['total']:,} :{BADGES.get(status, 'gray')}-badge[{label}]")
@@ -60,13 +60,13 @@ def _buttons(player: Player, position: Mapping[str, Any]) -> None:
         )
 
 
-def _number(walk: Walk, position: Mapping[str, Any]) -> None:
-    key, drawn = f"replay_goto_{walk.standing.field_number}", position["cursor"]
+def _step_number_input(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
+    key, drawn = f"replay_goto_{walk.cursor_state.field_number}", position["cursor"]
 
     def typed() -> None:
         # The browser may still send the unchanged value of a field that has been replaced.
         if (step := st.session_state[key]) != drawn:
-            walk.standing.wish(step)
+            walk.cursor_state.stop_at_typed(step)
 
     st.session_state[key] = drawn
     st.number_input(
@@ -80,7 +80,7 @@ def _number(walk: Walk, position: Mapping[str, Any]) -> None:
     )
 
 
-def strip(walk: Walk, position: Mapping[str, Any]) -> None:
+def step_timeline(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
     """Show a timeline of the attempts around the cursor. Clicking a step moves there."""
     near = _near_attempts(position)
     # Use a new chart after each click, so that the same step can be selected again.
@@ -89,7 +89,7 @@ def strip(walk: Walk, position: Mapping[str, Any]) -> None:
     def chosen() -> None:
         if picked := st.session_state[key]["selection"].get("chosen"):
             st.session_state[_CHOICES] = st.session_state.get(_CHOICES, 0) + 1
-            walk.standing.put(int(picked[0]["number"]))
+            walk.cursor_state.put(int(picked[0]["number"]))
 
     with card("Timeline", _caption(position), key="replay_strip"):
         st.vega_lite_chart(
@@ -97,7 +97,7 @@ def strip(walk: Walk, position: Mapping[str, Any]) -> None:
             key=key,
             width="stretch",
             on_select=chosen,
-            alt=in_words(near, position["cursor"]),
+            alt=describe_axis(near, position["cursor"]),
         )
         if len(near) < (total := position["total"]):
             first, last = near[0]["number"], near[-1]["number"]

@@ -7,12 +7,12 @@ from typing import Any, Final, NamedTuple
 
 import streamlit as st
 
-from app.console.replay.walk import Walk
+from app.console.replay.walk import ReplayNavigator
 
 SPEED: Final = "replay_speed"
 
 
-class Pace(NamedTuple):
+class PlaybackSpeed(NamedTuple):
     """A playback speed: `stride` steps every `every_s` seconds.
 
     The page is not redrawn faster than a user can follow, so higher speeds take several steps per
@@ -24,10 +24,10 @@ class Pace(NamedTuple):
 
 
 SPEEDS: Final = {
-    "1×": Pace(1.0, 1),
-    "2×": Pace(0.5, 1),
-    "5×": Pace(0.4, 2),
-    "10×": Pace(0.4, 4),
+    "1×": PlaybackSpeed(1.0, 1),
+    "2×": PlaybackSpeed(0.5, 1),
+    "5×": PlaybackSpeed(0.4, 2),
+    "10×": PlaybackSpeed(0.4, 4),
 }
 """Playback speeds by label. The label is the number of steps per second."""
 
@@ -36,16 +36,16 @@ SPEEDS: Final = {
 class Player:
     """Plays a replay session automatically. Any other move stops the playback."""
 
-    walk: Walk
+    walk: ReplayNavigator
 
     @property
-    def pace(self) -> Pace | None:
+    def pace(self) -> PlaybackSpeed | None:
         """The current playback speed, or None while playback is paused."""
-        return _speed() if self.walk.standing.playing else None
+        return _speed() if self.walk.cursor_state.playing else None
 
     def toggle(self) -> None:
         """Start playback, or pause it at the current step."""
-        state = self.walk.standing
+        state = self.walk.cursor_state
         if state.playing:
             state.put(state.cursor)
         else:
@@ -53,7 +53,7 @@ class Player:
 
     def tick(self) -> None:
         """Advance playback by one tick. Stop at a breakpoint, at the end or on an error."""
-        state, pace = self.walk.standing, self.pace
+        state, pace = self.walk.cursor_state, self.pace
         if pace is None:
             return
         to = min(state.cursor + pace.stride, state.total)
@@ -66,10 +66,10 @@ class Player:
     def look(self) -> dict[str, Any]:
         """Return the replay's current position, with the status "running" during playback."""
         position = self.walk.look()
-        return position | {"status": "running"} if self.walk.standing.playing else position
+        return position | {"status": "running"} if self.walk.cursor_state.playing else position
 
 
-def _speed() -> Pace:
+def _speed() -> PlaybackSpeed:
     return SPEEDS.get(st.session_state.get(SPEED, ""), SPEEDS["2×"])
 
 

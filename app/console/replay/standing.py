@@ -25,7 +25,7 @@ _KEY: Final = "replay_standing"
 
 
 @dataclass
-class Standing:
+class CursorState:
     """The cursor position and playback state of a replay session in one browser tab.
 
     Attributes:
@@ -52,18 +52,18 @@ class Standing:
 
     def put(self, cursor: int) -> None:
         """Move the cursor to a step, stop playback and update the URL."""
-        self._leave(self.told)
+        self._remember_previous(self.told)
         self.go_on(cursor)
         self.told, self.playing = str(cursor), False
         st.query_params[STEP] = self.told
 
     def go_on(self, cursor: int) -> None:
         """Move the cursor to a step without stopping playback."""
-        self._leave(str(self.cursor))
+        self._remember_previous(str(self.cursor))
         self.cursor = cursor
         self.field_number += 1
 
-    def wish(self, cursor: int) -> None:
+    def stop_at_typed(self, cursor: int) -> None:
         """Move the cursor to the step that the user typed, without replacing the input field."""
         typed_in = self.field_number
         self.put(cursor)
@@ -73,11 +73,11 @@ class Standing:
         """Record that the current position has just been sent to the browser."""
         self._told_s = time.monotonic()
 
-    def explains(self, text: str) -> bool:
+    def is_own_url_step(self, text: str) -> bool:
         """Return whether this object wrote the step in the URL, now or a moment ago."""
         return text == self.told or (text in self._left and not self._is_settled())
 
-    def _leave(self, text: str) -> None:
+    def _remember_previous(self, text: str) -> None:
         if self._is_settled():
             self._left.clear()
         self._left.add(text)
@@ -87,13 +87,13 @@ class Standing:
         return time.monotonic() - self._told_s > URL_SETTLES_S
 
 
-def standing_of(name: str) -> Standing:
+def cursor_state_for(name: str) -> CursorState:
     """Return a replay's cursor state, resetting it from the URL if the user changed that."""
     text = st.query_params.get(STEP, "")
-    stored: Standing | None = st.session_state.get(_KEY)
-    if stored is not None and stored.name == name and stored.explains(text):
+    stored: CursorState | None = st.session_state.get(_KEY)
+    if stored is not None and stored.name == name and stored.is_own_url_step(text):
         return stored
     cursor = int(text) if text.isdecimal() and len(text) < 10 else 0
     number = stored.field_number + 1 if stored is not None else 0
-    fresh = st.session_state[_KEY] = Standing(name, cursor, text, field_number=number)
+    fresh = st.session_state[_KEY] = CursorState(name, cursor, text, field_number=number)
     return fresh

@@ -11,18 +11,18 @@ from streamlit.runtime.uploaded_file_manager import UploadedFile
 
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
-from app.console.replay.standing import Standing, standing_of
+from app.console.replay.standing import CursorState, cursor_state_for
 from app.console.session import Console, show_failure
 from app.files.document import parse_json
 from app.files.text import decode
 
 T = TypeVar("T")
 
-_REFUSED: Final = "replay_refused"
-IN_URL: Final = {"breakpoints": "breakpoint", "watches": "watch"}
+_ERROR_KEY: Final = "replay_refused"
+URL_PARAMETERS: Final = {"breakpoints": "breakpoint", "watches": "watch"}
 """URL parameter for each kind of expression, repeated per value as in the export API."""
 
-AROUND: Final = 60
+STEPS_AROUND_CURSOR: Final = 60
 """Number of steps that are drawn around the cursor."""
 
 
@@ -35,7 +35,7 @@ class Source(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class OfExecution:
+class RecordedRunSource:
     """Replay source for the recorded steps of a run."""
 
     identity: str
@@ -46,7 +46,7 @@ class OfExecution:
 
 
 @dataclass(frozen=True, slots=True)
-class OfFile:
+class UploadedSessionSource:
     """Replay source for an exported session file. It is uploaded once, then used by name."""
 
     file: UploadedFile
@@ -85,12 +85,14 @@ class OfFile:
 def failing_step(client: Client, execution_id: str) -> int:
     """Return the number of a run's last failed step, or 0 if no step failed."""
     total = client.evaluate_replay(execution_id=execution_id)["total"]
-    position = client.evaluate_replay(execution_id=execution_id, cursor=total, around=AROUND)
+    position = client.evaluate_replay(
+        execution_id=execution_id, cursor=total, around=STEPS_AROUND_CURSOR
+    )
     return max((step["number"] for step in position["around"] if step["failed"]), default=0)
 
 
 @dataclass(frozen=True, slots=True)
-class Walk:
+class ReplayNavigator:
     """A replay session: a recording, and this browser tab's position in it.
 
     Attributes:
@@ -104,20 +106,20 @@ class Walk:
     source: Source
 
     @property
-    def standing(self) -> Standing:
+    def cursor_state(self) -> CursorState:
         """The replay's cursor state, according to this tab and the URL."""
-        return standing_of(self.name)
+        return cursor_state_for(self.name)
 
     def kept(self, kind: str) -> list[str]:
         """Return the breakpoints or the watches. They are in the URL, so a link shares them."""
-        return st.query_params.get_all(IN_URL[kind])
+        return st.query_params.get_all(URL_PARAMETERS[kind])
 
     def keep(self, what: str, texts: Sequence[str]) -> None:
         """Replace the breakpoints or the watches in the URL."""
         if texts:
-            st.query_params[IN_URL[what]] = list(texts)
+            st.query_params[URL_PARAMETERS[what]] = list(texts)
         else:
-            st.query_params.pop(IN_URL[what], None)
+            st.query_params.pop(URL_PARAMETERS[what], None)
 
     def remove(self, kind: str, number: int) -> None:
         """Remove a breakpoint or a watch."""
@@ -127,7 +129,7 @@ class Walk:
     def ask(self, **how: Any) -> dict[str, Any]:
         """Request the replay's position from the node, after a move if one is given."""
         question = {
-            "cursor": self.standing.cursor,
+            "cursor": self.cursor_state.cursor,
             "breakpoints": self.kept("breakpoints"),
             "watches": self.kept("watches"),
             **how,
@@ -145,27 +147,29 @@ class Walk:
             return action()
         except (ApiError, Unreachable) as error:
             # A callback has no position on the page where it could show the error.
-            st.session_state[f"{_REFUSED}_{section}"] = error
+            st.session_state[f"{_ERROR_KEY}_{section}"] = error
             return None
 
-    def show_refusal(self, section: str = "controls") -> None:
+    def show_last_error(self, section: str = "controls") -> None:
         """Show the error from the last failed action, if there is one."""
-        if error := st.session_state.pop(f"{_REFUSED}_{section}", None):
+        if error := st.session_state.pop(f"{_ERROR_KEY}_{section}", None):
             show_failure(error)
 
     def look(self) -> dict[str, Any]:
         """Return the current position and nearby steps, moving a cursor past the end to the end."""
         try:
-            position = self.ask(around=AROUND)
+            position = self.ask(around=STEPS_AROUND_CURSOR)
         except ApiError as error:
             if all(detail.get("field") != "cursor" for detail in error.details):
                 raise
-            self.standing.put(self.ask(cursor=0)["total"])
-            position = self.ask(around=AROUND)
-        self.standing.total = position["total"]
+            self.cursor_state.put(self.ask(cursor=0)["total"])
+            position = self.ask(around=STEPS_AROUND_CURSOR)
+        self.cursor_state.total = position["total"]
         return position
 
     def move(self, move: str) -> None:
         """Apply a move, such as forward or back, to the current position, and stop playback."""
         position = self.attempt(lambda: self.ask(move=move))
-        self.standing.put(position["cursor"] if position is not None else self.standing.cursor)
+        self.cursor_state.put(
+            position["cursor"] if position is not None else self.cursor_state.cursor
+        )

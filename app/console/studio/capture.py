@@ -13,14 +13,14 @@ from app.client.errors import ApiError
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
-from app.console.widgets.named import named_things
+from app.console.widgets.named import reference_choices
 from engine.model.signatures import SCHEMES
 
 Json = dict[str, Any]
 TABS: Final = ("Request", "Signature", "Send again", "Compare", "Use it")
 FORMS: Final = {"A job": "job", "A trigger": "trigger", "A test": "pytest", "curl": "curl"}
 LANGUAGES: Final = {"job": "yaml", "trigger": "yaml", "pytest": "python", "curl": "bash"}
-HEX_SHOWN: Final = 1024
+HEX_DUMP_BYTES: Final = 1024
 SIDES: Final = ("left", "right")
 SIGNERS: Final = tuple(SCHEMES)
 
@@ -53,7 +53,7 @@ def show_capture(console: Console, request_bin: Json, identity: str) -> None:
         elif view == "Compare":
             _compare(console, name, identity)
         else:
-            _use(console, request_bin, name, identity)
+            _convert(console, request_bin, name, identity)
 
 
 def _request(console: Console, found: Json, namespace: str) -> None:
@@ -69,7 +69,7 @@ def _request(console: Console, found: Json, namespace: str) -> None:
         alt="The request headers, in the order received",
     )
     if found["body"] is None:
-        st.code(_hex(b64decode(found["body_base64"])[:HEX_SHOWN]), language=None)
+        st.code(_hex_dump(b64decode(found["body_base64"])[:HEX_DUMP_BYTES]), language=None)
         st.caption(f"{found['size']:,} bytes of binary data")
     elif found["body"]:
         st.code(_pretty(found["body"]), language="json" if found["body"][:1] in "{[" else None)
@@ -87,7 +87,7 @@ def _pretty(body: str) -> str:
         return body
 
 
-def _hex(data: bytes) -> str:
+def _hex_dump(data: bytes) -> str:
     """Format bytes as a hex dump with ASCII, 16 bytes per line."""
     lines = (data[offset : offset + 16] for offset in range(0, len(data), 16))
     return "\n".join(
@@ -220,14 +220,14 @@ def _compare(console: Console, name: str, identity: str) -> None:
     )
 
 
-def _use(console: Console, request_bin: Json, name: str, identity: str) -> None:
+def _convert(console: Console, request_bin: Json, name: str, identity: str) -> None:
     """Convert a captured request to a job, a trigger, a test or a curl command."""
     label = st.segmented_control("Make of it", [*FORMS], default="A job", required=True)
     form = FORMS[label]
     aim: Json = {"name": st.text_input("Name", request_bin["name"], key="turned_name")}
     secret = ""
     if form == "trigger":
-        aim["job"] = st.selectbox("Job to start", named_things(console, "")(["job"]))
+        aim["job"] = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
         secret = st.text_input("Secret of the sender", type="password", autocomplete="new-password")
     else:
         aim["url"] = st.text_input("URL", key="turned_url", placeholder="the bin")

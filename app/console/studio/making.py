@@ -7,14 +7,16 @@ from typing import Any
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.named import named_things
+from app.console.widgets.named import reference_choices
 from engine.model.hooks import SENDERS
 
 
-def new_bin(console: Console) -> None:
+def new_bin_dialog(console: Console) -> None:
     """Show the form for a new request bin, with an optional sender for signature checks."""
     name = st.text_input("Name", key="bin_name", placeholder="github-pushes")
-    namespace = st.text_input("Namespace", console.place_for("bin:create"), key="bin_namespace")
+    namespace = st.text_input(
+        "Namespace", console.default_namespace_for("bin:create"), key="bin_namespace"
+    )
     status = st.number_input("It answers with status", 200, 599, 200, key="bin_status")
     sender = st.selectbox(
         "Who sends",
@@ -48,9 +50,9 @@ def new_bin(console: Console) -> None:
         st.rerun()
 
 
-def take_job(console: Console, name: str) -> None:
+def capture_job_dialog(console: Console, name: str) -> None:
     """Show the form that captures a job's request in a request bin."""
-    job = st.selectbox("Job", named_things(console, "")(["job"]), key="taken_job")
+    job = st.selectbox("Job", reference_choices(console, "")(["job"]), key="taken_job")
     st.caption(
         "The request is captured as the job's target would receive it now, and is not "
         "sent anywhere else. Secrets appear by name only."

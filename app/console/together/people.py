@@ -11,7 +11,7 @@ from app.console.together import URL, component
 KEY: Final = "people_here"
 """Key of the presence element. The stylesheet uses it to move it into the header."""
 _people = component("chronos_people", "meet")
-_ABOUT: Final = {
+_PAGE_SUBJECTS: Final = {
     "job": "job",
     "editor": "job",
     "job_text": "job",
@@ -34,9 +34,13 @@ def room_of(page: str, params: Mapping[str, str]) -> str:
     identity = params.get("id", "")
     if identity and page == "resources":
         return "/".join(filter(None, identity.split("/")))
-    return f"{_ABOUT[page]}/{identity}" if identity and page in _ABOUT else f"page/{page}"
+    return (
+        f"{_PAGE_SUBJECTS[page]}/{identity}"
+        if identity and page in _PAGE_SUBJECTS
+        else f"page/{page}"
+    )
 
 
-def show_people(page: str, params: Mapping[str, str]) -> None:
+def show_presence(page: str, params: Mapping[str, str]) -> None:
     """Show the initials of the other users on this page, and announce this user to them."""
     _people(data={"script": URL, "room": room_of(page, params), "path": PATH}, key=KEY)

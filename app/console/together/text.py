@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.rooms import PATH
 from app.console.together import URL, component
-from app.console.writing import Writing
+from app.console.writing import YamlDraft
 
 HEIGHT_MIN: Final = 200
 HEIGHT_MAX: Final = 600
@@ -16,7 +16,7 @@ _text = component("chronos_text", "write")
 
 
 def text_editor(
-    writing: Writing, *, room: str, label: str, height: int = 0, read_only: bool = False
+    writing: YamlDraft, *, room: str, label: str, height: int = 0, read_only: bool = False
 ) -> None:
     """Show the collaborative YAML editor, and apply what any user types to `writing`.
 

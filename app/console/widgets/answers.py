@@ -9,7 +9,7 @@ import pandas as pd
 import streamlit as st
 
 from analytics.charts.colors import ACCENT, STATUS_COLOR
-from analytics.charts.parts import LEGEND, day_axis, inert
+from analytics.charts.parts import LEGEND, day_axis, escape_for_plotly
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
@@ -21,11 +21,11 @@ KINDS: Final = ["bar", "line", "area", "point"]
 PANELS_A_ROW: Final = 3
 GROUPS_MAX: Final = 20
 """Most distinct values that a column may have to be readable as a colour or a panel."""
-MARKED_MAX: Final = 60
+MARKER_POINTS_MAX: Final = 60
 """Lines with up to this many x values get markers, so that a single point is visible."""
 
 
-def answer_card(console: Console, query: dict[str, Any]) -> None:
+def query_result_card(console: Console, query: dict[str, Any]) -> None:
     """Show the query result in `answer`. Downloads rerun its `sql` with its `parameters`."""
     result = query["answer"]
     table = pd.DataFrame(result["rows"], columns=[column["name"] for column in result["columns"]])
@@ -94,11 +94,11 @@ def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[st
     along, up, default_color = default_axes(types, numbers)
     with st.expander("Chart", icon=":material/bar_chart:", expanded=True):
         row = st.columns(5)
-        x = row[0].selectbox("X", names, _place(names, saved.get("x") or along), key="sql_x")
+        x = row[0].selectbox("X", names, _index_of(names, saved.get("x") or along), key="sql_x")
         heights = [name for name in numbers if name != x] or numbers
-        y = row[1].selectbox("Y", heights, _place(heights, saved.get("y") or up), key="sql_y")
+        y = row[1].selectbox("Y", heights, _index_of(heights, saved.get("y") or up), key="sql_y")
         usual = saved.get("kind") or default_kind(types.get(x, ""))
-        kind = row[2].selectbox("Kind", KINDS, _place(KINDS, usual), key=f"sql_kind_{x}")
+        kind = row[2].selectbox("Kind", KINDS, _index_of(KINDS, usual), key=f"sql_kind_{x}")
         color_columns = [
             name for name in names if name not in (x, y) and table[name].nunique() <= GROUPS_MAX
         ]
@@ -108,13 +108,15 @@ def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[st
         facet = row[4].selectbox("Panels", facet_columns, None, key=f"sql_facet_{color}")
         pairs = zip(table[x], table[y], strict=True)
         points = [(x_value, value) for x_value, value in pairs if pd.notna(value)]
-        alt_text = descriptions.answer(points, x, y, kind)
+        alt_text = descriptions.query_chart(points, x, y, kind)
         drawn = table
         if _is_time(types.get(x, "")):
             times = pd.to_datetime(table[x], errors="coerce")
             drawn = table.assign(**{x: times}).sort_values(x, kind="stable")
         explore(
-            _drawn(drawn, kind, x=x, y=y, color=color, facet=facet), key="sql_chart", alt=alt_text
+            _build_figure(drawn, kind, x=x, y=y, color=color, facet=facet),
+            key="sql_chart",
+            alt=alt_text,
         )
         if types.get(x, "").startswith("TIMESTAMP"):
             st.caption(
@@ -122,18 +124,18 @@ def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[st
             )
 
 
-def _drawn(
+def _build_figure(
     table: pd.DataFrame, kind: str, *, x: str, y: str, color: str | None, facet: str | None
 ) -> Any:
     """Build a Plotly Express figure from a table."""
     import plotly.express as px  # imported late, because it takes half a second
 
-    table = table.map(lambda cell: inert(cell) if isinstance(cell, str) else cell)
+    table = table.map(lambda cell: escape_for_plotly(cell) if isinstance(cell, str) else cell)
     draw = {"bar": px.bar, "line": px.line, "area": px.area, "point": px.scatter}[kind]
-    plain: dict[str, Any] = {"labels": {name: inert(name) for name in table.columns}}
+    plain: dict[str, Any] = {"labels": {name: escape_for_plotly(name) for name in table.columns}}
     plain["color_discrete_map"] = STATUS_COLOR
     if kind in ("line", "area"):
-        plain["markers"] = table[x].nunique() <= MARKED_MAX
+        plain["markers"] = table[x].nunique() <= MARKER_POINTS_MAX
     if not color:
         plain["color_discrete_sequence"] = [ACCENT]
     if facet:
@@ -151,7 +153,7 @@ def _drawn(
     return figure.update_layout(margin={"l": 8, "r": 8, "t": 24, "b": 8})
 
 
-def _place(names: Sequence[str], preferred: str | None) -> int:
+def _index_of(names: Sequence[str], preferred: str | None) -> int:
     return names.index(preferred) if preferred in names else 0
 
 

@@ -8,7 +8,7 @@ from app.client.bills import read_bill
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.console.widgets.upload import show_faults
+from app.console.widgets.upload import show_file_problems
 from engine.core.errors import InvalidDocument
 
 
@@ -37,7 +37,7 @@ def compare_bill(console: Console) -> None:
         try:
             charge = read_bill(file, file.name, [row_filter] if row_filter else [])
         except InvalidDocument as error:
-            show_faults(error)
+            show_file_problems(error)
             return
         calibration = console.client.calibration(rate, charge)
         st.markdown(

@@ -17,9 +17,9 @@ from app.console.widgets.pauses import length_and_note
 from engine.model.tags import split_tag
 
 _DONE: Final = "bulk_done"
-_LISTED: Final = 12
+_LISTED_MAX: Final = 12
 _NOT_FOUND: Final = 404
-_SINGLY: Final = {
+_SINGLE_JOB_METHODS: Final = {
     "run": "trigger_job",
     "enable": "enable_job",
     "disable": "disable_job",
@@ -86,11 +86,11 @@ FIELDS: Final = {
 
 
 @st.dialog("Are these the jobs?", width="large")
-def ask(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
+def confirm_bulk_action(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
     """Show the dialog that confirms a bulk action. A rejected job does not block others."""
     names = [f"**{plain(job['name'])}** :gray[{plain(job['namespace'])}]" for job in jobs]
-    overflow = f" and {len(names) - _LISTED:,} more" if len(names) > _LISTED else ""
-    st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED])}{overflow}")
+    overflow = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
+    st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED_MAX])}{overflow}")
     request: dict[str, Any] | None = {"do": action.do, "jobs": [job["id"] for job in jobs]}
     if action.do == "change":
         change = _change()
@@ -104,24 +104,24 @@ def ask(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
     if st.button(label, type="primary", icon=action.icon, key="bulk_really"):
         done = console.carry_out(
             f"bulk_{hash(json.dumps(request, sort_keys=True))}",
-            lambda key: _act(console.client, request, key),
+            lambda key: _apply_bulk_action(console.client, request, key),
         )
         if done is not None:
             _remember(action.past, done)
             st.rerun()
 
 
-def _act(client: Client, request: dict[str, Any], key: str) -> dict[str, Any]:
+def _apply_bulk_action(client: Client, request: dict[str, Any], key: str) -> dict[str, Any]:
     """Apply a bulk action, job by job if the node is too old to have the bulk API."""
     try:
         return client.act_on_jobs(request, idempotency_key=key)
     except ApiError as error:
-        if error.status != _NOT_FOUND or request["do"] not in _SINGLY:
+        if error.status != _NOT_FOUND or request["do"] not in _SINGLE_JOB_METHODS:
             raise
     changed, skipped = [], []
     for job in request["jobs"]:
         try:
-            getattr(client, _SINGLY[request["do"]])(job, idempotency_key=f"{key}:{job}")
+            getattr(client, _SINGLE_JOB_METHODS[request["do"]])(job, idempotency_key=f"{key}:{job}")
             changed.append({"job": job})
         except ApiError as error:
             skipped.append({"job": job, "reason": error.message})
@@ -170,7 +170,7 @@ def _preview(console: Console, request: dict[str, Any]) -> bool:
         )
         summary = f"{counted(len(rows), 'field')} of {counted(len(plan['changed']), 'job')}"
         st.dataframe(table, hide_index=True, key="bulk_preview", alt=f"{summary} that would change")
-    for skipped in plan["skipped"][:_LISTED]:
+    for skipped in plan["skipped"][:_LISTED_MAX]:
         st.caption(f"{plain(skipped['job'])} will be skipped: {plain(skipped['reason'])}")
     return bool(plan["changed"])  # a changed secret is not listed as a field
 
@@ -196,13 +196,13 @@ def last_action(console: Console) -> None:
             text += plain(first["reason"])
         st.markdown(text, width="content")
         if done["undo"] and st.button("Undo", icon=":material/undo:", key="bulk_undo"):
-            _take_back(console, done["undo"])
+            _undo(console, done["undo"])
         if st.button("", icon=":material/close:", type="tertiary", key="bulk_seen", help="Hide"):
             del st.session_state[_DONE]
             st.rerun()
 
 
-def _take_back(console: Console, request: dict[str, Any]) -> None:
+def _undo(console: Console, request: dict[str, Any]) -> None:
     done = console.carry_out(
         f"bulk_undo_{hash(json.dumps(request, sort_keys=True))}",
         lambda key: console.client.act_on_jobs(request, idempotency_key=key),
@@ -212,7 +212,7 @@ def _take_back(console: Console, request: dict[str, Any]) -> None:
         st.rerun()
 
 
-def earlier_changes(console: Console) -> None:
+def undoable_changes(console: Console) -> None:
     """List the bulk changes by any user that can still be undone."""
     try:
         batches = console.client.bulk_changes()["batches"]
@@ -231,4 +231,4 @@ def earlier_changes(console: Console) -> None:
                 width="stretch",
             )
             if st.button("Undo", icon=":material/undo:", key=f"undo_{batch['batch']}"):
-                _take_back(console, {"do": "undo", "batch": batch["batch"]})
+                _undo(console, {"do": "undo", "batch": batch["batch"]})

@@ -29,7 +29,7 @@ def canary_card(console: Console, job: dict[str, Any]) -> None:
         st.rerun()  # the rollout ended while the page was open
     new, before = canary["new"], canary["before"]
     title = f"Version {new['version']} handles {canary['percent']} % of the runs"
-    with card(title, _course(canary, console.zone_of(job)), key="canary"):
+    with card(title, _describe_progress(canary, console.zone_of(job)), key="canary"):
         sides = pd.DataFrame(
             {
                 "version": [side["version"] for side in (before, new)],
@@ -43,10 +43,10 @@ def canary_card(console: Console, job: dict[str, Any]) -> None:
         st.dataframe(sides, hide_index=True, key="canary_sides", alt=alt_text)
         st.markdown(plain(canary["words"]))
         if console.may("job:update", job["namespace"]):
-            _ways(console, job["id"], canary)
+            _action_buttons(console, job["id"], canary)
 
 
-def _course(canary: dict[str, Any], zone: str) -> str:
+def _describe_progress(canary: dict[str, Any], zone: str) -> str:
     """Describe when a canary rollout started, and when its share increases next."""
     step, steps = canary["step"], canary["steps"]
     next_share = f"{steps[step]} %" if step < len(steps) else "all"
@@ -60,7 +60,7 @@ def _course(canary: dict[str, Any], zone: str) -> str:
     )
 
 
-def _ways(console: Console, job_id: str, canary: dict[str, Any]) -> None:
+def _action_buttons(console: Console, job_id: str, canary: dict[str, Any]) -> None:
     """Show the buttons that advance, promote or roll back a canary rollout."""
     client, version, step = console.client, canary["new"]["version"], canary["step"]
     actions = {}

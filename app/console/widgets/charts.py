@@ -5,28 +5,28 @@ from __future__ import annotations
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from analytics.charts.clock import moment, zoned
+from analytics.charts.clock import format_in_zone, moment
 from analytics.charts.colors import STATUS_COLOR
 from app.console.widgets.time_axis import axis_around
 
 Spec = dict[str, Any]
-QUIET: Final = 0.55
+SUCCESS_OPACITY: Final = 0.55
 """Opacity of successful runs, reduced so that failures stand out."""
 
 OUTCOMES: Final = ("success", "failed", "other")
-SPARK_MIN: Final = 12
+SPARKLINE_BUCKETS_MIN: Final = 12
 
 PLAIN_AXIS: Final = {"labelColor": "#7C8794", "domainColor": "#7C879455", "gridColor": "#7C879422"}
 
 
-def since_first(series: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def trim_leading_empty_buckets(series: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """Drop the time buckets before the first finished run, but keep at least twelve.
 
     Otherwise the sparkline of a node that started minutes ago would be almost entirely empty.
     """
     busy = (index for index, bucket in enumerate(series) if any(bucket[name] for name in OUTCOMES))
     first = next(busy, len(series))
-    return series[max(0, min(first, len(series) - SPARK_MIN)) :]
+    return series[max(0, min(first, len(series) - SPARKLINE_BUCKETS_MIN)) :]
 
 
 def throughput(series: list[dict[str, Any]], zone: str) -> Spec:
@@ -36,7 +36,11 @@ def throughput(series: list[dict[str, Any]], zone: str) -> Spec:
     for bucket in series:
         start = moment(bucket["time"])
         labels.append(start.astimezone(tz).strftime("%H:%M") if start else "")
-    outcomes = (("success", "success", QUIET), ("failed", "failed", 1.0), ("other", "skipped", 1.0))
+    outcomes = (
+        ("success", "success", SUCCESS_OPACITY),
+        ("failed", "failed", 1.0),
+        ("other", "skipped", 1.0),
+    )
     return {
         "animation": False,
         "aria": {"enabled": True},
@@ -77,8 +81,8 @@ def timeline(bars: list[dict[str, Any]], now: str, zone: str) -> Spec:
             "status": bar["status"],
             "begin": axis.x(bar["started_at"]),
             "end": axis.x(bar["completed_at"] or now),
-            "from": zoned(bar["started_at"], zone),
-            "to": zoned(bar["completed_at"], zone) if bar["completed_at"] else "now",
+            "from": format_in_zone(bar["started_at"], zone),
+            "to": format_in_zone(bar["completed_at"], zone) if bar["completed_at"] else "now",
             "id": bar["execution_id"],
         }
         for bar in begun
@@ -109,7 +113,7 @@ def timeline(bars: list[dict[str, Any]], now: str, zone: str) -> Spec:
                 "legend": None,
             },
             "opacity": {
-                "condition": {"test": "datum.status == 'success'", "value": QUIET},
+                "condition": {"test": "datum.status == 'success'", "value": SUCCESS_OPACITY},
                 "value": 1,
             },
             "tooltip": [{"field": name} for name in ("job", "status", "from", "to")],

@@ -13,7 +13,7 @@ from typing import Literal, TypedDict
 import streamlit as st
 
 
-class Choosing(TypedDict):
+class RowSelectionArguments(TypedDict):
     """`st.dataframe` arguments for a table in which one row can be selected."""
 
     key: str
@@ -21,7 +21,9 @@ class Choosing(TypedDict):
     selection_mode: Literal["single-row"]
 
 
-def choosing(name: str, rows: Sequence[str], key: str, *forgotten: str) -> Choosing:
+def url_row_selection(
+    name: str, rows: Sequence[str], key: str, *forgotten: str
+) -> RowSelectionArguments:
     """Return the `st.dataframe` arguments that tie a table's selected row to the URL.
 
     Example: `st.dataframe(table, **choosing("risk", ids, "risks"))`.
@@ -34,23 +36,23 @@ def choosing(name: str, rows: Sequence[str], key: str, *forgotten: str) -> Choos
     """
     chosen = st.query_params.get(name)
     ticked = [rows.index(chosen)] if chosen in rows else []
-    if ticked != _ticked(key):
+    if ticked != _selected_rows(key):
         st.session_state[key] = {"selection": {"rows": ticked}}
-    remember = partial(_remember, name, tuple(rows), key, forgotten)
+    remember = partial(_store_selection, name, tuple(rows), key, forgotten)
     return {"key": key, "on_select": remember, "selection_mode": "single-row"}
 
 
-def _ticked(key: str) -> list[int]:
+def _selected_rows(key: str) -> list[int]:
     state = st.session_state.get(key)
     return list(state["selection"]["rows"]) if state else []
 
 
-def _remember(name: str, rows: Sequence[str], key: str, forgotten: Sequence[str]) -> None:
+def _store_selection(name: str, rows: Sequence[str], key: str, forgotten: Sequence[str]) -> None:
     """Write the selected row to the URL, with as few changes as possible.
 
     Each change of the URL adds an entry to the browser's history.
     """
-    ticked = _ticked(key)
+    ticked = _selected_rows(key)
     for parameter in forgotten if ticked else (name, *forgotten):
         st.query_params.pop(parameter, None)
     for index in ticked:

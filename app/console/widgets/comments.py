@@ -14,7 +14,7 @@ from app.console.widgets.layout import card
 from engine.guard.caller import ANONYMOUS
 
 PACE_S: Final = 2.0
-_TYPED: Final = "comment_of_"
+_DRAFT_KEY_PREFIX: Final = "comment_of_"
 
 
 @st.fragment(key="comments")
@@ -30,7 +30,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
         for comment in thread:
             _comment(console, about, comment)
         if console.may("discussion:create", namespace):
-            _answer(console, about)
+            _comment_form(console, about)
         elif not thread:
             st.caption("No comments yet.")
         redraw_on_changes("comment_changes", pace_s=PACE_S, filters={"kind": "resource"})
@@ -54,8 +54,8 @@ def _comment(console: Console, about: str, comment: dict[str, Any]) -> None:
                 st.rerun(scope="fragment")
 
 
-def _answer(console: Console, about: str) -> None:
-    key = f"{_TYPED}{about}"
+def _comment_form(console: Console, about: str) -> None:
+    key = f"{_DRAFT_KEY_PREFIX}{about}"
     text = st.text_area(
         "Comment",
         key=key,

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.session import Console
-from app.console.widgets.target import fault
+from app.console.widgets.target import show_field_error
 
 CONDITIONS: Final = {
     "all_success": "all succeeded",
@@ -16,10 +16,14 @@ CONDITIONS: Final = {
     "any_success": "one succeeded",
     "any_complete": "one is over",
 }
-USUAL: Final[dict[str, Any]] = {"depends_on": [], "condition": "all_success", "timeout": "24h"}
+DEFAULT_DEPENDENCIES: Final[dict[str, Any]] = {
+    "depends_on": [],
+    "condition": "all_success",
+    "timeout": "24h",
+}
 
 
-def neighbours(console: Console, job: dict[str, Any]) -> None:
+def dependency_links(console: Console, job: dict[str, Any]) -> None:
     """Show links to the jobs that a job depends on, and to the jobs that depend on it."""
     upstream = job.get("dependencies")
     if upstream:
@@ -39,7 +43,7 @@ def _links(console: Console, caption: str, names: list[str], key: str) -> None:
 
 def dependencies(draft: Draft) -> dict[str, Any] | None:
     """Show the editor fields for a job's dependencies: the jobs, condition and timeout."""
-    stored = draft.base.get("dependencies") or USUAL
+    stored = draft.base.get("dependencies") or DEFAULT_DEPENDENCIES
     row = st.columns([2, 1, 1])
     with row[0]:
         names = st.text_input(
@@ -49,7 +53,7 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
             placeholder="extract, billing/close",
             help="Each run waits for the runs of these jobs that correspond to its fire time.",
         )
-        fault(draft, "dependencies")
+        show_field_error(draft, "dependencies")
     conditions = list(CONDITIONS)
     condition = row[1].selectbox(
         "Begins once",

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from operator import itemgetter
 from typing import Any
 
-from analytics.charts.clock import zoned
+from analytics.charts.clock import format_in_zone
 from analytics.charts.units import milliseconds
 from app.console.widgets.format import counted, percent
 
@@ -43,8 +43,8 @@ def durations(series: Sequence[Json], zone: str) -> str:
     took = [run["duration_ms"] for run in series]
     between = f"{milliseconds(min(took))} to {milliseconds(max(took))}"
     runs = f"{counted(len(series), 'run')}, {_by_status(series)}"
-    last = max(series, key=_due)
-    latest = f"the latest {milliseconds(last['duration_ms'])} at {zoned(_due(last), zone)}"
+    last = max(series, key=_fire_time)
+    latest = f"the latest {milliseconds(last['duration_ms'])} at {format_in_zone(_fire_time(last), zone)}"
     return f"Durations of {runs}: from {between}, {latest}"
 
 
@@ -54,28 +54,30 @@ def failure_rates(points: Sequence[Json], zone: str) -> str:
     return (
         "Failure rate over a rolling window of twenty runs: latest "
         f"{percent(last['failure_rate'])}, highest {percent(worst['failure_rate'])} at "
-        f"{zoned(_due(worst), zone)}"
+        f"{format_in_zone(_fire_time(worst), zone)}"
     )
 
 
-def judged(data: Json, title: str, zone: str) -> str:
+def anomaly_chart(data: Json, title: str, zone: str) -> str:
     """Describe the chart of a job's runs against an anomaly detector's expected range."""
     unusual = [run for run in data["runs"] if run["flagged"]]
     text = f"{data['job_name']}, {title}: {data['verdict']['words']}"
     if unusual:
-        last = max(unusual, key=_due)
-        text += f"; the last of them at {zoned(_due(last), zone)}, {_measured(last, data['unit'])}"
+        last = max(unusual, key=_fire_time)
+        text += f"; the last of them at {format_in_zone(_fire_time(last), zone)}, {_describe_measurement(last, data['unit'])}"
     return text
 
 
-def _measured(run: Json, unit: str) -> str:
-    parts = [_in(unit, run["value"])]
+def _describe_measurement(run: Json, unit: str) -> str:
+    parts = [_format_in_unit(unit, run["value"])]
     if run["low"] is not None and run["high"] is not None:
-        parts.append(f"expected {_in(unit, run['low'])} to {_in(unit, run['high'])}")
+        parts.append(
+            f"expected {_format_in_unit(unit, run['low'])} to {_format_in_unit(unit, run['high'])}"
+        )
     return ", ".join(parts)
 
 
-def _in(unit: str, value: float | None) -> str:
+def _format_in_unit(unit: str, value: float | None) -> str:
     if unit == "ms":
         return milliseconds(value)
     return "–" if value is None else f"{value:.4g} {unit}"
@@ -99,7 +101,7 @@ def workers(points: Sequence[Json], zone: str) -> str:
     return f"Workers needed over the next day: at most {most['workers']:,}, at {_at(most, zone)}"
 
 
-def coming(runs: Sequence[Json], zone: str) -> str:
+def upcoming_runs(runs: Sequence[Json], zone: str) -> str:
     """Describe the chart of the forecast durations of upcoming runs."""
     means = [run["mean"] for run in runs]
     between = f"{milliseconds(min(means))} to {milliseconds(max(means))}"
@@ -108,12 +110,10 @@ def coming(runs: Sequence[Json], zone: str) -> str:
     return f"{counted(len(runs), 'coming run')}, expected to take {between}; {first}"
 
 
-def night(ends: Sequence[Json], zone: str) -> str:
+def batch_chart(ends: Sequence[Json], zone: str) -> str:
     """Describe the chart of a batch forecast, which has one bar per job."""
     last = max(ends, key=itemgetter("p50"))
-    until = (
-        f"the last is {last['job_name']}, with a median finish time of {zoned(last['p50'], zone)}"
-    )
+    until = f"the last is {last['job_name']}, with a median finish time of {format_in_zone(last['p50'], zone)}"
     return (
         f"{counted(len(ends), 'job')} in the batch, each shown from its first start to "
         f"its end; {until}"
@@ -132,7 +132,7 @@ def reliability(numbers: Mapping[str, Sequence[float]]) -> str:
     return f"{on} in {groups}: the largest gap is {apart}"
 
 
-def reported(chart: Json) -> str:
+def report_chart(chart: Json) -> str:
     """Describe a chart in a report, giving the highest and last value of each series."""
     labels = chart["labels"]
     parts = []
@@ -154,7 +154,7 @@ def _value(value: float, unit: str) -> str:
     return f"{value:,.2f}" if value % 1 else f"{value:,.0f}"
 
 
-def answer(rows: Sequence[tuple[Any, float]], across: str, up: str, kind: str) -> str:
+def query_chart(rows: Sequence[tuple[Any, float]], across: str, up: str, kind: str) -> str:
     """Describe the chart of two columns of a query result."""
     if not rows:
         return f"{up} by {across}, as {kind}: no numbers"
@@ -195,21 +195,21 @@ def herd(plan: Json) -> str:
         max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
     )
     return (
-        f"Starts per minute over the day, UTC: at most {most} today, at {_of_day(peak_minute)}; at "
-        f"most {fewer} as suggested, at {_of_day(then)}"
+        f"Starts per minute over the day, UTC: at most {most} today, at {_format_minute_of_day(peak_minute)}; at "
+        f"most {fewer} as suggested, at {_format_minute_of_day(then)}"
     )
 
 
-def _of_day(minute: int) -> str:
+def _format_minute_of_day(minute: int) -> str:
     return f"{minute // 60:02}:{minute % 60:02}"
 
 
-def _due(run: Json) -> str:
+def _fire_time(run: Json) -> str:
     return str(run["scheduled_time"])
 
 
 def _at(point: Json, zone: str) -> str:
-    return zoned(point["at"], zone)
+    return format_in_zone(point["at"], zone)
 
 
 def _by_status(rows: Iterable[Json]) -> str:

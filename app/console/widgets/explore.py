@@ -11,9 +11,9 @@ import streamlit as st
 from analytics.charts.parts import CONFIG, Figure
 from app.console.session import Console
 from app.console.widgets.format import counted
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 
-HOW: Final = (
+USAGE_HINT: Final = (
     "Click a run to open it, or drag over a range to list its runs. Zoom and save with the "
     "buttons above."
 )
@@ -47,9 +47,9 @@ def explore_runs(
     chosen = event["selection"]
     ids = [point["customdata"][0] for point in chosen["points"] if point.get("customdata")]
     if not ids:
-        st.caption(HOW)
+        st.caption(USAGE_HINT)
     elif chosen.get("box"):
-        table_to_open(
+        linked_table(
             console, runs(ids), "execution", ids, key=f"{key}_span", alt=counted(len(ids), "run")
         )
     else:

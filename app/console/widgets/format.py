@@ -20,10 +20,10 @@ _BADGES: Final = {
     "skipped": "violet",
     "unknown": "orange",
 }
-_MARKS: Final = re.compile(r"([\\`*_{}\[\]()<>#+\-.!|~$:])")
-_MOMENT: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
+_MARKDOWN_CHARACTERS: Final = re.compile(r"([\\`*_{}\[\]()<>#+\-.!|~$:])")
+_TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
 _OVERLAP: Final = re.compile(r"concurrency: execution \S+ is still open")
-_STEPS: Final = ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s"))
+_TIME_UNITS: Final = ((86_400, "d"), (3_600, "h"), (60, "min"), (1, "s"))
 
 
 def plain(text: str | None) -> str:
@@ -34,7 +34,7 @@ def plain(text: str | None) -> str:
     >>> plain("![x](http://a/b) *hi*")
     '\\!\\[x\\]\\(http\\://a/b\\) \\*hi\\*'
     """
-    return _MARKS.sub(r"\\\1", " ".join((text or "").split()))
+    return _MARKDOWN_CHARACTERS.sub(r"\\\1", " ".join((text or "").split()))
 
 
 def clock(text: str | None, zone: str = "UTC") -> str:
@@ -47,13 +47,13 @@ def clock(text: str | None, zone: str = "UTC") -> str:
     return instant.astimezone(ZoneInfo(zone)).strftime("%Y-%m-%d %H:%M:%S") if instant else "–"
 
 
-def on_clock(message: str, zone: str) -> str:
+def localize_timestamps(message: str, zone: str) -> str:
     """Convert the timestamps in a message from the node to the given time zone.
 
-    >>> on_clock("paused by ann until 2026-11-25T14:30:00.5Z", "Europe/Berlin")
+    >>> localize_timestamps("paused by ann until 2026-11-25T14:30:00.5Z", "Europe/Berlin")
     'paused by ann until 2026-11-25 15:30:00'
     """
-    return _MOMENT.sub(lambda match: clock(match[0], zone), message)
+    return _TIMESTAMP.sub(lambda match: clock(match[0], zone), message)
 
 
 def cause(run: Mapping[str, Any], zone: str) -> str:
@@ -68,7 +68,7 @@ def cause(run: Mapping[str, Any], zone: str) -> str:
     'delayed by experiment shop/slow'
     """
     detail = run["error"] if run["status"] == "failed" else run["reason"]
-    text = on_clock(without_ids(detail or run["reason"] or run["error"]), zone)
+    text = localize_timestamps(without_ids(detail or run["reason"] or run["error"]), zone)
     return " · ".join(filter(None, (injected(run), text)))
 
 
@@ -90,10 +90,10 @@ def without_ids(reason: str) -> str:
     return _OVERLAP.sub("the run before was still open", reason)
 
 
-def stretch(since: str, until: str, zone: str) -> str:
+def format_time_range(since: str, until: str, zone: str) -> str:
     """Format a time range in a time zone, giving the date only once if it is the same.
 
-    >>> stretch("2026-11-25T14:30:00Z", "2026-11-25T15:00:00Z", "UTC")
+    >>> format_time_range("2026-11-25T14:30:00Z", "2026-11-25T15:00:00Z", "UTC")
     'Wed 25 Nov 2026, 14:30 – 15:00'
     """
     begin, end = (
@@ -135,7 +135,7 @@ def ago(text: str | None, now: datetime) -> str:
     if instant is None:
         return "–"
     seconds = (now.astimezone(UTC) - instant).total_seconds()
-    for size, unit in _STEPS:
+    for size, unit in _TIME_UNITS:
         if abs(seconds) >= size:
             count = f"{int(abs(seconds) // size)} {unit}"
             return f"{count} ago" if seconds > 0 else f"in {count}"

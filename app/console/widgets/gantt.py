@@ -9,10 +9,10 @@ from datetime import datetime, timedelta
 from itertools import pairwise
 from typing import Any, Final
 
-from analytics.charts.clock import moment, zoned
+from analytics.charts.clock import format_in_zone, moment
 from analytics.charts.colors import STATUS_COLOR
 from analytics.charts.units import milliseconds
-from app.console.widgets.charts import QUIET, Spec
+from app.console.widgets.charts import SUCCESS_OPACITY, Spec
 from app.console.widgets.time_axis import TimeAxis
 
 LANE_PX: Final = 30
@@ -23,7 +23,7 @@ WIDTH_MIN: Final = 1 / 320
 """Minimum width of a bar, as a fraction of the time window, so that it stays visible."""
 SLICE_MIN: Final = 0.2
 """Minimum share of a merged bar's height for each outcome, so that one failure shows."""
-APART: Final = 1 / 90
+MARKER_GAP_MIN: Final = 1 / 90
 """Minimum gap between planned-run markers, as a fraction of the time window.
 
 Markers that are closer together are drawn as a dotted line.
@@ -34,7 +34,7 @@ LATE_MS: Final = 1_000
 _GREY: Final = "#7C8794"
 _LATE: Final = "#C77E05"
 _NOW: Final = "#6366F1"
-_GRAVEST_FIRST: Final = ("failed", "unknown", "skipped", "cancelled", "running", "success")
+_STATUSES_BY_SEVERITY: Final = ("failed", "unknown", "skipped", "cancelled", "running", "success")
 
 Json = dict[str, Any]
 
@@ -69,11 +69,11 @@ def gantt(board: Json, zone: str) -> Spec:
         drawn = [mark for mark in lane["marks"] if mark["kind"] != "planned"]
         coming = [_planned(mark, row, frame) for mark in lane["marks"] if mark["kind"] == "planned"]
         for mark, level, levels in _levels(drawn, lane, frame):
-            top, height = _place(row, level, levels)
+            top, height = _bar_position(row, level, levels)
             bars += _bars(mark, lane, top, height, frame)
-            if lead := _lead(mark, top + height / 2, frame):
+            if lead := _lateness_line(mark, top + height / 2, frame):
                 leads.append(lead)
-        rings = _apart(coming, frame)
+        rings = _non_overlapping_markers(coming, frame)
         planned += rings
         if len(rings) < len(coming) or (coming and lane["planned_more"]):
             end = frame.span_ms if lane["planned_more"] else coming[-1]["begin"]
@@ -142,7 +142,7 @@ def _levels(marks: list[Json], lane: Json, frame: Frame) -> list[tuple[Json, int
     return [(mark, level, len(ends)) for mark, level in placed]
 
 
-def _place(row: int, level: int, levels: int) -> tuple[float, float]:
+def _bar_position(row: int, level: int, levels: int) -> tuple[float, float]:
     height = (1 - 2 * INSET) / max(1, levels)
     return row + INSET + level * height, height * (0.86 if levels > 1 else 1)
 
@@ -153,7 +153,7 @@ def _bars(mark: Json, lane: Json, top: float, height: float, frame: Frame) -> It
     if mark["runs"] > 1 and lane["cell_s"]:
         end = min(end, begin + lane["cell_s"] * 1000)
     wide = max(end, begin + frame.span_ms * WIDTH_MIN)
-    tooltip = _told(mark, frame)
+    tooltip = _tooltip_fields(mark, frame)
     bottom = top + height
     for status, share in _shares(mark):
         yield {
@@ -171,7 +171,7 @@ def _shares(mark: Json) -> list[tuple[str, float]]:
     if mark["runs"] == 1:
         return [(mark["status"], 1.0)]
     counts = mark["counts"]
-    present = [status for status in _GRAVEST_FIRST if counts.get(status)]
+    present = [status for status in _STATUSES_BY_SEVERITY if counts.get(status)]
     total = sum(counts[status] for status in present)
     heights = [max(SLICE_MIN, counts[status] / total) for status in present]
     return [
@@ -179,7 +179,7 @@ def _shares(mark: Json) -> list[tuple[str, float]]:
     ]
 
 
-def _told(mark: Json, frame: Frame) -> Json:
+def _tooltip_fields(mark: Json, frame: Frame) -> Json:
     """Return a bar's tooltip fields and the destination of a click on it."""
     begin, end = moment(mark["from"]), moment(mark["to"]) or frame.now
     took = (end - begin) / timedelta(milliseconds=1) if begin else None
@@ -195,14 +195,14 @@ def _told(mark: Json, frame: Frame) -> Json:
         "go": go,
         "job": mark["job_name"],
         "what": summary,
-        "from": zoned(mark["from"], frame.zone),
-        "to": zoned(mark["to"], frame.zone) if mark["to"] else "now",
+        "from": format_in_zone(mark["from"], frame.zone),
+        "to": format_in_zone(mark["to"], frame.zone) if mark["to"] else "now",
         "took": milliseconds(took),
         "late": milliseconds(mark["lateness_ms"]),
     }
 
 
-def _lead(mark: Json, y: float, frame: Frame) -> Json | None:
+def _lateness_line(mark: Json, y: float, frame: Frame) -> Json | None:
     """Return the line from a run's fire time to its start, or to now if it is waiting."""
     fire = frame.x(mark["fire"])
     if fire is None or mark["runs"] > 1:
@@ -212,7 +212,13 @@ def _lead(mark: Json, y: float, frame: Frame) -> Json | None:
     if late <= 0 or begin is None or begin <= 0:
         return None
     color = _LATE if late >= LATE_MS else _GREY
-    return {"begin": max(0.0, fire), "end": begin, "y": y, "color": color, **_told(mark, frame)}
+    return {
+        "begin": max(0.0, fire),
+        "end": begin,
+        "y": y,
+        "color": color,
+        **_tooltip_fields(mark, frame),
+    }
 
 
 def _planned(mark: Json, row: int, frame: Frame) -> Json:
@@ -222,31 +228,31 @@ def _planned(mark: Json, row: int, frame: Frame) -> Json:
         "go": f"job:{mark['job_id']}",
         "job": mark["job_name"],
         "what": "planned",
-        "from": zoned(mark["fire"], frame.zone),
+        "from": format_in_zone(mark["fire"], frame.zone),
     }
 
 
-def _apart(coming: list[Json], frame: Frame) -> list[Json]:
+def _non_overlapping_markers(coming: list[Json], frame: Frame) -> list[Json]:
     """Return a lane's planned-run markers, up to the point where they would overlap."""
     for index, (before, ring) in enumerate(pairwise(coming), 1):
-        if ring["begin"] - before["begin"] < frame.span_ms * APART:
+        if ring["begin"] - before["begin"] < frame.span_ms * MARKER_GAP_MIN:
             return coming[:index]
     return coming
 
 
 # ---- layers -------------------------------------------------------------------------------------
 
-_TOLD: Final = (
+_TOOLTIP_TITLES: Final = (
     *(("job", "Job"), ("what", "What"), ("from", "From"), ("to", "To"), ("took", "Took")),
     ("late", "Late by"),
 )
 
 
 def _tooltip(*names: str) -> list[Json]:
-    fields = names or tuple(name for name, _ in _TOLD)
+    fields = names or tuple(name for name, _ in _TOOLTIP_TITLES)
     return [
         {"field": name, "type": "nominal", "title": title}
-        for name, title in _TOLD
+        for name, title in _TOOLTIP_TITLES
         if name in fields
     ]
 
@@ -276,7 +282,7 @@ def _bar_layer(bars: list[Json]) -> Json:
                 },
             },
             "opacity": {
-                "condition": {"test": "datum.status == 'success'", "value": QUIET},
+                "condition": {"test": "datum.status == 'success'", "value": SUCCESS_OPACITY},
                 "value": 1,
             },
             "tooltip": _tooltip(),

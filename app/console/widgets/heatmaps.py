@@ -40,17 +40,17 @@ _HUES: Final = {
 }
 _GREY: Final = "#7C8794"
 _LINE: Final = "#7C879430"
-_STEPS: Final = (0.12, 0.22, 0.4, 0.66, 1.0)
+_OPACITIES: Final = (0.12, 0.22, 0.4, 0.66, 1.0)
 
 
 def year_map(year: Json, measure: str) -> Spec:
     """Return a heat map of a year's days, a column per week. `name` is a cell's tooltip."""
     cells = [
-        {"name": _day_words(day), "value": [day["date"], day[measure]]}
+        {"name": _describe_day(day), "value": [day["date"], day[measure]]}
         for day in days_with(year, measure)
     ]
     return {
-        **_around(cells, measure),
+        **_base_options(cells, measure),
         "calendar": {
             "range": str(year["year"]),
             "left": 40,
@@ -69,12 +69,12 @@ def year_map(year: Json, measure: str) -> Spec:
 
 def week_map(year: Json, measure: str) -> Spec:
     """Return a heat map of the hours of the week, aggregated over the whole year."""
-    return _hours(year["hours"], measure, _words)
+    return _hours(year["hours"], measure, _describe_cell)
 
 
 def profile_map(week: list[Json], measure: str) -> Spec:
     """Return a job's heat map by hour of the week, from `GET /api/v1/jobs/{ref}/statistics`."""
-    return _hours(week, measure, _profile_words)
+    return _hours(week, measure, _describe_profile_hour)
 
 
 def _hours(hours: list[Json], measure: str, describe: Callable[[Json], str]) -> Spec:
@@ -95,7 +95,7 @@ def _hours(hours: list[Json], measure: str, describe: Callable[[Json], str]) -> 
         "axisLabel": {"color": _GREY},
     }
     return {
-        **_around(cells, measure),
+        **_base_options(cells, measure),
         "grid": {"left": 40, "right": 8, "top": 8, "bottom": 26},
         "xAxis": {**axis, "data": [f"{hour:02}" for hour in range(24)]},
         "yAxis": {**axis, "data": list(WEEKDAYS), "inverse": True},
@@ -128,7 +128,7 @@ def _series(cells: list[Json]) -> Json:
     }
 
 
-def _around(cells: list[Json], measure: str) -> Spec:
+def _base_options(cells: list[Json], measure: str) -> Spec:
     strongest = max((cell["value"][-1] for cell in cells), default=0)
     red, green, blue = _HUES[measure]
     return {
@@ -140,22 +140,22 @@ def _around(cells: list[Json], measure: str) -> Spec:
             "type": "continuous",
             "min": 0,
             "max": max(strongest, 1),
-            "inRange": {"color": [f"rgba({red},{green},{blue},{step})" for step in _STEPS]},
+            "inRange": {"color": [f"rgba({red},{green},{blue},{step})" for step in _OPACITIES]},
         },
     }
 
 
-def strongest(cells: list[Json], measure: str) -> str:
+def format_peak_value(cells: list[Json], measure: str) -> str:
     """Format the value that a heat map's strongest colour represents."""
     value = max((cell[measure] or 0 for cell in cells), default=0)
     return milliseconds(value) if measure.endswith("_ms") else f"{value:,}"
 
 
-def _day_words(day: Json) -> str:
-    return f"{date.fromisoformat(day['date']):%a %-d %b}: {_words(day)}"
+def _describe_day(day: Json) -> str:
+    return f"{date.fromisoformat(day['date']):%a %-d %b}: {_describe_cell(day)}"
 
 
-def _words(numbers: Json) -> str:
+def _describe_cell(numbers: Json) -> str:
     parts = [f"{numbers['runs']:,} runs", f"{numbers['failed']:,} failed"]
     if numbers["skipped"]:
         parts.append(f"{numbers['skipped']:,} skipped")
@@ -165,7 +165,7 @@ def _words(numbers: Json) -> str:
     return ", ".join(parts)
 
 
-def _profile_words(hour: Json) -> str:
+def _describe_profile_hour(hour: Json) -> str:
     parts = [f"{hour['runs']:,} runs, {hour['failed']:,} failed"]
     for field, label in (("duration_mean_ms", "mean"), ("lateness_mean_ms", "late")):
         if hour[field] is not None:

@@ -10,8 +10,8 @@ from app.console.drafts import Draft
 from app.console.widgets.dependencies import dependencies
 from app.console.widgets.job_defaults import needs_attention
 from app.console.widgets.regions import region_config
-from app.console.widgets.said import said_job
-from app.console.widgets.target import fault
+from app.console.widgets.said import described_job
+from app.console.widgets.target import show_field_error
 from engine.model.document import ATTEMPTS_MAX
 from engine.model.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
 
@@ -46,7 +46,9 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     """Show the job editor's Behaviour section, and return its values by job field."""
     stored = draft.base
     policy = stored["retry_policy"]
-    described = said_job()  # keep the values that came from the user's plain-English description
+    described = (
+        described_job()
+    )  # keep the values that came from the user's plain-English description
     command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in described else None
     command_attempts = (
         COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in described else None
@@ -72,7 +74,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
                     "a timeout or a broken connection."
                 ),
             )
-            fault(draft, "guarantee")
+            show_field_error(draft, "guarantee")
         row = st.columns(4)
         missed_run_policy = row[0].selectbox(
             "Missed runs",
@@ -88,12 +90,12 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
                 placeholder="no limit, or 6h",
                 help="Runs that were missed longer ago than this are not caught up.",
             )
-            fault(draft, "catch_up_window")
+            show_field_error(draft, "catch_up_window")
         with row[2]:
             timeout = st.text_input(
                 "Timeout", **_field_for_target(draft, "timeout", stored["timeout"], command_timeout)
             )
-            fault(draft, "timeout")
+            show_field_error(draft, "timeout")
         ends = list(AFTER_LAST_RUN)
         after_last_run = row[3].selectbox(
             "After its last run, the job",
@@ -125,7 +127,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
         multiplier = waits[3].number_input(
             "Multiplier", 1.0, 10.0, float(policy["multiplier"]), **draft.field("multiplier")
         )
-        fault(draft, "retry_policy")
+        show_field_error(draft, "retry_policy")
         shared = _semaphore_fields(draft)
         awaited = dependencies(draft)
         regions = region_config(draft)
@@ -162,7 +164,7 @@ def _semaphore_fields(draft: Draft) -> dict[str, Any]:
                 "the Limits page."
             ),
         )
-        fault(draft, "semaphores")
+        show_field_error(draft, "semaphores")
     choices = list(WHEN_FULL)
     on_full = row[1].selectbox(
         "Where there is no room, a run",

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from app.console.drafts import Draft
-from app.console.widgets.target import EMPTY_WEBHOOK, belongs
+from app.console.widgets.target import EMPTY_WEBHOOK, error_belongs_to
 
 NEW_JOB: dict[str, Any] = {
     "name": "",
@@ -48,6 +48,6 @@ def needs_attention(draft: Draft, names: Iterable[str]) -> bool:
     """Return whether any given job field differs from its default or has an error."""
     return any(
         draft.base.get(name, NEW_JOB[name]) != NEW_JOB[name]
-        or any(belongs(field, name) for field, _ in draft.faults)
+        or any(error_belongs_to(field, name) for field, _ in draft.faults)
         for name in names
     )

@@ -10,7 +10,7 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.job_defaults import needs_attention
 from app.console.widgets.moments import HELP, read_moment
-from app.console.widgets.target import fault
+from app.console.widgets.target import show_field_error
 
 TIMING = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at"),
@@ -71,7 +71,7 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
                 "at its fire time."
             ),
         )
-        fault(draft, "window")
+        show_field_error(draft, "window")
     starts = list(WINDOW_STARTS)
     window_start = row[3].selectbox(
         "Start in the window",
@@ -99,7 +99,7 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
             )
             # Invalid text is sent unchanged, so that the server explains the error.
             bounds[name] = text if text == stored[name] else read_moment(text, timezone) or text
-            fault(draft, name)
+            show_field_error(draft, name)
     return {
         "dialect": dialect,
         "dst": dst,
@@ -127,7 +127,7 @@ def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
                 "Business days page."
             ),
         )
-        fault(draft, "calendar")
+        show_field_error(draft, "calendar")
     if not calendar:
         return {"calendar": "", "on_closed": stored["on_closed"]}
     rules = list(CLOSED)

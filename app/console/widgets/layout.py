@@ -67,16 +67,18 @@ def first_job(console: Console) -> None:
     create, bring, explore = st.columns(3)
     with (
         create,
-        _way("Create a job", "All you need is a name, a schedule and a URL.", key="create"),
+        _getting_started_card(
+            "Create a job", "All you need is a name, a schedule and a URL.", key="create"
+        ),
     ):
         if st.button("Create your first job", type="primary", icon=":material/add:"):
             console.go("editor")
     caption = "Paste or upload a crontab, and preview the job for each line before you import it."
-    with bring, _way("Bring your crontab", caption, key="bring"):
+    with bring, _getting_started_card("Bring your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_crontab")
     caption = "Real jobs that call this node's echo endpoint, with 90 days of synthetic history."
-    with explore, _way("Look around", caption, key="look"):
+    with explore, _getting_started_card("Look around", caption, key="look"):
         if st.button("Load the demo workspace", icon=":material/science:"):
             with st.spinner("Loading jobs and 90 days of history"):
                 load = partial(console.client.load_demo, history=DEMO_HISTORY)
@@ -85,7 +87,7 @@ def first_job(console: Console) -> None:
                 st.rerun()
 
 
-def _way(title: str, text: str, *, key: str) -> Any:
+def _getting_started_card(title: str, text: str, *, key: str) -> Any:
     """Return the card for one way to get started. The caller adds its button."""
     box = st.container(border=True, height="stretch", key=f"first_{key}")
     box.markdown(f"**{title}**")
@@ -93,7 +95,7 @@ def _way(title: str, text: str, *, key: str) -> Any:
     return box
 
 
-def confirmed(
+def confirm_button(
     label: str, name: str, effect: str, action: Callable[[], None], icon: str = ":material/check:"
 ) -> None:
     """Show a button that describes its effect and asks for confirmation before acting."""
@@ -111,7 +113,7 @@ def unreachable(error: Unreachable) -> None:
     _retry()
 
 
-def no_key(error: ApiError) -> None:
+def show_invalid_key(error: ApiError) -> None:
     """Show a notice that the node rejected the console's API key, and how to fix it."""
     with st.container(border=True, key="no_key"):
         st.markdown(f":material/lock: **{plain(error.message)}**")

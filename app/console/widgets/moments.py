@@ -58,7 +58,9 @@ def moment_choice(label: str, zone: str, known: list[str], *, key: str) -> str |
         label,
         [*([linked] if linked and linked not in known else []), *known],
         None,
-        format_func=lambda option: clock(option, zone) if option in known else _shown(option, zone),
+        format_func=lambda option: (
+            clock(option, zone) if option in known else _format_option(option, zone)
+        ),
         key=key,
         bind="query-params",
         accept_new_options=True,
@@ -69,7 +71,7 @@ def moment_choice(label: str, zone: str, known: list[str], *, key: str) -> str |
     return read_moment(text, zone)
 
 
-def _shown(text: str, zone: str) -> str:
+def _format_option(text: str, zone: str) -> str:
     """Format a timestamp from a link in the given time zone; leave typed text unchanged."""
     try:
         return clock(text, zone) if text.endswith("Z") else text

@@ -17,7 +17,7 @@ from engine.model.kinds import KINDS
 JOBS_OFFERED: Final = 200
 
 
-def named_things(
+def reference_choices(
     console: Console,
     namespace: str,
     fits: Callable[[dict[str, Any]], bool] = lambda _: True,
@@ -44,7 +44,7 @@ def named_things(
         built_in = list(BUILT_IN) if name == "role" else []
         sign = "@" if kind.startswith("@") else ""
         return built_in + [
-            sign + _name(resource, namespace) for resource in resources if fits(resource)
+            sign + _relative_name(resource, namespace) for resource in resources if fits(resource)
         ]
 
     return lambda kinds: [choice for kind in kinds for choice in named(kind)]
@@ -55,7 +55,7 @@ def has_scheme(schemes: Collection[str]) -> Callable[[dict[str, Any]], bool]:
     return lambda connection: str(connection.get("url", "")).partition("://")[0].lower() in schemes
 
 
-def _name(resource: dict[str, Any], namespace: str) -> str:
+def _relative_name(resource: dict[str, Any], namespace: str) -> str:
     """Return a resource's name, prefixed with its namespace if that is a different one."""
     own_namespace = resource.get("namespace")
     name = name_of(resource)

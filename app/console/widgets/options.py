@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.named import has_scheme, named_things
+from app.console.widgets.named import has_scheme, reference_choices
 from app.console.widgets.schema_form import schema_form
 from engine.model.resource import CONNECTION
 
@@ -18,7 +18,7 @@ Json = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class Typed:
+class OptionsDraft:
     """The protocol options that the user has entered, stored in the session state.
 
     Attributes:
@@ -50,7 +50,11 @@ class Typed:
 
 
 def options_form(
-    console: Console, protocol: Json, typed: Typed, namespace: str, without: Iterable[str] = ()
+    console: Console,
+    protocol: Json,
+    typed: OptionsDraft,
+    namespace: str,
+    without: Iterable[str] = (),
 ) -> dict[str, Any]:
     """Show the form for a protocol's options, and return their values.
 
@@ -72,6 +76,6 @@ def options_form(
     for name, text in typed.faults:
         if name.partition(".")[0] not in fields:
             st.markdown(f":red[:material/error: {plain(f'{name} {text}'.strip())}]")
-    names = named_things(console, namespace, has_scheme(protocol["schemes"]))
+    names = reference_choices(console, namespace, has_scheme(protocol["schemes"]))
     schema_form(typed, protocol["schema"], names, without=without)
     return typed.read()[0]

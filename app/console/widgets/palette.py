@@ -16,9 +16,9 @@ from app.console.session import Console
 
 RESULTS: Final = 12
 _VIEW: Final = Path(__file__).parent / "palette_view"
-_ASKED: Final = "_palette_question"
-_ANSWER: Final = "_palette_answer"
-NOTHING: Final[dict[str, Any]] = {
+_QUERY_KEY: Final = "_palette_question"
+_RESULTS_KEY: Final = "_palette_answer"
+EMPTY_SEARCH: Final[dict[str, Any]] = {
     "question": None,
     "results": [],
     "filters": [],
@@ -38,24 +38,24 @@ _palette = st.components.v2.component(
 @st.fragment(key="palette_fragment")
 def palette(console: Console) -> None:
     """Show the command palette and its button. Only this fragment reruns during typing."""
-    if _ASKED in st.session_state:  # search only when the query changes, not on every rerun
-        st.session_state[_ANSWER] = _answer(console, st.session_state.pop(_ASKED))
+    if _QUERY_KEY in st.session_state:  # search only when the query changes, not on every rerun
+        st.session_state[_RESULTS_KEY] = _search(console, st.session_state.pop(_QUERY_KEY))
     chosen = _palette(
-        data=st.session_state.get(_ANSWER, NOTHING),
+        data=st.session_state.get(_RESULTS_KEY, EMPTY_SEARCH),
         key=_KEY,
-        on_question_change=_asked,
+        on_question_change=_store_query,
         on_go_change=lambda: None,
     )
     if chosen.go:
         console.go(chosen.go["page"], **chosen.go["params"])
 
 
-def _asked() -> None:
-    st.session_state[_ASKED] = st.session_state[_KEY].question or ""
+def _store_query() -> None:
+    st.session_state[_QUERY_KEY] = st.session_state[_KEY].question or ""
 
 
-def _answer(console: Console, question: str) -> dict[str, Any]:
-    empty = {**NOTHING, "question": question}
+def _search(console: Console, question: str) -> dict[str, Any]:
+    empty = {**EMPTY_SEARCH, "question": question}
     try:
         response = console.client.search(question, RESULTS)
     except ApiError as error:

@@ -9,7 +9,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 
-LENGTHS: Final = ("30m", "1h", "4h", "1d", "7d")
+PAUSE_DURATIONS: Final = ("30m", "1h", "4h", "1d", "7d")
 OPEN_END: Final = "until resumed"
 
 
@@ -20,19 +20,21 @@ def pause_banner(console: Console, job: dict[str, Any]) -> None:
         return
     zone = console.zone_of(job)
     until = f"until {clock(pause['until'], zone)}" if pause["until"] else OPEN_END
-    scope = "" if pause["scope"].startswith("job:") else f" with {plain(scope_words(pause))}"
+    scope = (
+        "" if pause["scope"].startswith("job:") else f" with {plain(describe_pause_scope(pause))}"
+    )
     note = f": {plain(pause['note'])}" if pause["note"] else ""
     with st.container(horizontal=True, vertical_alignment="center", key="card_paused"):
         summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
         st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
         if st.button("Resume", icon=":material/play_arrow:", key="job_resume"):
-            carry_out_end(console, pause)
+            end_pause(console, pause)
 
 
-def scope_words(pause: dict[str, Any]) -> str:
+def describe_pause_scope(pause: dict[str, Any]) -> str:
     """Describe which jobs a pause applies to, writing a tag in the usual `key:value` form.
 
-    >>> scope_words({"scope": "tag:team=data", "job_name": ""})
+    >>> describe_pause_scope({"scope": "tag:team=data", "job_name": ""})
     'tag team:data'
     """
     kind, _, value = pause["scope"].partition(":")
@@ -41,7 +43,7 @@ def scope_words(pause: dict[str, Any]) -> str:
     return pause["job_name"] or (f"{kind} {value}" if value else "all jobs")
 
 
-def carry_out_end(console: Console, pause: dict[str, Any]) -> None:
+def end_pause(console: Console, pause: dict[str, Any]) -> None:
     """End an active pause or cancel a planned one. Show the error if that fails."""
     done = console.carry_out(
         f"resume_{pause['id']}",
@@ -65,12 +67,12 @@ def pause_jobs(console: Console, document: dict[str, str]) -> None:
 
 def length_and_note(name: str) -> dict[str, str]:
     """Show the duration and note fields of a pause, and return them as document fields."""
-    length = st.pills("For", [*LENGTHS, OPEN_END], default="1h", key=f"{name}_for")
+    length = st.pills("For", [*PAUSE_DURATIONS, OPEN_END], default="1h", key=f"{name}_for")
     note = st.text_input(
         "Note", placeholder="the reason, visible to all users", key=f"{name}_note", max_chars=200
     )
     document = {"note": note} if note else {}
-    return document | ({"for": length} if length in LENGTHS else {})
+    return document | ({"for": length} if length in PAUSE_DURATIONS else {})
 
 
 def pause_button(console: Console, job: dict[str, Any]) -> None:

@@ -10,7 +10,7 @@ from app.console.session import Console
 from app.console.widgets.format import plain
 
 
-def placed(console: Console, job: Mapping[str, Any]) -> None:
+def show_placement(console: Console, job: Mapping[str, Any]) -> None:
     """Show where a job runs as a link to the Regions page, if regions share the job."""
     try:
         placements = console.client.placed_jobs(job=job["id"])["jobs"]

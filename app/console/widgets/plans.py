@@ -46,7 +46,7 @@ def show_times(plan: Json, zone: str) -> None:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")
 
 
-def decide_plan(console: Console, plan: Json) -> None:
+def confirm_plan(console: Console, plan: Json) -> None:
     """Show a planned job change with its fire times, and the button that applies it."""
     show_plan(plan)
     show_times(plan, console.zone)

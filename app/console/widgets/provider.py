@@ -7,7 +7,7 @@ from typing import Final
 
 import streamlit as st
 
-from app.auth.oidc_failures import WHY
+from app.auth.oidc_failures import LOGIN_FAILURES
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console
 from app.console.sso import BEGIN, FAILURE
@@ -15,9 +15,9 @@ from app.console.sso import BEGIN, FAILURE
 _LINK: Final = '<a class="provider" href="{}" target="_self">Log in with {}</a>'
 
 
-def way_to_provider(console: Console) -> None:
+def provider_login_button(console: Console) -> None:
     """Show the "Log in with ..." button, if the node has an identity provider."""
-    if failure := WHY.get(st.query_params.get(FAILURE, "")):
+    if failure := LOGIN_FAILURES.get(st.query_params.get(FAILURE, "")):
         st.warning(failure)
     try:
         provider = console.client.identity_provider()

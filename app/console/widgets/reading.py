@@ -5,14 +5,14 @@ from __future__ import annotations
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.named import named_things
+from app.console.widgets.named import reference_choices
 
 
-def read_messages(console: Console) -> None:
+def message_trigger_dialog(console: Console) -> None:
     """Show a form for a job, a connection and a topic, and create a trigger from them."""
-    job = st.selectbox("Job", named_things(console, "")(["job"]), key="reading_job")
+    job = st.selectbox("Job", reference_choices(console, "")(["job"]), key="reading_job")
     namespace, _, job_name = (job or "default/").partition("/")
-    servers = named_things(console, namespace)(["connection"])
+    servers = reference_choices(console, namespace)(["connection"])
     server = st.selectbox(
         "Server",
         servers,

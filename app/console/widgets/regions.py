@@ -7,7 +7,7 @@ from typing import Any, Final
 import streamlit as st
 
 from app.console.drafts import Draft
-from app.console.widgets.target import fault
+from app.console.widgets.target import show_field_error
 
 ROUTINGS: Final = {
     "": "as its placement says",
@@ -17,7 +17,7 @@ ROUTINGS: Final = {
     "least_loaded": "where there is most room",
     "fixed": "the first region, and no other",
 }
-_MOST: Final = {"latitude": 90.0, "longitude": 180.0}
+_COORDINATE_LIMITS: Final = {"latitude": 90.0, "longitude": 180.0}
 
 
 def region_config(draft: Draft) -> dict[str, Any] | None:
@@ -55,9 +55,9 @@ def region_config(draft: Draft) -> dict[str, Any] | None:
         format_func=ROUTINGS.__getitem__,
         help="Applies when several clusters share jobs.",
     )
-    coordinates = {name: stored.get(name) for name in _MOST}
+    coordinates = {name: stored.get(name) for name in _COORDINATE_LIMITS}
     if routing == "nearest":
-        for column, (name, most) in zip(st.columns(2), _MOST.items(), strict=True):
+        for column, (name, most) in zip(st.columns(2), _COORDINATE_LIMITS.items(), strict=True):
             coordinates[name] = column.number_input(
                 name.capitalize(),
                 -most,
@@ -66,6 +66,6 @@ def region_config(draft: Draft) -> dict[str, Any] | None:
                 **draft.field(name),
                 placeholder="in degrees",
             )
-    fault(draft, "region_config")
+    show_field_error(draft, "region_config")
     config = {"data_residency": countries, "regions": regions, "routing": routing, **coordinates}
     return {name: value for name, value in config.items() if value not in ("", None)} or None

@@ -9,7 +9,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card
-from app.console.widgets.plans import decide_plan
+from app.console.widgets.plans import confirm_plan
 
 COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
 
@@ -51,4 +51,4 @@ def repairs(console: Console, job: dict[str, Any]) -> None:
 @st.dialog("Change this job?")
 def _plan(console: Console, job: dict[str, Any], change: dict[str, Any]) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    decide_plan(console, console.client.plan_job(change, job["id"]))
+    confirm_plan(console, console.client.plan_job(change, job["id"]))

@@ -11,7 +11,7 @@ import streamlit as st
 from app.console.session import Console
 
 
-def reporting(console: Console, job: dict[str, Any]) -> None:
+def heartbeat_instructions(console: Console, job: dict[str, Any]) -> None:
     """Show how to ping a heartbeat job. The section is expanded until the first ping."""
     address = urljoin(console.client.url, job["ping"])
     with st.expander("Where it reports", expanded=not job["last_run"], icon=":material/sensors:"):

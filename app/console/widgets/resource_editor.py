@@ -11,13 +11,18 @@ from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, confirmed, header
-from app.console.widgets.named import named_things
-from app.console.widgets.schema_form import EMPTY, MUST, faults, schema_form
-from app.console.widgets.started_by import unwatched
+from app.console.widgets.layout import card, confirm_button, header
+from app.console.widgets.named import reference_choices
+from app.console.widgets.schema_form import (
+    EMPTY_VALUES,
+    REQUIRED_MARK,
+    schema_form,
+    show_field_errors,
+)
+from app.console.widgets.started_by import unwatched_folder_warning
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
-from app.console.writing import Writing, new_writing, writing_of
+from app.console.writing import YamlDraft, new_yaml_draft, yaml_draft_for
 from app.files.document import write_yaml
 from engine.core.errors import InvalidDocument
 from engine.model.kinds import KINDS
@@ -26,10 +31,10 @@ from engine.model.resource import CONNECTION, VAULT
 Json = dict[str, Any]
 PAGE: Final = "resources"
 """Name of the console page that shows resources."""
-PLACE: Final = ("kind", "name", "namespace")
-GIVEN: Final = ("namespace", "job")
+IDENTITY_FIELDS: Final = ("kind", "name", "namespace")
+PREFILLED_FIELDS: Final = ("namespace", "job")
 """The fields of a new resource that a link can prefill."""
-TESTED: Final = (CONNECTION, VAULT)
+TESTABLE_KINDS: Final = (CONNECTION, VAULT)
 """The resource kinds whose login the node can test."""
 
 
@@ -43,7 +48,7 @@ def title_of(kind: Json) -> str:
     return str(kind["plural"]).capitalize()
 
 
-def about_of(kind: Json) -> str:
+def describe_kind(kind: Json) -> str:
     """Return a resource kind's description without its Markdown backticks."""
     return str(kind["about"]).replace("`", "")
 
@@ -64,37 +69,39 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
     ref = key.partition("/")[2].strip("/")
     stored = console.client.resource(kind["plural"], ref) if ref else None
     if stored:
-        writing = writing_of(key, write_yaml(as_written(stored)), stored["version"])
+        writing = yaml_draft_for(key, write_yaml(as_written(stored)), stored["version"])
         changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
         title, caption = ref_of(stored), f"{kind['name']} · version {stored['version']}, {changed}"
     else:
-        prefilled = {name: st.query_params[name] for name in GIVEN if name in st.query_params}
+        prefilled = {
+            name: st.query_params[name] for name in PREFILLED_FIELDS if name in st.query_params
+        }
         name = " ".join(["new", kind["name"], *prefilled.values()])
-        writing = new_writing(name, _begun(kind, console.zone, prefilled))
-        title, caption = f"New {kind['name']}", about_of(kind)
+        writing = new_yaml_draft(name, _initial_yaml(kind, console.zone, prefilled))
+        title, caption = f"New {kind['name']}", describe_kind(kind)
     with header(title, caption):
         if st.button(f"All {kind['plural']}", icon=":material/arrow_back:"):
             console.go(PAGE, kind=title_of(kind))
         if stored and not stored["used_by"]:
             _deletion(console, kind, stored)
-        if stored and kind["name"] in TESTED and st.button("Test", icon=":material/cable:"):
+        if stored and kind["name"] in TESTABLE_KINDS and st.button("Test", icon=":material/cable:"):
             _test(console, kind["name"], ref)
         save = st.button("Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter")
     with st.container():  # always present, so that later elements do not move during typing
         _notes(writing, stored, kind)
         suspension_notice(stored or {})
         if stored and stored.get("unwatched"):
-            unwatched(stored)
+            unwatched_folder_warning(stored)
     form, text = st.columns([3, 2])
     with form, card("Fields", key="resource_form"):
         if not stored:
-            _place(writing, kind)
+            _identity_fields(writing, kind)
         namespace = writing.read()[0].get("namespace") or "default"
-        schema_form(writing, kind["schema"], named_things(console, namespace))
+        schema_form(writing, kind["schema"], reference_choices(console, namespace))
     with text:
         _text(writing, _room(kind, writing, stored))
         if stored and stored["used_by"]:
-            _users(console, stored["used_by"])
+            _references(console, stored["used_by"])
     if save:
         _save(console, kind, writing, stored)
     if stored:
@@ -102,7 +109,7 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
             _versions(console, kind, stored)
 
 
-def _begun(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
+def _initial_yaml(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
     """Return the initial YAML of a new resource: its required fields and the user's zone.
 
     `prefilled` holds the values that the link to this page prefilled.
@@ -110,7 +117,8 @@ def _begun(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
     fields = kind["schema"]["properties"]
     namespace = {} if kind["is_global"] else {"namespace": "default"}
     needed = {
-        name: EMPTY.get(fields[name].get("type"), "") for name in kind["schema"].get("required", ())
+        name: EMPTY_VALUES.get(fields[name].get("type"), "")
+        for name in kind["schema"].get("required", ())
     }
     local = {"timezone": zone} if "timezone" in fields and zone != "UTC" else {}
     accepted = {name: text for name, text in prefilled.items() if name in (*fields, *namespace)}
@@ -119,7 +127,7 @@ def _begun(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
     )
 
 
-def _notes(writing: Writing, stored: Json | None, kind: Json) -> None:
+def _notes(writing: YamlDraft, stored: Json | None, kind: Json) -> None:
     """Show the unsaved-changes notice, and any errors that belong to no visible field."""
     newest = stored["version"] if stored else 0
     if writing.is_changed:
@@ -134,13 +142,13 @@ def _notes(writing: Writing, stored: Json | None, kind: Json) -> None:
             if st.button("Discard", type="tertiary", key="writing_discard"):
                 writing.discard()
                 st.rerun()
-    visible_fields = {*kind["schema"]["properties"], *(() if stored else PLACE)}
+    visible_fields = {*kind["schema"]["properties"], *(() if stored else IDENTITY_FIELDS)}
     for field, text in writing.faults:
         if field.partition(".")[0] not in visible_fields:
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _place(writing: Writing, kind: Json) -> None:
+def _identity_fields(writing: YamlDraft, kind: Json) -> None:
     """Show the name and namespace fields, which cannot change once the resource is saved."""
     document, unreadable = writing.read()
     names = ("name",) if kind["is_global"] else ("name", "namespace")
@@ -154,12 +162,15 @@ def _place(writing: Writing, kind: Json) -> None:
 
         with column:
             st.text_input(
-                name.capitalize() + MUST, key=key, on_change=take, disabled=bool(unreadable)
+                name.capitalize() + REQUIRED_MARK,
+                key=key,
+                on_change=take,
+                disabled=bool(unreadable),
             )
-            faults(writing, name)
+            show_field_errors(writing, name)
 
 
-def _room(kind: Json, writing: Writing, stored: Json | None) -> str:
+def _room(kind: Json, writing: YamlDraft, stored: Json | None) -> str:
     """Return the resource's collaboration room, or "" if its kind has secret fields.
 
     Each user edits resources with secrets alone.
@@ -172,17 +183,17 @@ def _room(kind: Json, writing: Writing, stored: Json | None) -> str:
     )
 
 
-def _text(writing: Writing, room: str) -> None:
+def _text(writing: YamlDraft, room: str) -> None:
     with card("As text", "kept in sync with the fields", key="resource_text"):
         if room:
             text_editor(writing, room=room, label="YAML")
         else:
-            _own_text(writing)
+            _private_text_area(writing)
         if unreadable := writing.read()[1]:
             st.caption(f":red[:material/error: {plain(unreadable)}]")
 
 
-def _own_text(writing: Writing) -> None:
+def _private_text_area(writing: YamlDraft) -> None:
     key = f"{writing.identity}_yaml"
     if st.session_state.get(key) != writing.text:
         st.session_state[key] = writing.text
@@ -194,7 +205,7 @@ def _own_text(writing: Writing) -> None:
     st.text_area("YAML", key=key, on_change=take, height=height, label_visibility="collapsed")
 
 
-def _save(console: Console, kind: Json, writing: Writing, stored: Json | None) -> None:
+def _save(console: Console, kind: Json, writing: YamlDraft, stored: Json | None) -> None:
     client, plural = console.client, kind["plural"]
     writing.faults = []
     try:
@@ -216,7 +227,7 @@ def _save(console: Console, kind: Json, writing: Writing, stored: Json | None) -
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     console.go(PAGE, id=id_of(saved))
 
 
@@ -238,7 +249,7 @@ def _test(console: Console, kind: str, ref: str) -> None:
         st.toast(message, icon=":material/check:")
 
 
-def _users(console: Console, users: list[str]) -> None:
+def _references(console: Console, users: list[str]) -> None:
     with card("Named by", "it cannot be deleted while these refer to it", key="resource_users"):
         for user in users[:50]:
             page = (PAGE, user) if user.count("/") > 1 else ("job", user)
@@ -261,7 +272,7 @@ def _deletion(console: Console, kind: Json, stored: Json) -> None:
         f"**{plain(ref)}** will be deleted. `chronosctl rollback` can restore it, but not its "
         "secrets."
     )
-    confirmed("Delete", "resource", effect, delete, ":material/delete:")
+    confirm_button("Delete", "resource", effect, delete, ":material/delete:")
 
 
 def _versions(console: Console, kind: Json, stored: Json) -> None:

@@ -12,7 +12,7 @@ import streamlit as st
 from app.console.session import Console
 
 
-def table_to_open(
+def linked_table(
     console: Console,
     table: pd.DataFrame,
     page: str,
@@ -42,7 +42,7 @@ def table_to_open(
         table,
         key=key,
         hide_index=True,
-        on_select=partial(_chosen, key, tuple(ids)),
+        on_select=partial(_store_selected_id, key, tuple(ids)),
         selection_mode="single-row",
         row_height=36,
         alt=alt,
@@ -50,7 +50,7 @@ def table_to_open(
     )
 
 
-def _chosen(key: str, ids: Sequence[str]) -> None:
+def _store_selected_id(key: str, ids: Sequence[str]) -> None:
     rows = st.session_state[key]["selection"]["rows"]
     if rows and rows[0] < len(ids):
         st.session_state[f"{key}_opened"] = ids[rows[0]]

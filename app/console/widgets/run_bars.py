@@ -11,10 +11,10 @@ from analytics.charts.colors import STATUS_COLOR
 RUNS: Final = 20
 WIDTH_PX: Final = 5
 HEIGHT_PX: Final = 22
-AIR_PX: Final = 7
+PADDING_PX: Final = 7
 """Padding above and below the bars, needed because an image fills its whole cell."""
-LEAST_PX: Final = 3
-QUIET: Final = 0.6
+BAR_HEIGHT_MIN_PX: Final = 3
+SUCCESS_OPACITY: Final = 0.6
 """Opacity of successful runs, reduced so that failures stand out."""
 
 
@@ -33,13 +33,16 @@ def run_bars(runs: Sequence[dict[str, Any]]) -> str:
     first = RUNS - len(runs)
     bars = []
     for index, run in enumerate(runs[-RUNS:]):
-        height = LEAST_PX + (HEIGHT_PX - LEAST_PX) * (run["duration_ms"] or 0) / longest
+        height = (
+            BAR_HEIGHT_MIN_PX
+            + (HEIGHT_PX - BAR_HEIGHT_MIN_PX) * (run["duration_ms"] or 0) / longest
+        )
         color = STATUS_COLOR["failed" if run["failed"] else "success"]
-        opacity = 1 if run["failed"] else QUIET
+        opacity = 1 if run["failed"] else SUCCESS_OPACITY
         bars.append(
-            f"<rect x='{(max(0, first) + index) * WIDTH_PX}' y='{AIR_PX + HEIGHT_PX - height:.1f}' "
+            f"<rect x='{(max(0, first) + index) * WIDTH_PX}' y='{PADDING_PX + HEIGHT_PX - height:.1f}' "
             f"width='{WIDTH_PX - 1}' height='{height:.1f}' fill='{color}' opacity='{opacity}'/>"
         )
-    size = f"width='{RUNS * WIDTH_PX}' height='{HEIGHT_PX + 2 * AIR_PX}'"
+    size = f"width='{RUNS * WIDTH_PX}' height='{HEIGHT_PX + 2 * PADDING_PX}'"
     svg = f"<svg xmlns='http://www.w3.org/2000/svg' {size}>{''.join(bars)}</svg>"
     return f"data:image/svg+xml;utf8,{quote(svg)}"

@@ -10,30 +10,32 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.console.widgets.plans import decide_plan
+from app.console.widgets.plans import confirm_plan
 
-_WORDS: Final = "said_words"
-_FOUND: Final = "said_found"
+_SENTENCE_KEY: Final = "said_words"
+_PARSED_KEY: Final = "said_found"
 
 
-def said_job() -> dict[str, Any]:
+def described_job() -> dict[str, Any]:
     """Return the new job's fields from the user's sentence, or {} if there is no sentence.
 
     If the sentence gives no time, the schedule is left empty, so that the user does not save the
     default schedule by mistake.
     """
-    parsed: dict[str, Any] = st.session_state.get(_FOUND, {})
-    is_new = "draft" in parsed and parsed.get("about", "job") == "job" and not says_change()
+    parsed: dict[str, Any] = st.session_state.get(_PARSED_KEY, {})
+    is_new = (
+        "draft" in parsed and parsed.get("about", "job") == "job" and not describes_existing_job()
+    )
     return {"schedule": ""} | parsed["draft"] if is_new else {}
 
 
-def says_change() -> bool:
+def describes_existing_job() -> bool:
     """Return whether the user's sentence describes a change to an existing job."""
-    plan = st.session_state.get(_FOUND, {}).get("plan") or {}
+    plan = st.session_state.get(_PARSED_KEY, {}).get("plan") or {}
     return plan.get("action") in ("update", "none")
 
 
-def say_job(console: Console, draft: Draft) -> None:
+def job_description_input(console: Console, draft: Draft) -> None:
     """Read a plain-English job description, and refill the form from it without saving.
 
     A change to an existing job is shown as a plan.
@@ -41,15 +43,15 @@ def say_job(console: Console, draft: Draft) -> None:
     with card("In your own words", key="said"):
         sentence = st.text_input(
             "What should happen, and when?",
-            key=_WORDS,
+            key=_SENTENCE_KEY,
             placeholder="call https://example.com/run every weekday at 9am, retry twice",
         )
-        parsed = st.session_state.get(_FOUND, {"input": ""})
+        parsed = st.session_state.get(_PARSED_KEY, {"input": ""})
         if sentence != parsed["input"]:
             response = (
                 console.client.parse_sentence(sentence, console.zone) if sentence.strip() else {}
             )
-            st.session_state[_FOUND] = {**response, "input": sentence}
+            st.session_state[_PARSED_KEY] = {**response, "input": sentence}
             draft.discard()
             st.rerun()
         if parsed.get("provider", "grammar") != "grammar":
@@ -62,14 +64,16 @@ def say_job(console: Console, draft: Draft) -> None:
             st.markdown(f":orange-badge[:material/help: {plain(message)}]")
         with st.container(horizontal=True, gap="xsmall"):
             for choice in parsed.get("choices", ()):
-                st.button(plain(choice), key=f"said_{choice}", on_click=_add, args=(choice,))
+                st.button(
+                    plain(choice), key=f"said_{choice}", on_click=_append_choice, args=(choice,)
+                )
         if parsed.get("about", "job") != "job":
             console.link("That is a question about the past: ask it in SQL", "sql", ask=sentence)
-        if says_change():
+        if describes_existing_job():
             st.markdown(f"**{plain(parsed['plan']['job'])}** already exists. This would change:")
-            decide_plan(console, parsed["plan"])
+            confirm_plan(console, parsed["plan"])
 
 
-def _add(choice: str) -> None:
+def _append_choice(choice: str) -> None:
     """Append a suggested phrase to the user's sentence."""
-    st.session_state[_WORDS] = f"{st.session_state[_WORDS]}, {choice}"
+    st.session_state[_SENTENCE_KEY] = f"{st.session_state[_SENTENCE_KEY]}, {choice}"

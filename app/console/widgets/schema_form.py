@@ -11,26 +11,26 @@ import streamlit as st
 from app.console.widgets.format import plain
 from app.files.document import parse, write_yaml
 from engine.core.errors import InvalidDocument
-from engine.model.checked import has_lines
+from engine.model.checked import is_multiline_field
 
 Json = Mapping[str, Any]
 Choices = Callable[[Iterable[str]], list[str]]
 """Function that lists the names available for the kinds in a field's `x-names`."""
-MUST: Final = " ∗"
+REQUIRED_MARK: Final = " ∗"
 NUMBERS: Final = {"integer": int, "number": float}
-SPELLED: Final = {
+LABEL_SPELLINGS: Final = {
     "url": "URL",
     "ca": "CA",
     "qos": "QoS",
     "cloudevent": "CloudEvent",
     "cronjob": "CronJob",
 }
-EMPTY: Final[dict[str | None, Any]] = {"array": [], "object": {}}
+EMPTY_VALUES: Final[dict[str | None, Any]] = {"array": [], "object": {}}
 """The empty value for each JSON type, used when a field's schema has no default."""
 LINES_PX, LINES_PX_MAX = 120, 400
 
 
-class Written(Protocol):
+class EditableDocument(Protocol):
     """A document that a form shows and edits, with the node's validation errors for it."""
 
     @property
@@ -60,7 +60,7 @@ class Written(Protocol):
 
 
 def schema_form(
-    writing: Written, schema: Json, choices: Choices, *, without: Iterable[str] = ()
+    writing: EditableDocument, schema: Json, choices: Choices, *, without: Iterable[str] = ()
 ) -> None:
     """Show a form field for each property of a schema, with its errors below it.
 
@@ -89,7 +89,7 @@ def schema_form(
                 with column:
                     form_field = _Field(writing, name, fields[name], name in needed)
                     form_field.draw(document.get(name), choices, is_off=bool(unreadable))
-                    faults(writing, name)
+                    show_field_errors(writing, name)
 
 
 def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequence[str]]:
@@ -100,7 +100,7 @@ def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequenc
     tall = [
         name
         for name, field_schema in fields.items()
-        if has_lines(field_schema) or field_schema.get("type") == "object"
+        if is_multiline_field(field_schema) or field_schema.get("type") == "object"
     ]
     short = [name for name in fields if name not in tall]
     yield from ([name] for name in tall if name in needed)
@@ -109,7 +109,7 @@ def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequenc
     yield from ([name] for name in tall if name not in needed)
 
 
-def faults(writing: Written, name: str) -> None:
+def show_field_errors(writing: EditableDocument, name: str) -> None:
     """Show the node's validation errors for a field and its nested fields."""
     for field, text in writing.faults:
         if field.partition(".")[0] == name:
@@ -131,16 +131,16 @@ def _resolved(part: Json, definitions: Json) -> dict[str, Any]:
 class _Field:
     """One form field: shows a value from the document and writes changes back to it."""
 
-    def __init__(self, writing: Written, name: str, schema: Json, is_needed: bool):
+    def __init__(self, writing: EditableDocument, name: str, schema: Json, is_needed: bool):
         self._writing = writing
         self._name = name
         self._schema = schema
         self._default = schema.get("default")
         self._is_needed = is_needed
         self._key = f"{writing.identity}_{name}"
-        label = " ".join(SPELLED.get(word, word) for word in name.split("_"))
+        label = " ".join(LABEL_SPELLINGS.get(word, word) for word in name.split("_"))
         label = label[:1].upper() + label[1:]
-        self._label = label + (MUST if is_needed else "")
+        self._label = label + (REQUIRED_MARK if is_needed else "")
 
     def draw(self, value: Any, choices: Choices, *, is_off: bool) -> None:
         """Show the field with the given value from the document."""
@@ -160,18 +160,18 @@ class _Field:
             st.toggle(self._label, **self._kept(value is True), **arguments)
         elif kind in NUMBERS:
             self._number(value, arguments)
-        elif kind == "array" and has_lines(
+        elif kind == "array" and is_multiline_field(
             schema.get("items", {})
         ):  # such as command arguments, which may repeat
-            self._other(value, arguments)
+            self._yaml(value, arguments)
         elif kind == "array" and schema.get("items", {}).get("type") in ("string", *NUMBERS):
             self._list(value, choices, arguments)
-        elif kind == "object" and _has_texts(schema):
+        elif kind == "object" and _has_string_values(schema):
             self._map(value, arguments)
         elif kind == "string" and not isinstance(value, list):
             self._text(value, choices, arguments)
         else:
-            self._other(value, arguments)
+            self._yaml(value, arguments)
 
     def _kept(
         self, current: Any, read: Callable[[Any], Any] = lambda entered: entered
@@ -199,7 +199,7 @@ class _Field:
             "key": self._key,
             "on_change": take,
         }
-        if has_lines(self._schema):  # a password field would drop a key's line breaks
+        if is_multiline_field(self._schema):  # a password field would drop a key's line breaks
             with st.container(key=f"hidden_{self._key}"):
                 st.text_area(self._label, height=LINES_PX, **arguments)
             return
@@ -248,7 +248,7 @@ class _Field:
             **arguments,
         )
 
-    def _other(self, value: Any, arguments: dict[str, Any]) -> None:
+    def _yaml(self, value: Any, arguments: dict[str, Any]) -> None:
         """Show a structured value as YAML. Invalid YAML is sent as text, for the node to reject."""
         text = value if isinstance(value, str) else write_yaml(value) if value else ""
         binding = self._kept(text, read_yaml)
@@ -260,7 +260,7 @@ class _Field:
             options = list(dict.fromkeys(["", *choices(names), text]))
             binding = self._kept(text, lambda selected: selected or "")
             st.selectbox(self._label, options, accept_new_options=True, **binding, **arguments)
-        elif has_lines(self._schema) or "\n" in text:
+        elif is_multiline_field(self._schema) or "\n" in text:
             height = min(LINES_PX_MAX, max(LINES_PX, 24 * text.count("\n") + 60))
             with st.container(key=f"lines_{self._key}"):
                 st.text_area(self._label, height=height, **self._kept(text), **arguments)
@@ -268,7 +268,7 @@ class _Field:
             st.text_input(self._label, autocomplete="off", **self._kept(text), **arguments)
 
 
-def _has_texts(schema: Json) -> bool:
+def _has_string_values(schema: Json) -> bool:
     """Return whether a schema describes an object whose values are all strings."""
     values = schema.get("additionalProperties")
     return isinstance(values, Mapping) and values.get("type") == "string"

@@ -21,7 +21,7 @@ def started_by(console: Console, job: dict[str, Any]) -> None:
     names = [
         f"{trigger['namespace']}/{trigger['name']}"
         for trigger in triggers
-        if _started(trigger) == ref
+        if _job_of_trigger(trigger) == ref
     ]
     may_add = console.may("trigger:create", job["namespace"])
     if not names and not may_add:
@@ -36,7 +36,7 @@ def started_by(console: Console, job: dict[str, Any]) -> None:
             console.link("Start it by files or events", "resources", new="trigger", **prefilled)
 
 
-def unwatched(trigger: dict[str, Any]) -> None:
+def unwatched_folder_warning(trigger: dict[str, Any]) -> None:
     """Warn that a file trigger receives no events, because the node may not watch its folder."""
     folder = trigger["files"].rpartition("/")[0]
     text = (
@@ -47,7 +47,7 @@ def unwatched(trigger: dict[str, Any]) -> None:
     st.warning(f"{text} `scheduler: {{watched_folders: [...]}}`", icon=":material/folder_off:")
 
 
-def _started(trigger: dict[str, Any]) -> str:
+def _job_of_trigger(trigger: dict[str, Any]) -> str:
     """Return the job that a trigger starts, as `namespace/name`."""
     name = str(trigger["job"])
     return name if "/" in name else f"{trigger['namespace']}/{name}"

@@ -8,10 +8,10 @@ from typing import Any
 import pandas as pd
 import streamlit as st
 
-from app.console.widgets.choice import choosing
+from app.console.widgets.choice import url_row_selection
 
 
-def chosen_of(
+def select_from_state_table(
     kind: str, columns: Mapping[str, Sequence[Any]], colors: Mapping[str, str], about: str
 ) -> str:
     """Show the state table, and return the name in the selected row, or else the first.
@@ -26,7 +26,7 @@ def chosen_of(
     states = [[state] if state else [] for state in columns["state"]]
     st.dataframe(
         pd.DataFrame({**columns, "state": states}),
-        **choosing(kind, names, f"{kind}_table"),
+        **url_row_selection(kind, names, f"{kind}_table"),
         hide_index=True,
         row_height=36,
         alt=f"{len(names)} {about}",

@@ -11,10 +11,10 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.console.widgets.options import Typed, options_form
+from app.console.widgets.options import OptionsDraft, options_form
 from app.console.widgets.schema_form import pairs_of, pairs_text
-from app.console.widgets.webhook_options import codes_of, webhook_options
-from engine.model.cloudevent import ABOUT as CLOUDEVENT
+from app.console.widgets.webhook_options import parse_status_codes, webhook_options
+from engine.model.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
 from engine.model.tags import split_tag
 
 METHODS: Final = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]
@@ -26,7 +26,7 @@ EMPTY_WEBHOOK: Final[dict[str, Any]] = {
     "auth": None,
 }
 WORKFLOW: Final = "workflow"
-ACTS: Final = {
+TARGET_LABELS: Final = {
     "http": "Call a URL",
     "report": "Write a report",
     "heartbeat": "Runs elsewhere, reports here",
@@ -38,8 +38,8 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
     """Show the Target card, and return the `webhook` or `dispatch` part of the job."""
     stored = draft.base.get("dispatch") or {}
     protocols = {protocol["name"]: protocol for protocol in console.client.protocols()["protocols"]}
-    acts = ACTS | {
-        name: protocol["title"] for name, protocol in protocols.items() if name not in ACTS
+    acts = TARGET_LABELS | {
+        name: protocol["title"] for name, protocol in protocols.items() if name not in TARGET_LABELS
     }
     kind = stored.get("type", "http")
     if kind != WORKFLOW:  # workflows have their own page
@@ -69,9 +69,9 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
         errors = [
             (name.removeprefix(path).removeprefix("."), text)
             for name, text in draft.faults
-            if belongs(name, path)
+            if error_belongs_to(name, path)
         ]
-        typed = Typed(draft.field(f"options_{act}")["key"], options, errors)
+        typed = OptionsDraft(draft.field(f"options_{act}")["key"], options, errors)
         return {
             "dispatch": {"type": act, act: options_form(console, protocols[act], typed, namespace)}
         }
@@ -88,7 +88,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             format_func=lambda name: kinds[name]["title"] if name in kinds else name,
             **draft.field("report_kind"),
         )
-        fault(draft, "dispatch.report.kind")
+        show_field_error(draft, "dispatch.report.kind")
     with row[1]:
         span = st.text_input(
             "Span",
@@ -96,7 +96,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             **draft.field("report_span"),
             help="How far back from its fire time the report covers, such as 7d or 24h.",
         )
-        fault(draft, "dispatch.report.span")
+        show_field_error(draft, "dispatch.report.span")
     with row[2]:
         slo = st.number_input(
             "Objective (SLO), %",
@@ -107,13 +107,13 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             format="%.3f",
             **draft.field("report_slo"),
         )
-        fault(draft, "dispatch.report.slo")
+        show_field_error(draft, "dispatch.report.slo")
     filters = st.columns(3)
     with filters[0]:
         namespace = st.text_input(
             "Only namespace", ordered.get("namespace", ""), **draft.field("report_namespace")
         )
-        fault(draft, "dispatch.report.namespace")
+        show_field_error(draft, "dispatch.report.namespace")
     with filters[1]:
         job = st.text_input(
             "Only job",
@@ -121,7 +121,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             **draft.field("report_job"),
             placeholder="namespace/name",
         )
-        fault(draft, "dispatch.report.job")
+        show_field_error(draft, "dispatch.report.job")
     with filters[2]:
         tags = st.text_input(
             "Only tags",
@@ -129,7 +129,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             **draft.field("report_tags"),
             placeholder="team:data",
         )
-        fault(draft, "dispatch.report.tags")
+        show_field_error(draft, "dispatch.report.tags")
     st.caption(
         "The job's reports are listed on the Reports page, where you can download them in "
         "any format."
@@ -159,7 +159,7 @@ def _webhook(
         url = st.text_input(
             "URL", webhook["url"], **draft.field("url"), placeholder="https://example.org/run"
         )
-        fault(draft, "webhook.url")
+        show_field_error(draft, "webhook.url")
         if not url:
             _offer_echo(console, draft)
     headers = st.text_area(
@@ -169,9 +169,9 @@ def _webhook(
         placeholder="Name: value",
         height=80,
     )
-    fault(draft, "webhook.headers")
+    show_field_error(draft, "webhook.headers")
     body = st.text_area("Body", webhook["body"], **draft.field("body"), height=100)
-    fault(draft, "webhook.body")
+    show_field_error(draft, "webhook.body")
     judging = st.columns(2)
     with judging[0]:
         codes = st.text_input(
@@ -179,7 +179,7 @@ def _webhook(
             ", ".join(map(str, webhook.get("success_codes") or ["200-299"])),
             **draft.field("codes"),
         )
-        fault(draft, "webhook.success_codes")
+        show_field_error(draft, "webhook.success_codes")
     with judging[1]:
         status_url = st.text_input(
             "Status URL",
@@ -192,7 +192,7 @@ def _webhook(
                 "again."
             ),
         )
-        fault(draft, "webhook.status_url")
+        show_field_error(draft, "webhook.status_url")
     event = st.text_area(
         "CloudEvent",
         pairs_text(webhook.get("cloudevent") or {}),
@@ -201,23 +201,23 @@ def _webhook(
         height=80,
         help=f"{CLOUDEVENT} Write one per line.",
     )
-    fault(draft, "webhook.cloudevent")
+    show_field_error(draft, "webhook.cloudevent")
     options = webhook_options(console, draft, webhook, namespace)
     for name in options:
-        fault(draft, f"webhook.{name}")
-    accepted = _accepted(draft, webhook.get("accepted"))
+        show_field_error(draft, f"webhook.{name}")
+    accepted = _async_response_fields(draft, webhook.get("accepted"))
     kinds = ["none", "basic", "bearer", "api_key"]
     kind = st.selectbox(
         "Authentication", kinds, kinds.index(auth.get("type", "none")), **draft.field("auth")
     )
     credentials = _credentials(kind, auth, draft)
-    fault(draft, "webhook.auth")
+    show_field_error(draft, "webhook.auth")
     return {
         "url": url,
         "method": method,
         "headers": pairs_of(headers),
         "body": body,
-        "success_codes": codes_of(codes),
+        "success_codes": parse_status_codes(codes),
         "status_url": status_url.strip(),
         "cloudevent": pairs_of(event) or None,
         "accepted": accepted,
@@ -226,7 +226,7 @@ def _webhook(
     }
 
 
-def _accepted(draft: Draft, stored: Mapping[str, Any] | None) -> dict[str, str] | None:
+def _async_response_fields(draft: Draft, stored: Mapping[str, Any] | None) -> dict[str, str] | None:
     """Show the fields that treat HTTP 202 as "still working", and set its time limits."""
     works_on = st.checkbox(
         "202 means that the target is not done yet",
@@ -244,7 +244,7 @@ def _accepted(draft: Draft, stored: Mapping[str, Any] | None) -> dict[str, str] 
     for column, (name, label) in zip(st.columns(2), labels.items(), strict=True):
         with column:
             limits[name] = st.text_input(label, current[name], **draft.field(f"accepted_{name}"))
-            fault(draft, f"webhook.accepted.{name}")
+            show_field_error(draft, f"webhook.accepted.{name}")
     return limits
 
 
@@ -284,14 +284,14 @@ def _credentials(kind: str, auth: Mapping[str, Any], draft: Draft) -> dict[str, 
     return credentials
 
 
-def fault(draft: Draft, field: str) -> None:
+def show_field_error(draft: Draft, field: str) -> None:
     """Show the server's validation errors for a field, beside the field."""
     for name, text in draft.faults:
-        if belongs(name, field):
+        if error_belongs_to(name, field):
             st.markdown(f":red[:material/error: {plain(text)}]")
 
 
-def belongs(name: str, field: str) -> bool:
+def error_belongs_to(name: str, field: str) -> bool:
     """Return whether an error's field name refers to this field or to a part of it."""
     return name == field or name.startswith((field + ".", field + "["))
 

@@ -13,11 +13,11 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.layout import card
 
-ON: Final = ["failed", "missed"]
+ALERT_EVENTS: Final = ["failed", "missed"]
 NAME_MAX: Final = 128
 
 
-def telling(console: Console, draft: Draft) -> list[str] | None:
+def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
     """Show the notification card, and return the selected channels, or None if unavailable."""
     try:
         channels, rules, rotas = map(console.client.resources, ("channels", "rules", "rotas"))
@@ -52,7 +52,7 @@ def telling(console: Console, draft: Draft) -> list[str] | None:
     return chosen
 
 
-def keep_telling(
+def save_job_alert_rule(
     console: Console, before: Mapping[str, Any], job: Mapping[str, Any], chosen: list[str] | None
 ) -> None:
     """Create, update or delete a job's alert rule to match the selected channels.
@@ -62,22 +62,30 @@ def keep_telling(
     if chosen is None:
         return
     job_rule = _rule_of(console.client.resources("rules"), before)
-    is_moved = job_rule is not None and _place(before) != _place(job)
+    is_moved = job_rule is not None and _rule_identity(before) != _rule_identity(job)
     if job_rule is not None and (is_moved or not chosen):
-        console.attempt(partial(console.client.delete_resource, "rules", "/".join(_place(before))))
+        console.attempt(
+            partial(console.client.delete_resource, "rules", "/".join(_rule_identity(before)))
+        )
     if chosen and (job_rule is None or is_moved or job_rule["channels"] != chosen):
-        namespace, name = _place(job)
-        about = {"jobs": [f"{job['namespace']}/{job['name']}"], "on": ON, "channels": chosen}
+        namespace, name = _rule_identity(job)
+        about = {
+            "jobs": [f"{job['namespace']}/{job['name']}"],
+            "on": ALERT_EVENTS,
+            "channels": chosen,
+        }
         if job_rule and job_rule.get("remind_every"):
             about["remind_every"] = job_rule["remind_every"]
         rule = {"namespace": namespace, "name": name, **about}
         console.attempt(partial(console.client.save_resource, "rules", rule))
 
 
-def _place(job: Mapping[str, Any]) -> tuple[str, str]:
+def _rule_identity(job: Mapping[str, Any]) -> tuple[str, str]:
     """Return the namespace and name of a job's own alert rule."""
     return job["namespace"], f"job.{job['name']}"[:NAME_MAX]
 
 
 def _rule_of(rules: list[dict[str, Any]], job: Mapping[str, Any]) -> dict[str, Any] | None:
-    return next((rule for rule in rules if (rule["namespace"], rule["name"]) == _place(job)), None)
+    return next(
+        (rule for rule in rules if (rule["namespace"], rule["name"]) == _rule_identity(job)), None
+    )

@@ -16,16 +16,16 @@ from math import gcd
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from analytics.charts.clock import moment, zoned
+from analytics.charts.clock import format_in_zone, moment
 
-WHEN: Final = {"field": "when", "type": "nominal", "title": "at"}
+TIME_TOOLTIP: Final = {"field": "when", "type": "nominal", "title": "at"}
 """Tooltip line that shows the time of a `TimeAxis.point`."""
 TICKS_MAX: Final = 11
-AIR: Final = 0.015
+PADDING_FRACTION: Final = 0.015
 """Padding at each end of a time axis, as a fraction of the time span of its data."""
-AIR_MIN: Final = timedelta(seconds=1)
+PADDING_MIN: Final = timedelta(seconds=1)
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
-_STEPS: Final = (
+_TICK_STEPS_S: Final = (
     *(1, 5, 10, 30, _MINUTE, 2 * _MINUTE, 5 * _MINUTE, 10 * _MINUTE, 15 * _MINUTE, 30 * _MINUTE),
     *(_HOUR, 2 * _HOUR, 3 * _HOUR, 6 * _HOUR, 12 * _HOUR),
     *(_DAY, 2 * _DAY, 5 * _DAY, 7 * _DAY, 14 * _DAY, 30 * _DAY, 60 * _DAY),
@@ -63,7 +63,7 @@ class TimeAxis:
 
     def point(self, text: str) -> Json:
         """Return a timestamp's chart fields: `x` for its position and `when` for its label."""
-        return {"x": self.x(text), "when": zoned(text, self.zone)}
+        return {"x": self.x(text), "when": format_in_zone(text, self.zone)}
 
     def channel(self, field: str = "x") -> Json:
         """Return the Vega-Lite encoding of the axis, with ticks at round local times."""
@@ -90,24 +90,24 @@ def axis_around(times: Iterable[str], zone: str) -> TimeAxis:
     """Return a time axis that covers all of the given timestamps, with some padding."""
     instants = [instant for instant in map(moment, times) if instant]
     first, last = min(instants), max(instants)
-    padding = max((last - first) * AIR, AIR_MIN)
+    padding = max((last - first) * PADDING_FRACTION, PADDING_MIN)
     return TimeAxis(first - padding, last + padding, zone)
 
 
 def ticks(axis: TimeAxis) -> list[tuple[float, str]]:
     """Return the positions and labels of an axis's ticks, at round times in its time zone."""
     seconds = axis.span_ms / 1000
-    step = next((step for step in _STEPS if seconds / step <= TICKS_MAX), _STEPS[-1])
+    step = next((step for step in _TICK_STEPS_S if seconds / step <= TICKS_MAX), _TICK_STEPS_S[-1])
     zone = ZoneInfo(axis.zone)
     marks = []
     for instant in _days(axis, step // _DAY) if step >= _DAY else _instants(axis, step):
         local = instant.astimezone(zone)
         x = (instant - axis.since) / timedelta(milliseconds=1)
-        marks.append((x, local.strftime(_form(local, step))))
+        marks.append((x, local.strftime(_label_format(local, step))))
     return marks
 
 
-def _form(local: datetime, step: int) -> str:
+def _label_format(local: datetime, step: int) -> str:
     if step >= _DATED_BY_YEAR:
         return "%-d %b %Y"
     if _DAY <= step <= _NAMED_DAYS:

@@ -22,7 +22,7 @@ BARS: Final = {
 AXIS: Final = {"axisLabel": {"color": GREY}, "nameTextStyle": {"color": GREY}}
 
 
-def trial_chart(timeline: Json, zone: str) -> dict[str, Any]:
+def experiment_chart(timeline: Json, zone: str) -> dict[str, Any]:
     """Return ECharts options for run lateness, unsuccessful runs and the injected faults."""
     since, until = _moment(timeline["since"]), _moment(timeline["until"])
     step = timedelta(seconds=timeline["step_seconds"])
@@ -84,7 +84,7 @@ def trial_chart(timeline: Json, zone: str) -> dict[str, Any]:
     }
 
 
-def in_words(timeline: Json) -> str:
+def describe_experiment_chart(timeline: Json) -> str:
     """Describe the chaos experiment chart in one sentence, for screen readers."""
     runs, failed, missed, skipped = (
         sum(point.get(name, 0) for point in timeline["points"]) for name in ("runs", *BARS)

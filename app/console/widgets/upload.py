@@ -43,18 +43,18 @@ def uploaded_text(file: UploadedFile, declared: str = "") -> str | None:
         declared: the encoding that the file's own format specifies.
     """
     try:
-        text = decode(file.getvalue(), file.name, encoding_asked(file, declared))
+        text = decode(file.getvalue(), file.name, resolve_encoding(file, declared))
     except InvalidDocument as error:
-        show_faults(error)
+        show_file_problems(error)
         return None
     if not text.strip():
         problem = Problem(file.name, "is empty", "save or download it again")
-        show_faults(InvalidDocument([problem]))
+        show_file_problems(InvalidDocument([problem]))
         return None
     return text
 
 
-def encoding_asked(file: UploadedFile, declared: str = "") -> str:
+def resolve_encoding(file: UploadedFile, declared: str = "") -> str:
     """Return the declared encoding if it decodes the file; otherwise ask the user for one."""
     try:
         decode(file.getvalue(), file.name, declared)
@@ -76,7 +76,7 @@ def encoding_choice(key: str) -> str:
     )
 
 
-def show_faults(error: InvalidDocument) -> None:
+def show_file_problems(error: InvalidDocument) -> None:
     """Show the problems with a file, each with a hint on how to fix it."""
     lines = [
         f"- **{plain(problem.field)}** {plain(problem.reason)}"

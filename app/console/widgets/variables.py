@@ -11,11 +11,11 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.widgets.format import plain
 
-LONG: Final = 300
+TEXT_AREA_LENGTH_MIN: Final = 300
 """A text variable whose maximum length is at least this gets a multi-line field."""
-MUST: Final = " ∗"
+REQUIRED_MARK: Final = " ∗"
 """Label suffix for required fields. It is not the asterisk that Markdown interprets."""
-TYPED: Final = "press Enter after typing"
+SECRET_PLACEHOLDER: Final = "press Enter after typing"
 """Placeholder for secret fields, which tells the user to press Enter.
 
 Tab moves to the field's show/hide button, and Streamlit does not count that as leaving the field.
@@ -66,7 +66,7 @@ class Form:
 
 def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
     kind, default = variable["type"], variable.get("default")
-    label = _MARKUP.sub("", variable["title"]) + (MUST if variable.get("required") else "")
+    label = _MARKUP.sub("", variable["title"]) + (REQUIRED_MARK if variable.get("required") else "")
     about = plain(variable.get("description") or "") or _HELP.get(kind)
     binding = draft.field(f"value_{name}")
     if kind == "boolean":
@@ -88,7 +88,9 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
         )
     text = "" if default is None else str(default)
     most = variable.get("max")
-    if kind == "string" and ("\n" in text or (isinstance(most, int) and most >= LONG)):
+    if kind == "string" and (
+        "\n" in text or (isinstance(most, int) and most >= TEXT_AREA_LENGTH_MIN)
+    ):
         return st.text_area(
             label, text, height=100, placeholder=_example(variable), help=about, **binding
         )
@@ -97,7 +99,7 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
         text,
         type="password" if kind == "secret" else "default",
         autocomplete="new-password" if kind == "secret" else "off",
-        placeholder=TYPED if kind == "secret" else _example(variable),
+        placeholder=SECRET_PLACEHOLDER if kind == "secret" else _example(variable),
         help=about,
         **binding,
     )

@@ -42,7 +42,7 @@ def earlier_version(
         "Compare with version",
         numbers,
         key=f"{key}_version",
-        format_func=lambda number: _titled(by_number[number], zone),
+        format_func=lambda number: _version_label(by_number[number], zone),
     )
     earlier = by_number[chosen]
     authorship = f"{clock(earlier['created_at'], zone)} by {plain(earlier['created_by'])}"
@@ -65,7 +65,7 @@ def earlier_version(
         else:
             diff = difflib.unified_diff(*texts, *names, lineterm="")
             st.code("\n".join(diff) or "no difference", language="diff")
-        if lost := _lost(earlier, versions):
+        if lost := _changed_secrets(earlier, versions):
             st.caption(
                 plain(
                     f"{', '.join(lost)}: this version had a different secret, which is no longer "
@@ -81,14 +81,16 @@ def earlier_version(
     return int(chosen) if is_asked else 0
 
 
-def _lost(earlier: Mapping[str, Any], versions: Sequence[Mapping[str, Any]]) -> list[str]:
+def _changed_secrets(
+    earlier: Mapping[str, Any], versions: Sequence[Mapping[str, Any]]
+) -> list[str]:
     """Return the names of the secret fields that have changed since a version."""
     later = [version for version in versions if version["version"] > earlier["version"]]
     changed = {name for version in later for name in version.get("fields", ())}
     return sorted(name for name in changed if earlier["config"].get(name) == HIDDEN)
 
 
-def _titled(version: Mapping[str, Any], zone: str) -> str:
+def _version_label(version: Mapping[str, Any], zone: str) -> str:
     """Return a version's label: its number, time, author and, if known, what it changed."""
     summary = version["comment"] or ", ".join(version.get("fields", ()))
     label = f"{version['version']} · {clock(version['created_at'], zone)} · {version['created_by']}"

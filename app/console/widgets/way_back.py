@@ -16,6 +16,6 @@ _way_back = st.components.v2.component(
 )
 
 
-def keep_way_back() -> None:
+def install_back_button_handler() -> None:
     """Install the Back button handler. It takes effect once per tab; later calls do nothing."""
     _way_back(key="way_back")

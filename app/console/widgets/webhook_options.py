@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.session import Console
-from app.console.widgets.named import has_scheme, named_things
+from app.console.widgets.named import has_scheme, reference_choices
 from engine.model.resource import CONNECTION
 
 SCHEMES: Final = ("http", "https")
@@ -22,7 +22,7 @@ def webhook_options(
     """Show the webhook option fields, and return their values. `namespace` is the job's."""
     row = st.columns(4)
     stored = webhook.get("connection") or None
-    names = named_things(console, namespace, has_scheme(SCHEMES))([CONNECTION])
+    names = reference_choices(console, namespace, has_scheme(SCHEMES))([CONNECTION])
     connection = row[0].selectbox(
         "Connection",
         list(dict.fromkeys([*([stored] if stored else []), *names])),
@@ -61,16 +61,16 @@ def webhook_options(
     )
     return {
         "connection": (connection or "").strip(),
-        "retry_codes": codes_of(codes),
+        "retry_codes": parse_status_codes(codes),
         "follow_redirects": redirects,
         "signing_keys": [key.strip() for key in keys.split(",") if key.strip()],
     }
 
 
-def codes_of(text: str) -> list[int | str]:
+def parse_status_codes(text: str) -> list[int | str]:
     """Parse a comma-separated line of HTTP status codes and ranges.
 
-    >>> codes_of("429, 500-599")
+    >>> parse_status_codes("429, 500-599")
     [429, '500-599']
     """
     parts = filter(None, map(str.strip, text.split(",")))

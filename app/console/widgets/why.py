@@ -7,7 +7,7 @@ from typing import Any, Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, on_clock, plain
+from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.moments import moment_choice
 from app.console.widgets.reasons import link_reason
 
@@ -39,12 +39,12 @@ def why(console: Console, job: dict[str, Any]) -> None:
     explanation = console.client.job_why(job["id"], selected_time)
     color, label = BADGES[explanation["verdict"]]
     st.markdown(f"**{clock(explanation['at'], zone)}** :{color}-badge[{label}]")
-    st.markdown(plain(on_clock(explanation["words"], zone)))
+    st.markdown(plain(localize_timestamps(explanation["words"], zone)))
     if explanation["execution_id"] and explanation["verdict"] in ("ran", "open"):
         console.link("Its execution", "execution", id=explanation["execution_id"])
     link_reason(console, explanation["words"])
     for fact in explanation["facts"]:
-        st.caption(f"{clock(fact['at'], zone)} · {plain(on_clock(fact['words'], zone))}")
+        st.caption(f"{clock(fact['at'], zone)} · {plain(localize_timestamps(fact['words'], zone))}")
     with st.container(horizontal=True):
         for label, side in (("Before", "before"), ("After", "after")):
             if explanation[side]:

@@ -15,7 +15,7 @@ from analytics.charts.colors import GREY, GRID
 Spec = dict[str, Any]
 LAND: Final = Path(__file__).parents[3] / "data" / "map" / "land.yaml"
 HEIGHT: Final = 380
-TONES: Final = {
+REGION_STATE_COLORS: Final = {
     "active": "#1FA971",
     "returned": "#C77E05",
     "away": "#E5484D",
@@ -25,7 +25,7 @@ TONES: Final = {
 """The map colour for each region state."""
 
 
-class Place(NamedTuple):
+class CityLocation(NamedTuple):
     """The country and coordinates, in degrees, of a city in the time zone database."""
 
     country: str
@@ -43,11 +43,11 @@ def land() -> Spec:
 
 
 @cache
-def places() -> tuple[Place, ...]:
+def time_zone_cities() -> tuple[CityLocation, ...]:
     """Return the roughly 400 cities of the time zone database, each country's largest first."""
     table = (files("tzdata") / "zoneinfo" / "zone.tab").read_text(encoding="utf-8")
     rows = (line.split("\t") for line in table.splitlines() if not line.startswith("#"))
-    return tuple(Place(country, *_degrees(coordinates)) for country, coordinates, *_ in rows)
+    return tuple(CityLocation(country, *_degrees(coordinates)) for country, coordinates, *_ in rows)
 
 
 def _degrees(coordinates: str) -> tuple[float, float]:
@@ -67,11 +67,11 @@ def _angle(text: str, width: int) -> float:
     return round(sign * (degrees + minutes / 60 + seconds / 3600), 3)
 
 
-def place_of(region: Mapping[str, Any]) -> tuple[float, float] | None:
+def region_coordinates(region: Mapping[str, Any]) -> tuple[float, float] | None:
     """Return a region's configured coordinates, or else those of its country's largest city."""
     if region["latitude"] is not None:
         return region["latitude"], region["longitude"]
-    cities = (city for city in places() if city.country == region["country"])
+    cities = (city for city in time_zone_cities() if city.country == region["country"])
     return next(((city.latitude, city.longitude) for city in cities), None)
 
 
@@ -80,7 +80,9 @@ def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
 
     A line connects each region to the other regions that run its jobs.
     """
-    locations = {region["region"]: location for region in regions if (location := place_of(region))}
+    locations = {
+        region["region"]: location for region in regions if (location := region_coordinates(region))
+    }
     if not locations:
         return None
     points = [
@@ -104,7 +106,7 @@ def world(regions: Sequence[Mapping[str, Any]]) -> Spec | None:
     ]
     color = {
         "field": "state",
-        "scale": {"domain": [*TONES], "range": [*TONES.values()]},
+        "scale": {"domain": [*REGION_STATE_COLORS], "range": [*REGION_STATE_COLORS.values()]},
         "legend": None,
     }
     return {

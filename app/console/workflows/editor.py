@@ -11,16 +11,16 @@ from analytics.charts.units import milliseconds
 from app.client.done_by import done_by
 from app.client.errors import ApiError, Unreachable
 from app.console.canvas.component import canvas
-from app.console.canvas.drawing import Drawing, drawing_of
+from app.console.canvas.drawing import CanvasState, canvas_state_for
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
-from app.console.widgets.format import clock, on_clock, plain
-from app.console.widgets.layout import card, confirmed, header
-from app.console.workflows.inputs import begin_with
+from app.console.widgets.format import clock, localize_timestamps, plain
+from app.console.widgets.layout import card, confirm_button, header
+from app.console.workflows.inputs import run_button_with_inputs
 from app.console.workflows.steps import step_form
-from app.console.writing import Writing, new_writing, writing_of
-from app.files.workflow_text import document_of, text_of
+from app.console.writing import YamlDraft, new_yaml_draft, yaml_draft_for
+from app.files.workflow_text import workflow_document_from_text, workflow_source_text
 from engine.core.errors import InvalidDocument
 from engine.model.targets.workflow import CONFIGS
 from engine.model.workflow_document import STEPS
@@ -28,7 +28,7 @@ from engine.model.workflow_document import STEPS
 Json = dict[str, Any]
 PAGE: Final = "workflow"
 TYPES: Final = ("http", *CONFIGS, *sorted({*STEPS} - {"http", *CONFIGS}))
-NEW: Final = """\
+NEW_WORKFLOW_YAML: Final = """\
 kind: workflow
 name: my-workflow
 namespace: {namespace}
@@ -43,11 +43,15 @@ edges: []
 def workflow_editor(console: Console, stored: Json | None) -> None:
     """Show the editor for an existing workflow, or for a new one if `stored` is None."""
     if stored:
-        writing = writing_of(f"workflow {stored['id']}", text_of(stored), stored["version"])
+        writing = yaml_draft_for(
+            f"workflow {stored['id']}", workflow_source_text(stored), stored["version"]
+        )
         name, caption = f"{stored['namespace']}/{stored['name']}", f"version {stored['version']}"
     else:
-        new = NEW.format(namespace=console.place_for("workflow:create"), zone=console.zone)
-        writing = new_writing("new workflow", new)
+        new = NEW_WORKFLOW_YAML.format(
+            namespace=console.default_namespace_for("workflow:create"), zone=console.zone
+        )
+        writing = new_yaml_draft("new workflow", new)
         name, caption = "New workflow", "a graph of steps that run in order"
     with header(name, caption):
         if st.button("All workflows", icon=":material/arrow_back:"):
@@ -63,11 +67,11 @@ def workflow_editor(console: Console, stored: Json | None) -> None:
     if save:
         _save(console, writing, stored)
     room = f"job/{stored['id']}" if stored else f"new/workflow/{writing.identity}"
-    _draw(console, drawing_of(writing), room)
+    _draw(console, canvas_state_for(writing), room)
 
 
 @st.fragment(key="workflow_drawing")
-def _draw(console: Console, drawing: Drawing, room: str) -> None:
+def _draw(console: Console, drawing: CanvasState, room: str) -> None:
     """Show the workflow's graph and YAML. Only this fragment reruns during editing."""
     writing, data = drawing.writing, drawing.data()
     left, right = st.columns([5, 4])
@@ -78,7 +82,7 @@ def _draw(console: Console, drawing: Drawing, room: str) -> None:
     plan, errors = _plan(console, writing, deadline)
     with left:
         chosen = canvas(
-            _marked(data, plan),
+            _annotate_graph(data, plan),
             key=f"{writing.identity}_canvas",
             label="Steps of the workflow",
             types=TYPES,
@@ -87,14 +91,16 @@ def _draw(console: Console, drawing: Drawing, room: str) -> None:
     with form:
         step_form(console, drawing, chosen, writing.faults or errors)
     with right:
-        _tell(plan, console.zone)
+        _show_plan(plan, console.zone)
         if drawing.fault:
             errors = [("", drawing.fault), *errors]
         for field, text in writing.faults or errors:
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _plan(console: Console, writing: Writing, deadline: str) -> tuple[Json, list[tuple[str, str]]]:
+def _plan(
+    console: Console, writing: YamlDraft, deadline: str
+) -> tuple[Json, list[tuple[str, str]]]:
     """Return the forecast for a workflow run, and the errors that saving would report."""
     document, unreadable = writing.read()
     if unreadable:
@@ -110,16 +116,18 @@ def _plan(console: Console, writing: Writing, deadline: str) -> tuple[Json, list
         return {}, [("", f"No response from the node: {error.reason}")]
 
 
-def _marked(data: Json, plan: Json) -> Json:
+def _annotate_graph(data: Json, plan: Json) -> Json:
     """Add each step's usual duration and the critical path to the workflow graph."""
-    steps, critical = plan.get("steps", {}), _critical(plan)
+    steps, critical = plan.get("steps", {}), _critical_path(plan)
     path = set(pairwise(critical))
     return {
         **data,
         "nodes": [
             {
                 **node,
-                "note": milliseconds(took) if (took := _usual(steps, node["id"])) else "",
+                "note": milliseconds(took)
+                if (took := _usual_duration_ms(steps, node["id"]))
+                else "",
                 "critical": node["id"] in critical,
             }
             for node in data["nodes"]
@@ -130,36 +138,36 @@ def _marked(data: Json, plan: Json) -> Json:
     }
 
 
-def _critical(plan: Json) -> list[str]:
+def _critical_path(plan: Json) -> list[str]:
     """Return the plan's critical path, or an empty list if no step takes any time."""
     return plan["critical"] if plan and plan["begins"] != plan["ends"] else []
 
 
-def _usual(steps: Json, name: str) -> float | None:
+def _usual_duration_ms(steps: Json, name: str) -> float | None:
     return steps[name]["usual_ms"] if name in steps else None
 
 
-def _tell(plan: Json, zone: str) -> None:
+def _show_plan(plan: Json, zone: str) -> None:
     """Show when the next workflow run will finish, and how it could meet its deadline."""
     if not plan:
         return
     with card("Dry run", "based on how long the steps usually take", key="workflow_plan"):
         st.markdown(f"{clock(plan['begins'], zone)} to **{clock(plan['ends'], zone)}**")
-        if critical := _critical(plan):
+        if critical := _critical_path(plan):
             st.caption(f"Critical path: {plain(' → '.join(critical))}")
         if plan["unknown"]:
             st.caption(
                 "These steps have never run, and count as taking no time: "
                 f"{plain(', '.join(plan['unknown']))}"
             )
-        if lines := [plain(on_clock(line, zone)) for line in done_by(plan)]:
+        if lines := [plain(localize_timestamps(line, zone)) for line in done_by(plan)]:
             st.markdown("\n".join([lines[0], "", *(f"- {line}" for line in lines[1:])]))
 
 
-def _save(console: Console, writing: Writing, stored: Json | None) -> None:
+def _save(console: Console, writing: YamlDraft, stored: Json | None) -> None:
     writing.faults = []
     try:
-        document = document_of(writing.text)
+        document = workflow_document_from_text(writing.text)
     except InvalidDocument as error:
         writing.faults = [("", str(error.problems[0]))]
         st.rerun()
@@ -177,14 +185,16 @@ def _save(console: Console, writing: Writing, stored: Json | None) -> None:
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     console.go(PAGE, id=saved["id"])
 
 
 def _run(console: Console, stored: Json, *, is_changed: bool) -> None:
     """The button that runs it as it is saved; what it can be given is asked first."""
     icon = ":material/play_arrow:"
-    inputs = begin_with(stored["inputs"], "Run", icon, key=stored["id"], disabled=is_changed)
+    inputs = run_button_with_inputs(
+        stored["inputs"], "Run", icon, key=stored["id"], disabled=is_changed
+    )
     if inputs is None:
         return
     run = console.carry_out(
@@ -207,4 +217,4 @@ def _deletion(console: Console, stored: Json) -> None:
             console.go(PAGE)
 
     effect = "The workflow's active runs will be cancelled. Their history is kept."
-    confirmed("Delete", "workflow", effect, delete, ":material/delete:")
+    confirm_button("Delete", "workflow", effect, delete, ":material/delete:")

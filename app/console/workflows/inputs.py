@@ -12,7 +12,7 @@ from app.console.widgets.schema_form import read_yaml
 Json = dict[str, Any]
 
 
-def begin_with(
+def run_button_with_inputs(
     usual: Json,
     label: str,
     icon: str,

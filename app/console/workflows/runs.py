@@ -14,7 +14,7 @@ from app.console.canvas.component import canvas
 from app.console.canvas.graph import graph_of
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain, status_badge
-from app.console.widgets.layout import card, confirmed, header
+from app.console.widgets.layout import card, confirm_button, header
 from app.console.workflows.editor import PAGE
 from app.console.workflows.inputs import changed_inputs
 from app.console.workflows.worker_results import worker_results
@@ -53,16 +53,16 @@ def _draw(console: Console, workflow: Json, run: Json) -> None:
         if st.button("Workflow", icon=":material/arrow_back:"):
             console.go(PAGE, id=workflow["id"])
         _actions(console, workflow, run)
-    _said(console, workflow, run)
+    _summary(console, workflow, run)
     worker_results(console, run)
     left, right = st.columns([5, 2])
     with left:
         chosen = canvas(_graph(workflow, run), key=f"run_{run['id']}", label="Steps of the run")
     with right:
-        _step(console, workflow, run, chosen or _asking(workflow, run))
+        _step(console, workflow, run, chosen or _first_pending_approval(workflow, run))
 
 
-def _said(console: Console, workflow: Json, run: Json) -> None:
+def _summary(console: Console, workflow: Json, run: Json) -> None:
     times = f"{clock(run['started_at'], console.zone)} to {clock(run['ended_at'], console.zone)}"
     st.markdown(f"{status_badge(run['status'])} {times}")
     if run["error"]:
@@ -97,13 +97,13 @@ def _state(state: Json | None) -> Json:
     }
 
 
-def _asking(workflow: Json, run: Json) -> str:
+def _first_pending_approval(workflow: Json, run: Json) -> str:
     """Return the first step that is waiting for approval, or "" if there is none."""
     waiting = (name for name, state in run["node_states"].items() if state["status"] == "waiting")
-    return next((name for name in waiting if _asks(workflow, name)), "")
+    return next((name for name in waiting if _is_approval_step(workflow, name)), "")
 
 
-def _asks(workflow: Json, name: str) -> bool:
+def _is_approval_step(workflow: Json, name: str) -> bool:
     return bool(workflow["nodes"].get(name, {}).get("type") == "approval")
 
 
@@ -126,11 +126,13 @@ def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
         if state.get("execution_id"):
             console.link("Its execution", "execution", id=state["execution_id"])
         if state["status"] == "waiting":
-            _answer(console, workflow, run, name)
+            _approval_form(console, workflow, run, name)
 
 
-def _answer(console: Console, workflow: Json, run: Json, name: str) -> None:
-    if not _asks(workflow, name) or not console.may("workflow:approve", run["namespace"]):
+def _approval_form(console: Console, workflow: Json, run: Json, name: str) -> None:
+    if not _is_approval_step(workflow, name) or not console.may(
+        "workflow:approve", run["namespace"]
+    ):
         return
     question = workflow["nodes"][name].get("config", {}).get("message")
     st.markdown(plain(question or "Should the workflow continue?"))
@@ -143,7 +145,7 @@ def _answer(console: Console, workflow: Json, run: Json, name: str) -> None:
                 is_approved=is_approved,
                 note=note,
             )
-            _do(console, f"{label}_{run['id']}_{name}", partial(_with_key, decide))
+            _submit(console, f"{label}_{run['id']}_{name}", partial(_with_key, decide))
 
 
 def _with_key(action: Callable[..., Json], key: str) -> Json:
@@ -159,11 +161,11 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
             effect = (
                 "Cleanup steps and compensations still run" if cleans_up else "Nothing is undone"
             )
-            confirmed(
+            confirm_button(
                 "Cancel",
                 identity,
                 f"Unfinished steps are cancelled. {effect}.",
-                partial(_do, console, f"cancel_{identity}", partial(_with_key, cancel)),
+                partial(_submit, console, f"cancel_{identity}", partial(_with_key, cancel)),
                 ":material/stop_circle:",
             )
         return
@@ -188,6 +190,6 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
         console.go(PAGE, id=ref, run=fresh["id"])
 
 
-def _do(console: Console, name: str, action: Callable[[str], Json]) -> None:
+def _submit(console: Console, name: str, action: Callable[[str], Json]) -> None:
     if console.carry_out(name, action, "Done") is not None:
         st.rerun()

@@ -9,25 +9,25 @@ from typing import Any, Final
 import streamlit as st
 
 from app.api.schemas.jobs import Webhook
-from app.console.canvas.drawing import Drawing
+from app.console.canvas.drawing import CanvasState
 from app.console.canvas.graph import NODES, steps_of
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.console.widgets.named import has_scheme, named_things
+from app.console.widgets.named import has_scheme, reference_choices
 from app.console.widgets.schema_form import Choices, schema_form
-from app.files.spliced import Place
+from app.files.spliced import YamlPath
 from engine.model.targets.workflow import CONFIGS, Node
-from engine.model.workflow_document import OF_JOBS, SCRIPT
+from engine.model.workflow_document import SCRIPT, STEP_JOB_FIELDS
 
 Json = dict[str, Any]
 Faults = Sequence[tuple[str, str]]
 CONFIG: Final = "config"
 ON_CANVAS: Final = ("type", "name", "position", CONFIG)
 """Step fields that the form leaves out of the settings common to all step types."""
-OPEN: Final = 4
+VISIBLE_FIELDS: Final = 4
 """Number of step fields that are always visible, in addition to the required ones."""
-_NOT_BOTH: Final = {"job": "workflow", "sub_workflow": "job"}
+_HIDDEN_ALIASES: Final = {"job": "workflow", "sub_workflow": "job"}
 """The field alias to hide for each step type, where one field has two names."""
 
 
@@ -35,8 +35,8 @@ _NOT_BOTH: Final = {"job": "workflow", "sub_workflow": "job"}
 class StepPart:
     """The part of a workflow step that a form edits: its path in the YAML and its values."""
 
-    drawing: Drawing
-    place: Place
+    drawing: CanvasState
+    place: YamlPath
     said: Json
     faults: Faults
     version: int = 0
@@ -60,7 +60,7 @@ class StepPart:
         raise AssertionError(f"{name} is declared as a secret")
 
 
-def step_form(console: Console, drawing: Drawing, name: str, errors: Faults) -> None:
+def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults) -> None:
     """Show the form for a workflow step with its errors, or nothing if there is no such step."""
     document, _ = drawing.writing.read()
     step = steps_of(document).get(name)
@@ -68,8 +68,8 @@ def step_form(console: Console, drawing: Drawing, name: str, errors: Faults) -> 
         return
     kind = str(step.get("type") or "")
     namespace = str(document.get("namespace") or "default")
-    schema, schemes = _declared(console, kind)
-    choices = named_things(console, namespace, has_scheme(schemes))
+    schema, schemes = _schema_for_type(console, kind)
+    choices = reference_choices(console, namespace, has_scheme(schemes))
     with card(plain(str(step.get("name") or name)), plain(kind), key="step_form"):
         if schema is None:
             st.caption("This node does not know this step type, so write it as text in the YAML.")
@@ -77,16 +77,16 @@ def step_form(console: Console, drawing: Drawing, name: str, errors: Faults) -> 
             config = step.get(CONFIG)
             values = config if isinstance(config, dict) else {}
             part = _part(drawing, (NODES, name, CONFIG), values, errors)
-            _fields(part, schema, choices, _NOT_BOTH.get(kind, ""))
+            _fields(part, schema, choices, _HIDDEN_ALIASES.get(kind, ""))
         part = _part(drawing, (NODES, name), step, errors)
-        without: tuple[str, ...] = (*ON_CANVAS, *(OF_JOBS if kind in CONFIGS else ()))
+        without: tuple[str, ...] = (*ON_CANVAS, *(STEP_JOB_FIELDS if kind in CONFIGS else ()))
         if kind not in (SCRIPT, "command") and "every_worker" not in step:
             without = (*without, "every_worker")
-        with _more("How it runs", part, {*Node.model_fields} - {*ON_CANVAS}):
+        with _optional_fields_expander("How it runs", part, {*Node.model_fields} - {*ON_CANVAS}):
             schema_form(part, Node.model_json_schema(), choices, without=without)
 
 
-def _part(drawing: Drawing, path: Place, values: Json, errors: Faults) -> StepPart:
+def _part(drawing: CanvasState, path: YamlPath, values: Json, errors: Faults) -> StepPart:
     """Return the editable part of a step at a path, with the errors of its fields."""
     begin = ".".join(map(str, path)) + "."
     own_errors = [
@@ -95,7 +95,7 @@ def _part(drawing: Drawing, path: Place, values: Json, errors: Faults) -> StepPa
     return StepPart(drawing, path, values, own_errors)
 
 
-def _declared(console: Console, kind: str) -> tuple[Json | None, Sequence[str]]:
+def _schema_for_type(console: Console, kind: str) -> tuple[Json | None, Sequence[str]]:
     """Return a step type's configuration schema, and the connection schemes it accepts."""
     if kind in CONFIGS:
         return CONFIGS[kind].model_json_schema(), ()
@@ -111,14 +111,14 @@ def _declared(console: Console, kind: str) -> tuple[Json | None, Sequence[str]]:
 def _fields(part: StepPart, schema: Json, choices: Choices, hidden_alias: str) -> None:
     """Show a step's main fields, with the rest under More. A hidden alias shows only if set."""
     names = [name for name in schema["properties"] if name != hidden_alias or name in part.said]
-    first = {*names[:OPEN], *schema.get("required", ())}
+    first = {*names[:VISIBLE_FIELDS], *schema.get("required", ())}
     remaining = [name for name in names if name not in first]
     schema_form(part, schema, choices, without={*schema["properties"]} - first)
     if remaining:
-        with _more("More", part, remaining):
+        with _optional_fields_expander("More", part, remaining):
             schema_form(part, schema, choices, without={*schema["properties"]} - {*remaining})
 
 
-def _more(label: str, part: StepPart, names: Iterable[str]) -> Any:
+def _optional_fields_expander(label: str, part: StepPart, names: Iterable[str]) -> Any:
     """Return an expander that stays collapsed unless one of its fields has a value."""
     return st.expander(label, expanded=any(name in part.said for name in names))

@@ -9,7 +9,7 @@ import pandas as pd
 from app.console.session import Console
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card
-from app.console.widgets.rows import table_to_open
+from app.console.widgets.rows import linked_table
 
 
 def worker_results(console: Console, run: dict[str, Any]) -> None:
@@ -20,7 +20,7 @@ def worker_results(console: Console, run: dict[str, Any]) -> None:
             continue
         workers, key = counted(len(results), "worker"), f"workers_{run['id']}_{name}"
         with card(plain(name), workers, key=key):
-            table_to_open(
+            linked_table(
                 console,
                 pd.DataFrame(results, columns=["worker", "status", "error", "output"]),
                 "execution",

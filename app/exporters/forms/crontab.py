@@ -7,9 +7,9 @@ from base64 import b64encode
 from collections.abc import Iterable
 from typing import Any, Final
 
-from app.exporters.calls import curl_of
-from app.exporters.exporter import Exporter, Servers, Unwritable, exporters
-from app.exporters.times import times_of
+from app.exporters.calls import curl_arguments
+from app.exporters.exporter import Exporter, Servers, UnsupportedByFormat, exporters
+from app.exporters.times import cron_schedule_for
 from engine.core.clock import SystemClock
 from engine.model.job import Job
 from engine.model.targets import options_document
@@ -17,24 +17,24 @@ from engine.model.targets.container import arguments_of
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 
-_HEAD: Final = """\
+_HEADER: Final = """\
 # Jobs of Chronos. Debian's cron ignores CRON_TZ: there, all run on the machine's clock.
 # m h dom mon dow user command
 SHELL=/bin/sh
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 """
-_OF_DOCKER: Final = (("network", "--network"), ("user", "--user"), ("directory", "--workdir"))
+_DOCKER_FLAGS: Final = (("network", "--network"), ("user", "--user"), ("directory", "--workdir"))
 
 
 def _write(jobs: Iterable[Job], servers: Servers) -> str:
     now = SystemClock().now_us()
-    lines, zone = [_HEAD], ""
+    lines, zone = [_HEADER], ""
     for job in jobs:
         lines.append(f"# {job.namespace}/{job.name}: {' '.join(job.spec.description.split())}")
         try:
-            times = times_of(job, Dialect.DEBIAN, DstPolicy.DEBIAN, now)
+            times = cron_schedule_for(job, Dialect.DEBIAN, DstPolicy.DEBIAN, now)
             user, command, notes = _command(job, servers)
-        except Unwritable as error:
+        except UnsupportedByFormat as error:
             lines.append(f"#   is left out: {error}\n")
             continue
         lines += [f"#   {note}" for note in (*times.differs, *notes)]
@@ -50,7 +50,7 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
     """Return a job's crontab user and command, and notes on what the user must still add."""
     target = job.spec.target
     if target is None or target.protocol not in ("command", "ssh", "container"):
-        arguments, notes = curl_of(job, servers)
+        arguments, notes = curl_arguments(job, servers)
         return "root", _escaped(shlex.join(["curl", *arguments]) + " >/dev/null"), notes
     options = options_document(target)
     env = options["env"]
@@ -93,7 +93,7 @@ def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
 
 def _docker(options: dict[str, Any], env: dict[str, str]) -> str:
     arguments = ["docker", "run", "--rm"]
-    for name, flag in _OF_DOCKER:
+    for name, flag in _DOCKER_FLAGS:
         arguments += [flag, options[name]] if options[name] else []
     for name, value in env.items():
         arguments += ["-e", f"{name}={value}"]

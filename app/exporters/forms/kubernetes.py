@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from copy import deepcopy
 from typing import Any, Final
 
-from app.exporters.calls import curl_of
-from app.exporters.exporter import Exporter, Servers, Unwritable, exporters
-from app.exporters.times import times_of
+from app.exporters.calls import curl_arguments
+from app.exporters.exporter import Exporter, Servers, UnsupportedByFormat, exporters
+from app.exporters.times import cron_schedule_for
 from app.files.document import write_yaml
 from engine.core.clock import SystemClock
 from engine.model.job import Concurrency, Document, Job, MissedRunPolicy
@@ -36,9 +36,9 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
     for job in jobs:
         head = f"# {job.namespace}/{job.name}\n"
         try:
-            times = times_of(job, Dialect.KUBERNETES, DstPolicy.BOTH, now)
+            times = cron_schedule_for(job, Dialect.KUBERNETES, DstPolicy.BOTH, now)
             about, spec, notes = _job(job, servers)
-        except Unwritable as error:
+        except UnsupportedByFormat as error:
             parts.append(f"{head}#   is left out: {error}\n")
             continue
         if job.spec.target is not None:
@@ -82,7 +82,7 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
     options = options_document(target) if target is not None else {}
     if target is not None and target.protocol == "kubernetes":
         if options["cronjob"]:
-            raise Unwritable(
+            raise UnsupportedByFormat(
                 f"it runs the CronJob {options['cronjob']}, which already exists in Kubernetes"
             )
         if options["manifest"]:
@@ -90,7 +90,7 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
             space = (template.get("metadata") or {}).get("namespace")
             about |= {"namespace": options["namespace"] or space or "default"}
             for container in containers_of(template):
-                container["env"] = [*map(_entry, container.get("env") or ())]
+                container["env"] = [*map(_env_entry, container.get("env") or ())]
             return about, template["spec"], notes
         about |= {"namespace": options["namespace"] or "default"}
         container = {name: options[name] for name in ("image", "command", "args", "resources")}
@@ -98,15 +98,15 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
         entry, command = (arguments_of(options[option]) for option in ("entrypoint", "command"))
         container = {"image": options["image"], "command": entry, "args": command}
     elif target is not None:
-        raise Unwritable(
+        raise UnsupportedByFormat(
             f"the {target.protocol} protocol cannot be exported, because a CronJob needs a "
             "container image"
         )
     else:
-        arguments, notes = curl_of(job, servers)
+        arguments, notes = curl_arguments(job, servers)
         container = {"image": _CURL, "args": arguments}
     variables = [{"name": name, "value": value} for name, value in options.get("env", {}).items()]
-    container = {"name": "job", **container, "env": [*map(_entry, variables)]}
+    container = {"name": "job", **container, "env": [*map(_env_entry, variables)]}
     pod = {
         "restartPolicy": "Never",
         "containers": [{name: value for name, value in container.items() if value}],
@@ -119,7 +119,7 @@ def _job(job: Job, servers: Servers) -> tuple[Document, Document, tuple[str, ...
     return about, spec, notes
 
 
-def _entry(entry: dict[str, Any]) -> dict[str, Any]:
+def _env_entry(entry: dict[str, Any]) -> dict[str, Any]:
     """Convert a secret reference in a container's variable to a Kubernetes `secretKeyRef`."""
     match = _SECRET.fullmatch(str(entry.get("value") or ""))
     if match is None:

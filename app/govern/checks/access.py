@@ -11,10 +11,10 @@ from app.govern.findings import Findings, listed
 from app.govern.inventory import principals, valid_keys
 from app.services import Services
 from engine.guard.access import Access
-from engine.guard.caller import OF_KEYS
-from engine.guard.giving import GIVING
+from engine.guard.caller import KEY_NAME_PREFIX
+from engine.guard.giving import GRANT_ANYTHING
 from engine.guard.need import Need
-from engine.guard.places import Places, union
+from engine.guard.places import NamespaceSet, union
 from engine.timing.local_days import DAY_US
 
 _WRITE: Final = ("job:create", "job:update", "workflow:create", "workflow:update")
@@ -36,7 +36,9 @@ def named_callers(services: Services, findings: Findings) -> None:
         findings.failed("Keys that anyone who reads the settings file can use", key.name)
     for name, spec in valid_keys(services).items():
         if not spec.owner:
-            findings.manual("Chronos cannot see who uses API keys without an owner", OF_KEYS + name)
+            findings.manual(
+                "Chronos cannot see who uses API keys without an owner", KEY_NAME_PREFIX + name
+            )
     users = {user.name for user in principals(services) if user.kind == "user"}
     if users:
         findings.passed("Every account and API key belongs to a named user", *users)
@@ -65,9 +67,11 @@ def keys_expire(services: Services, findings: Findings, days: int = 365) -> None
         findings.unknown("There are no API keys to check")
     for name, spec in keys.items():
         if is_past(spec.expires_at, limit):
-            findings.passed(f"All API keys expire within {days} days", OF_KEYS + name)
+            findings.passed(f"All API keys expire within {days} days", KEY_NAME_PREFIX + name)
         else:
-            findings.failed(f"API keys that do not expire within {days} days", OF_KEYS + name)
+            findings.failed(
+                f"API keys that do not expire within {days} days", KEY_NAME_PREFIX + name
+            )
 
 
 @check(
@@ -144,14 +148,14 @@ def _limit(
 
 
 def _is_administrator(access: Access) -> bool:
-    return access.permits(GIVING)
+    return access.permits(GRANT_ANYTHING)
 
 
-def _writes(access: Access) -> Places:
+def _writes(access: Access) -> NamespaceSet:
     return union(map(access.where, _WRITE))
 
 
-def _enables_own(access: Access) -> Places:
+def _enables_own(access: Access) -> NamespaceSet:
     return access.where("job:enable", own=True)
 
 

@@ -13,7 +13,7 @@ from app.room_settings import http_settings
 from app.services import Services
 from engine.core.hosts import is_this_machine
 from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.redirects import follows
+from engine.dispatch.redirects import follows_redirects_for
 from engine.model.connection import Connection, connection_of
 from engine.model.job import COMMAND, COMMAND_PROTOCOLS, JobSpec
 from engine.model.resource import CONNECTION, Resource, key_of
@@ -102,7 +102,7 @@ class _Traffic:
         if spec.calls_a_url:
             self.check_url(name, spec.webhook.url)
             self.check_url(name, spec.webhook.status_url)
-            if follows(spec.webhook, http):
+            if follows_redirects_for(spec.webhook, http):
                 self._findings.manual("These follow redirects, which may lead to plain HTTP", name)
         elif _server_type(spec.protocol) is None and spec.protocol not in _LOCAL_PROTOCOLS:
             self._findings.manual(_UNOBSERVED, name)

@@ -11,13 +11,13 @@ from app.govern.inventory import full_name, job_versions, jobs_and_steps
 from app.services import Services
 from engine.core.ids import Instant
 from engine.guard.policy.analysis import always_holds
-from engine.guard.policy.book import Book
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, job_subject, step_subjects
-from engine.model.asked import shown_options
+from engine.model.asked import redacted_options
 from engine.model.inputs import MARK
 from engine.model.job import COMMAND_PROTOCOLS, JobSpec
 from engine.model.kinds.policy import Action
-from engine.model.references import with_names_in
+from engine.model.references import replace_spec_secrets
 from engine.model.workflow_document import secret_fields
 
 
@@ -47,11 +47,13 @@ def _has_credential(spec: JobSpec) -> bool:
         values.append(value)
         return value
 
-    with_names_in(spec, collect)
+    replace_spec_secrets(spec, collect)
     options = spec.target.options if spec.target else {}
     if spec.is_workflow:
         inputs = options.get("inputs", {})
-        values += [value for name, value in shown_options(inputs).items() if value != inputs[name]]
+        values += [
+            value for name, value in redacted_options(inputs).items() if value != inputs[name]
+        ]
     elif options and spec.protocol not in COMMAND_PROTOCOLS:
         # The URL of a server can have a user name, but validation rejects a password in it.
         values += [options[field] for field in secret_fields(spec) if field not in ("url", "body")]
@@ -65,7 +67,7 @@ def _has_credential(spec: JobSpec) -> bool:
 def policies_hold(services: Services, findings: Findings) -> None:
     """Check that a deny policy covers every job and step, and that no violator can run."""
     view, now = services.view, services.clock.now_us()
-    policies = Book(view.resources, lambda: 0).policies
+    policies = PolicyCache(view.resources, lambda: 0).policies
     can_deny = cache(_can_deny)
     if not view.jobs():
         findings.unknown("There are no jobs to check against policies")

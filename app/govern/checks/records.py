@@ -12,7 +12,7 @@ from app.observe.backups import is_failing
 from app.room_settings import retention
 from app.services import Services
 from engine.core.clock import rfc3339, to_datetime
-from engine.history.expiry import condition
+from engine.history.expiry import bind_condition
 from engine.history.retention import DAY_US, GRACE_US, Retention
 from engine.model.kinds.attestation import AttestationSpec, Deed
 from engine.model.resource import BACKUP
@@ -128,7 +128,7 @@ def _limits(policy: Retention) -> list[int | None]:
 
 def _count_expired(services: Services, policy: Retention) -> int:
     """Return the number of runs that retention should have deleted by now."""
-    expired = condition(*policy.outlived(services.clock.now_us() - GRACE_US))
+    expired = bind_condition(*policy.expiry_condition(services.clock.now_us() - GRACE_US))
     query = f"SELECT count(*) FROM executions WHERE {expired.sql}"  # noqa: S608  # no user input
     with services.history.cursor() as cursor:
         return int(cursor.execute(query, expired.values).fetchall()[0][0])

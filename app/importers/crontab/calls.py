@@ -54,7 +54,7 @@ _IGNORED_VALUES: Final = frozenset(
         *("output-file", "append-output"),  # wget's log messages, not the response
     }
 )
-_NAMES: Final = {
+_OPTION_ALIASES: Final = {
     "output-document": "output",
     "method": "request",
     "post-data": "data",
@@ -72,10 +72,10 @@ _VALUES: Final = frozenset(
     }
 )
 _HEADERS: Final = {"user-agent": "User-Agent", "referer": "Referer", "cookie": "Cookie"}
-_NOWHERE: Final = frozenset({"-", "/dev/null"})
-_SIGN: Final = r"[^\s;|&<>()'\"]"
-_LOG: Final = rf"&\d|/dev/null|/var/log/{_SIGN}+|{_SIGN}+\.log"
-_ENDS: Final = re.compile(rf"(?:\|\|\s*(?:true|:)|(?:\s\d|&)?>>?\s*(?:{_LOG}))\s*\Z")
+_DISCARDED_OUTPUTS: Final = frozenset({"-", "/dev/null"})
+_PATH_CHARACTER: Final = r"[^\s;|&<>()'\"]"
+_LOG: Final = rf"&\d|/dev/null|/var/log/{_PATH_CHARACTER}+|{_PATH_CHARACTER}+\.log"
+_IGNORED_SUFFIX: Final = re.compile(rf"(?:\|\|\s*(?:true|:)|(?:\s\d|&)?>>?\s*(?:{_LOG}))\s*\Z")
 """Suffixes that can be dropped from a command: log redirections and `|| true`.
 
 A redirection to any other file is the purpose of the command, so it cannot be dropped.
@@ -87,7 +87,7 @@ _JSON: Final = {"Content-Type": "application/json", "Accept": "application/json"
 
 
 @dataclass(slots=True)
-class Call:
+class HttpCall:
     """An HTTP request parsed from a curl or wget command, with its timeout if it has one."""
 
     url: str = ""
@@ -104,19 +104,19 @@ class Call:
         return request | ({"auth": self.auth} if self.auth else {})
 
 
-class _NoCall(ValueError):
+class _NotASingleRequest(ValueError):
     """Raised when a crontab command is not equivalent to exactly one HTTP request."""
 
 
-def call_of(command: str) -> Call | None:
+def parse_http_command(command: str) -> HttpCall | None:
     """Parse a curl or wget command. Return None if it does more than send one request.
 
-    >>> call = call_of("curl -fsS -X POST -H 'X-Team: a' https://example.org/run >/dev/null 2>&1")
+    >>> call = parse_http_command("curl -fsS -X POST -H 'X-Team: a' https://example.org/run >/dev/null 2>&1")
     >>> call.webhook()["method"], call.url, call.headers
     ('POST', 'https://example.org/run', {'X-Team': 'a'})
-    >>> call_of("curl https://example.org/a | sh")
+    >>> parse_http_command("curl https://example.org/a | sh")
     """
-    while match := _ENDS.search(command):
+    while match := _IGNORED_SUFFIX.search(command):
         command = command[: match.start()]
     try:
         lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
@@ -125,20 +125,20 @@ def call_of(command: str) -> Call | None:
         program = PurePosixPath(program).name
         if program not in _SHORT_FLAGS or _SHELL.search(command):
             return None
-        return _call(program, arguments)
-    except ValueError:  # unclosed quotes, or `_NoCall`
+        return _build_request(program, arguments)
+    except ValueError:  # unclosed quotes, or `_NotASingleRequest`
         return None
 
 
-def _call(program: str, arguments: list[str]) -> Call:
-    call = Call()
+def _build_request(program: str, arguments: list[str]) -> HttpCall:
+    call = HttpCall()
     implied: dict[str, str] = {}  # explicit headers override these
     user = password = ""
     saves = program == "wget"  # wget saves the response to a file by default
     for name, value in _options(program, arguments):
         if name == "url":
             if call.url:
-                raise _NoCall
+                raise _NotASingleRequest
             call.url = value if "://" in value else f"http://{value}"
         elif name == "request":
             call.method = value.upper()
@@ -147,12 +147,12 @@ def _call(program: str, arguments: list[str]) -> Call:
             call.method = call.method if name == "delete-after" else "HEAD"
         elif name == "header":
             header, _, text = value.partition(":")
-            if not text.strip() or _has(call.headers, header.strip()):
-                raise _NoCall  # "Name:" removes a header, and "@file" reads headers from a file
+            if not text.strip() or _has_header(call.headers, header.strip()):
+                raise _NotASingleRequest  # "Name:" removes a header, and "@file" reads headers from a file
             call.headers[header.strip()] = text.strip()
         elif name in ("data", "json"):
             if value.startswith("@"):
-                raise _NoCall  # reads a file on the original machine
+                raise _NotASingleRequest  # reads a file on the original machine
             call.body += f"&{value}" if call.body and name == "data" else value
             call.method = call.method or "POST"  # even if the body is empty
             implied |= _JSON if name == "json" else _FORM
@@ -165,18 +165,20 @@ def _call(program: str, arguments: list[str]) -> Call:
             call.timeout = _duration(value)
         elif name in _HEADERS:
             if name == "cookie" and ("=" not in value or "Cookie" in implied):
-                raise _NoCall  # a cookie file, or several cookies that would have to be joined
+                raise _NotASingleRequest  # a cookie file, or several cookies that would have to be joined
             implied[_HEADERS[name]] = value
-        elif value in _NOWHERE:
+        elif value in _DISCARDED_OUTPUTS:
             saves = False
         else:
-            raise _NoCall  # the response is written to a file
-    call.headers |= {name: value for name, value in implied.items() if not _has(call.headers, name)}
+            raise _NotASingleRequest  # the response is written to a file
+    call.headers |= {
+        name: value for name, value in implied.items() if not _has_header(call.headers, name)
+    }
     if saves or not call.url:
-        raise _NoCall
+        raise _NotASingleRequest
     # curl expands patterns such as [1-9] into several requests
     if re.search(r"[{}\[\]]", call.url):
-        raise _NoCall
+        raise _NotASingleRequest
     if user:
         call.auth = {"type": "basic", "username": user, "password": password}
     return call
@@ -188,11 +190,11 @@ def _duration(value: str) -> str:
     try:
         duration_us = parse_duration(text if text[-1:].isalpha() else f"{text}s")
     except InvalidDocument:
-        raise _NoCall from None
+        raise _NotASingleRequest from None
     return format_duration(duration_us) if duration_us else ""
 
 
-def _has(headers: dict[str, str], name: str) -> bool:
+def _has_header(headers: dict[str, str], name: str) -> bool:
     return name.lower() in map(str.lower, headers)
 
 
@@ -201,14 +203,14 @@ def _options(program: str, arguments: list[str]) -> Iterator[tuple[str, str]]:
     remaining = iter(arguments)
     for argument in remaining:
         if set(argument) <= set("();<>|&"):
-            raise _NoCall
+            raise _NotASingleRequest
         if argument == "-" or not argument.startswith("-"):
             yield "url", argument
         elif argument == "-nv" and program == "wget":
             continue
         elif argument.startswith("--"):
             name, mark, value = argument.lstrip("-").partition("=")
-            name = _NAMES.get(name, name)
+            name = _OPTION_ALIASES.get(name, name)
             if name in _FLAGS:
                 yield name, ""
             elif name in _VALUES or name in _IGNORED_VALUES:
@@ -216,12 +218,14 @@ def _options(program: str, arguments: list[str]) -> Iterator[tuple[str, str]]:
                 if name in _VALUES:
                     yield name, value
             elif name not in _IGNORED:
-                raise _NoCall
+                raise _NotASingleRequest
         else:
-            yield from _short(program, argument[1:], remaining)
+            yield from _short_options(program, argument[1:], remaining)
 
 
-def _short(program: str, letters: str, remaining: Iterator[str]) -> Iterator[tuple[str, str]]:
+def _short_options(
+    program: str, letters: str, remaining: Iterator[str]
+) -> Iterator[tuple[str, str]]:
     """Yield the options in a group of short flags, such as `-qO-` or `-fsSm 10`."""
     for index, letter in enumerate(letters):
         if letter in _SHORT_FLAGS[program]:
@@ -231,7 +235,7 @@ def _short(program: str, letters: str, remaining: Iterator[str]) -> Iterator[tup
             continue
         name = _SHORT_VALUES[program].get(letter)
         if name is None:
-            raise _NoCall
+            raise _NotASingleRequest
         value = letters[index + 1 :] or next(remaining, "")
         if name in _VALUES:
             yield name, value

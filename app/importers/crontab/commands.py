@@ -13,7 +13,7 @@ _SET_BY_CRON: Final = ("LOGNAME", "USER")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Commands:
+class CommandRunner:
     """Where, and as which user, the commands of an imported crontab run.
 
     Attributes:
@@ -68,15 +68,15 @@ def reference(variable: str) -> str:
     >>> reference("PGPASSWORD")
     '${secret:pgpassword}'
     """
-    return f"${{secret:{secret_of(variable)}}}"
+    return f"${{secret:{secret_name_of(variable)}}}"
 
 
-def secret_of(variable: str) -> str:
+def secret_name_of(variable: str) -> str:
     """Return the name of the secret that stores an environment variable's value."""
     return variable.strip("_").lower().replace("_", "-")
 
 
-def meaning_of(variable: str, value: str) -> tuple[str, str]:
+def describe_variable(variable: str, value: str) -> tuple[str, str]:
     """Explain how a crontab variable affects the commands below it, as (reason, hint)."""
     if variable == SHELL:
         return "is the shell that runs the commands below it", ""
@@ -84,5 +84,5 @@ def meaning_of(variable: str, value: str) -> tuple[str, str]:
         return "is set from the user that a command runs as, as in cron", ""
     if holds_secret(variable, value):
         reason = f"contains a secret: the commands below it receive it as {reference(variable)}"
-        return reason, f"store the value with: chronosctl secret set {secret_of(variable)}"
+        return reason, f"store the value with: chronosctl secret set {secret_name_of(variable)}"
     return "is in the environment of the commands below it", ""

@@ -40,7 +40,7 @@ _HIGH_MAX: Final = {unit.name: unit.high for unit in _UNITS} | {WEEKDAY.name: 6}
 _RANDOM: Final = re.compile(r"(?<![^,])(?P<low>\d*)~(?P<high>\d*)(?![^,])")
 _URL: Final = re.compile(r"https?://[^\s'\"<>|]+")
 _LOGIN: Final = re.compile(r"((?:-u|--user)[ =]?[^\s:'\"]+):[^\s'\"]+")
-_NAMED: Final = (
+_NAMED_VALUES: Final = (
     re.compile(r"((?P<name>[\w-]+):\s*)[^'\"]+(?=['\"])"),  # an HTTP header
     re.compile(r"((?P<name>[\w-]+)=)[^\s'\"&]+"),
     re.compile(r"((?P<name>--[\w-]+)\s+)[^\s'\"-]\S*"),
@@ -84,9 +84,9 @@ def has_users(lines: Iterable[str]) -> bool:
     return False
 
 
-def stray_sign(schedule: str) -> str:
+def invalid_character_name(schedule: str) -> str:
     """Return the name of the first character not allowed in a schedule, or "" if none."""
-    return _called(_NOT_ASCII.search(schedule))
+    return _character_name(_NOT_ASCII.search(schedule))
 
 
 def lookalike(command: str) -> str:
@@ -95,10 +95,10 @@ def lookalike(command: str) -> str:
     >>> lookalike("/srv/a -x"), lookalike("/srv/a –x"), lookalike("echo 'Köln – Bonn'")
     ('a no-break space', 'an en dash', '')
     """
-    return _called(_LOOKALIKE.search(command))
+    return _character_name(_LOOKALIKE.search(command))
 
 
-def _called(match: re.Match[str] | None) -> str:
+def _character_name(match: re.Match[str] | None) -> str:
     if match is None:
         return ""
     name = unicodedata.name(match[0], f"control character {ord(match[0]):#04x}").lower()
@@ -112,10 +112,10 @@ def spread(schedule: str) -> str:
     'H(15-45) H * * *'
     """
     fields = zip(_UNITS, schedule.split(), strict=False)
-    return " ".join(_RANDOM.sub(partial(_drawn, unit), text) for unit, text in fields)
+    return " ".join(_RANDOM.sub(partial(_hash_range, unit), text) for unit, text in fields)
 
 
-def _drawn(unit: Unit, match: re.Match[str]) -> str:
+def _hash_range(unit: Unit, match: re.Match[str]) -> str:
     low, high = match["low"] or unit.low, match["high"] or min(unit.high, _HIGH_MAX[unit.name])
     return f"H({low}-{high})" if match["low"] or match["high"] else "H"
 
@@ -128,7 +128,7 @@ def without_secrets(line: str) -> str:
     """
     line = _URL.sub(lambda match: redacted_url(match[0]), line)
     line = _LOGIN.sub(rf"\1:{HIDDEN}", line)
-    for named in _NAMED:
+    for named in _NAMED_VALUES:
         line = named.sub(
             lambda match: f"{match[1]}{HIDDEN}" if is_sensitive(match["name"]) else match[0], line
         )

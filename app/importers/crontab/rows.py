@@ -14,20 +14,20 @@ from itertools import count
 from typing import Any, Final
 from urllib.parse import quote
 
-from app.files.text import is_text, undecoded
-from app.importers.crontab.calls import call_of
-from app.importers.crontab.commands import Commands, meaning_of
+from app.files.text import describe_undecodable_line, is_text
+from app.importers.crontab.calls import parse_http_command
+from app.importers.crontab.commands import CommandRunner, describe_variable
 from app.importers.crontab.lines import (
     FIELD,
     MAYBE_USER,
     PROGRAMS,
     has_users,
+    invalid_character_name,
     job_name,
     lines_of,
     lookalike,
     split_percent,
     spread,
-    stray_sign,
     without_secrets,
 )
 from engine.core.errors import InvalidDocument, Problem
@@ -63,7 +63,7 @@ _SETTINGS: Final = {
         "use H in the schedule to spread the load",
     ),
 }
-_IDLE: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY")
+_CRON_ONLY_SETTINGS: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY")
 """Crontab variables that configure cron itself and mean nothing to a command."""
 _OTHER_SETTING: Final = (
     "is not carried over: the server behind the URL sets the command's environment",
@@ -136,31 +136,31 @@ class Options:
     tags: dict[str, str] = field(default_factory=dict)
     present: Mapping[str, str] = field(default_factory=dict)
     encoding: str = ""
-    commands: Commands | None = None
+    commands: CommandRunner | None = None
 
 
-class _Names:
+class _JobNames:
     """Tracks which crontab lines were imported before, and which job names are available."""
 
     def __init__(self, present: Mapping[str, str], lines: Iterable[str]):
         self._taken = set(present)
         self._by_line: dict[str, list[str]] = {}
-        self._gone: dict[str, tuple[str, str]] = {}
-        still = {_cut(line) for line in lines}
+        self._removed: dict[str, tuple[str, str]] = {}
+        still = {_normalized_line(line) for line in lines}
         for name, line in present.items():
             if line:
-                self._by_line.setdefault(_cut(line), []).append(name)
-                if _cut(line) not in still:
-                    self._gone[_work(line)] = name, line
+                self._by_line.setdefault(_normalized_line(line), []).append(name)
+                if _normalized_line(line) not in still:
+                    self._removed[_command_part(line)] = name, line
 
     def known(self, line: str) -> str:
         """Return the job imported from an identical line, or "". Each job is returned once."""
-        job_names = self._by_line.get(_cut(line))
+        job_names = self._by_line.get(_normalized_line(line))
         return job_names.pop(0) if job_names else ""
 
     def before(self, line: str) -> tuple[str, str]:
         """Return the name and line of a job with the same command whose line has been removed."""
-        return self._gone.get(_work(line), ("", ""))
+        return self._removed.get(_command_part(line), ("", ""))
 
     def free(self, name: str) -> str:
         """Reserve and return a job name, adding a numeric suffix if the name is taken."""
@@ -173,15 +173,15 @@ class _Names:
         return chosen
 
 
-def _cut(line: str) -> str:
+def _normalized_line(line: str) -> str:
     """Return a crontab line as a job description stores it: redacted and truncated."""
     redacted = " ".join(without_secrets(line[:_LINE_BYTES_MAX]).split())
     return redacted.encode()[:_LINE_BYTES_MAX].decode(errors="ignore")
 
 
-def _work(line: str) -> str:
+def _command_part(line: str) -> str:
     """Return a crontab line without its schedule."""
-    return " ".join(_cut(line).split(" ")[1 if line.startswith("@") else 5 :])
+    return " ".join(_normalized_line(line).split(" ")[1 if line.startswith("@") else 5 :])
 
 
 def line_of(description: str) -> str:
@@ -191,7 +191,7 @@ def line_of(description: str) -> str:
     '0 2 * * * /srv/backup.sh'
     """
     match = _ORIGIN.fullmatch(description)
-    return _cut(match[1]) if match else ""
+    return _normalized_line(match[1]) if match else ""
 
 
 def check_template(template: str) -> list[Problem]:
@@ -239,7 +239,7 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
     zone: str | None = options.timezone
     environment: dict[str, str] = {}
     lines = lines_of(data, options.encoding)
-    names = _Names(options.present, _readable(lines))
+    names = _JobNames(options.present, _readable(lines))
     if options.is_system is None:
         options = replace(options, is_system=has_users(_readable(lines)))
     ends_open = bool(lines[-1].strip())
@@ -248,7 +248,7 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
         if not stripped.strip("\r") or stripped.startswith("#"):
             continue
         if not is_text(text):
-            reason, hint = undecoded(text)
+            reason, hint = describe_undecodable_line(text)
             printable = text.encode("utf-8", "surrogateescape").decode(errors="replace")
             yield Row(number=number, text=printable, outcome=REFUSED, reason=reason, hint=hint)
             continue
@@ -260,9 +260,9 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
             name, value = setting["name"], _unquote(setting["value"])
             if name == "CRON_TZ":
                 row, zone = _zone_setting(number, text, value, options.timezone)
-            elif options.commands is not None and name not in _IDLE:
+            elif options.commands is not None and name not in _CRON_ONLY_SETTINGS:
                 environment[name] = value
-                row = _noted(number, text, *meaning_of(name, value))
+                row = _noted(number, text, *describe_variable(name, value))
             else:
                 row = _noted(number, text, *_SETTINGS.get(name, _OTHER_SETTING))
             yield row
@@ -271,7 +271,7 @@ def _rows(data: bytes, options: Options) -> Iterator[Row]:
             reason = "the CRON_TZ above it is not a valid time zone, so its fire times are unknown"
             yield Row(number=number, text=text, outcome=REFUSED, reason=reason, hint="mend CRON_TZ")
             continue
-        row = _entry(number, text, zone or options.timezone, names, environment, options)
+        row = _convert_line(number, text, zone or options.timezone, names, environment, options)
         if ends_open and number == len(lines) and row.outcome == IMPORTED:
             note = (
                 "the file does not end with a line break, so Debian's cron would reject all of it"
@@ -303,11 +303,11 @@ def _noted(number: int, text: str, reason: str, hint: str = "") -> Row:
     return Row(number=number, text=text, outcome=NOTED, reason=reason, hint=hint)
 
 
-def _entry(
+def _convert_line(
     number: int,
     text: str,
     zone: str,
-    names: _Names,
+    names: _JobNames,
     environment: Mapping[str, str],
     options: Options,
 ) -> Row:
@@ -327,7 +327,7 @@ def _entry(
     fields = 1 if line.startswith("@") else 5
     has_user = bool(options.is_system)
     parts = re.split(f"[{_BLANKS}]+", line, maxsplit=fields + has_user)
-    if sign := stray_sign(" ".join(parts[: fields + has_user])):
+    if sign := invalid_character_name(" ".join(parts[: fields + has_user])):
         return refused(f"has {sign} in its schedule or user fields", "retype the line")
     if len(parts) <= fields + has_user or not parts[-1]:
         expected = "a schedule, a user and a command" if has_user else "a schedule and a command"
@@ -361,7 +361,9 @@ def _entry(
             f"the random time in {written!r} is chosen once for the job, not each time that "
             "cron starts"
         )
-    elif not schedule.startswith("@") and re.search("[HhLlWw#]", _without_words(schedule)):
+    elif not schedule.startswith("@") and re.search(
+        "[HhLlWw#]", _without_month_and_day_names(schedule)
+    ):
         return refused("schedule: cron does not support H, L, W or #", "create it as a job instead")
     try:
         parse_schedule(schedule, zone)
@@ -405,15 +407,15 @@ def _entry(
         target = options.commands.target(command, stdin or "", user, environment)
         if without_secrets(command) != command:
             notes.append("may contain a secret, which is visible to everyone who can read the job")
-    return _job(number, text, schedule, zone, user, command, name, notes, options, target)
+    return _build_job_row(number, text, schedule, zone, user, command, name, notes, options, target)
 
 
-def _without_words(schedule: str) -> str:
+def _without_month_and_day_names(schedule: str) -> str:
     """Remove month and weekday names from a schedule, so they are not read as H, L or W."""
     return re.sub(r"[A-Za-z]{3}(?![A-Za-z#])", "", schedule)
 
 
-def _job(
+def _build_job_row(
     number: int,
     text: str,
     schedule: str,
@@ -429,7 +431,7 @@ def _job(
     url = _PLACEHOLDER.sub(lambda match: quote(filled[match[1]], safe=""), options.url_template)
     target_fields: dict[str, Any] = target or {"webhook": {"url": url, "method": options.method}}
     timeout = options.timeout
-    if options.is_direct and (call := call_of(command)):
+    if options.is_direct and (call := parse_http_command(command)):
         target_fields = {"webhook": call.webhook()}
         timeout = call.timeout or timeout
         notes = [*notes, f"calls {redacted_url(call.url)} directly"]
@@ -441,7 +443,9 @@ def _job(
         hint = "give a URL template for the service that runs commands"
         return Row(number=number, text=text, outcome=REFUSED, reason=reason, hint=hint)
     line = text.strip()
-    stored_line = without_secrets(line) if len(line.encode()) <= _LINE_BYTES_MAX else _cut(line)
+    stored_line = (
+        without_secrets(line) if len(line.encode()) <= _LINE_BYTES_MAX else _normalized_line(line)
+    )
     tags = {"source": "crontab", **options.tags}
     if user:
         tags["user"] = user

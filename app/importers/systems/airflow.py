@@ -6,9 +6,16 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, Final
 
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
-from app.importers.tasks import IS_COMPARED, Timetable, steps_of, timetables_of
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
+from app.importers.tasks import HAS_CRONITER, Timetable, steps_of, timetables_of
 from engine.core.clock import rfc3339
 from engine.model.job import Document
 from engine.model.workflow_document import as_job
@@ -20,36 +27,38 @@ _EXPORT: Final = (
 )
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     seen_names: set[str] = set()
     for document in documents_of(files, options.encoding):
         if not isinstance(document, dict):
             continue
         rows = document["dags"] if isinstance(document.get("dags"), list) else [document]
         for row in (entry for entry in rows if isinstance(entry, dict)):
-            dag = _flat(row.get("dag", row))
+            dag = _unwrap_types(row.get("dag", row))
             dag_fields = dag if isinstance(dag, dict) else {}
             name = str(dag_fields.get("dag_id") or dag_fields.get("_dag_id") or "")
             if name and name not in seen_names:
                 seen_names.add(name)
                 defaults = row.get("client_defaults") or {}
-                yield from each(name, partial(_dag, name, dag, defaults, options))
+                yield from convert_or_refuse(
+                    name, partial(_convert_dag, name, dag, defaults, options)
+                )
 
 
-def _flat(value: Any) -> Any:
+def _unwrap_types(value: Any) -> Any:
     """Remove the `__type` and `__var` wrappers that Airflow adds to serialized values."""
     if isinstance(value, dict):
         if "__var" in value and value.get("__type") in ("dict", "timedelta", "datetime", "set"):
-            return _flat(value["__var"])
-        return {name: _flat(item) for name, item in value.items()}
-    return [*map(_flat, value)] if isinstance(value, list) else value
+            return _unwrap_types(value["__var"])
+        return {name: _unwrap_types(item) for name, item in value.items()}
+    return [*map(_unwrap_types, value)] if isinstance(value, list) else value
 
 
-def _dag(name: str, dag: Document, defaults: Document, options: Options) -> Iterator[Found]:
+def _convert_dag(name: str, dag: Document, defaults: Document, options: Options) -> Iterator[Found]:
     """Yield one workflow for each schedule of a DAG."""
     timetables = timetables_of(dag)
     if not timetables:
-        yield refused(
+        yield refused_job(
             name, "has no schedule and no tasks in this file", f"export it with: {_EXPORT}"
         )
         return
@@ -107,6 +116,6 @@ importers.register("airflow")(
         export=(_EXPORT,),
         read=_read,
         runs_by="command",
-        remarks=(_REMARK,) if IS_COMPARED else (_REMARK, _UNCOMPARED),
+        remarks=(_REMARK,) if HAS_CRONITER else (_REMARK, _UNCOMPARED),
     )
 )

@@ -10,21 +10,28 @@ from functools import partial
 from typing import Final
 from urllib.parse import urlsplit
 
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
 from engine.model.job import Document
 
 _EVERY: Final = re.compile(r"every (\d+) (minute|min|hour)s?", re.IGNORECASE)
 _TOPICS: Final = "https://pubsub.googleapis.com"
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     for job in documents_of(files, options.encoding):
         if isinstance(job, dict) and "schedule" in job and "name" in job:
-            yield from each(str(job["name"]), partial(_job, job))
+            yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job))
 
 
-def _job(job: Document) -> Found:
+def _convert_job(job: Document) -> Found:
     name, schedule = str(job["name"]), str(job["schedule"])
     match = _EVERY.fullmatch(schedule)
     text = f"@every {match[1]}{match[2][0].lower()}" if match else schedule
@@ -59,7 +66,7 @@ def _job(job: Document) -> Found:
         }
     else:
         hint = "use the app's full URL: https://PROJECT.appspot.com/..."
-        return refused(
+        return refused_job(
             name, "has an App Engine target, which has a path but no URL", hint, schedule
         )
     return Found(

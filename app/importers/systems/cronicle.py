@@ -9,9 +9,16 @@ from functools import partial
 from typing import Any, Final
 
 from app.files.document import parse_json
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
-from app.importers.oncalendar import YEARS, CalendarEvent, NoEvent, timing_of
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
+from app.importers.oncalendar import YEARS, CalendarEvent, CalendarEventError, timing_of
 from app.importers.scripts import script_of
 from engine.model.document import LONG_TIMEOUT_US_MAX
 from engine.model.job import CALL_TIMEOUT_US_MAX, Document
@@ -22,14 +29,16 @@ _LINE: Final = re.compile(r"global/schedule/-?\d+ - (\{.*\})\s*")
 _PLACEHOLDER: Final = re.compile(r"\[/?[a-z_]+\]")
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     events = [entry for entry in _events(files, options.encoding) if entry.get("title")]
     titles = {str(entry.get("id")): str(entry["title"]) for entry in events}
     for event in events:
-        yield from each(str(event["title"]), partial(_event, event, titles, options))
+        yield from convert_or_refuse(
+            str(event["title"]), partial(_convert_event, event, titles, options)
+        )
 
 
-def _events(files: Sequence[File], encoding: str) -> Iterator[Document]:
+def _events(files: Sequence[ImportFile], encoding: str) -> Iterator[Document]:
     """Yield the events in a Cronicle export file or API response."""
     for file in files:
         text = file.text(encoding)
@@ -42,7 +51,7 @@ def _events(files: Sequence[File], encoding: str) -> Iterator[Document]:
             yield from (row for row in rows if isinstance(row, dict))
 
 
-def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
+def _convert_event(event: Document, titles: dict[Any, str], options: Options) -> Found:
     title = str(event["title"])
     name = str(event.get("id") or title)
     timing = event.get("timing")
@@ -52,11 +61,11 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
     if isinstance(timing, dict):
         try:
             schedule_fields = timing_of(_calendar(timing), timezone) | {"dst": "both"}
-        except NoEvent as error:
+        except CalendarEventError as error:
             hint = (
                 "schedule only the days of the month, and check the day of the week in the script"
             )
-            return refused(name, f"timing {error}", hint, timing_text)
+            return refused_job(name, f"timing {error}", hint, timing_text)
     params = event.get("params") or {}
     plugin = event.get("plugin")
     does: Document | None = None
@@ -64,10 +73,10 @@ def _event(event: Document, titles: dict[Any, str], options: Options) -> Found:
         run = str(script.pop("run"))
         does = options.place.target(run, script)
     elif plugin == "urlplug" and not _PLACEHOLDER.search(str(params.get("url"))):
-        does = {"webhook": _call(params)}
+        does = {"webhook": _webhook(params)}
     if does is None:
         hint = "save the event's work as a program on that server, and run it as a command"
-        return refused(
+        return refused_job(
             name,
             f"{title}: uses {plugin} in a way that Chronos has no equivalent for",
             hint,
@@ -128,7 +137,7 @@ def _calendar(timing: Document) -> CalendarEvent:
     )
 
 
-def _call(params: Document) -> Document:
+def _webhook(params: Document) -> Document:
     pairs = (line.partition(":") for line in str(params.get("headers") or "").splitlines())
     return {
         "url": str(params.get("url") or ""),

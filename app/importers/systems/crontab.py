@@ -6,28 +6,28 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from app.importers.crontab.commands import Commands
+from app.importers.crontab.commands import CommandRunner
 from app.importers.crontab.rows import IMPORTED, NOTED, Row, line_of, read_crontab
 from app.importers.crontab.rows import Options as CrontabOptions
-from app.importers.files import File
-from app.importers.importer import Found, Importer, Options, importers, refused
+from app.importers.files import ImportFile
+from app.importers.importer import Found, Importer, Options, importers, refused_job
 from engine.model.job import Document
 from engine.model.programs import program_of
 
-_NAMED: Final = re.compile(r"(?:.*/)?[A-Za-z0-9_-]+")
+_CRON_FILE_NAME: Final = re.compile(r"(?:.*/)?[A-Za-z0-9_-]+")
 """Matches the file names that Debian's cron reads in a directory."""
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     placement = options.place
-    commands = Commands(
+    commands = CommandRunner(
         labels=placement.labels,
         connection=placement.connection,
         user=placement.user,
         keep=options.secrets.keep,
     )
     for file in files:
-        if len(files) > 1 and not _NAMED.fullmatch(file.name):
+        if len(files) > 1 and not _CRON_FILE_NAME.fullmatch(file.name):
             continue
         crontab_options = CrontabOptions(
             is_direct=True,
@@ -43,15 +43,15 @@ def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
                 note = f"{row.text.partition('=')[0].strip()} {row.reason}"
                 settings.append(f"{note} ({row.hint})" if row.hint else note)
                 continue
-            yield _found(row, settings)
+            yield _source_job(row, settings)
             settings = []
 
 
-def _found(row: Row, settings: list[str]) -> Found:
+def _source_job(row: Row, settings: list[str]) -> Found:
     """Convert a crontab row to an import item, with notes on the variables set above it."""
     line = line_of(f"crontab:1: {row.text.strip()}")
     if row.outcome != IMPORTED or row.document is None:
-        return refused(line or row.text.strip()[:80], row.reason, row.hint)
+        return refused_job(line or row.text.strip()[:80], row.reason, row.hint)
     return Found(name=line, document=row.document, notes=(*row.notes, *settings))
 
 
@@ -66,7 +66,7 @@ def _command(line: str) -> str:
     >>> _command("0 2 * * * /srv/backup.sh --all")
     '/srv/backup.sh --all'
     """
-    return _parted(line)[1]
+    return _split_line(line)[1]
 
 
 def _program(line: str) -> str:
@@ -75,11 +75,11 @@ def _program(line: str) -> str:
     >>> _program("0 2 * * * /srv/backup.sh --all")
     '0 2 * * * backup.sh'
     """
-    schedule, command = _parted(line)
+    schedule, command = _split_line(line)
     return f"{schedule} {program_of(command)}"
 
 
-def _parted(line: str) -> tuple[str, str]:
+def _split_line(line: str) -> tuple[str, str]:
     tokens = line.split(" ")
     fields = 1 if line.startswith("@") else 5
     return " ".join(tokens[:fields]), " ".join(tokens[fields:])

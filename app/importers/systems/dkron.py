@@ -8,30 +8,37 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
 from engine.model.job import Document
 
 _MINUTELY: Final = "@minutely"
-_DRAWN: Final = re.compile(r"~(?:/(\d+))?")
+_HASHED_FIELD: Final = re.compile(r"~(?:/(\d+))?")
 _GENERATIONS_MAX: Final = 100
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     rows = [
         document for document in documents_of(files, options.encoding) if isinstance(document, dict)
     ]
     jobs = {str(row["name"]): row for row in rows if row.get("name") and "executor" in row}
     for name, job in jobs.items():
-        yield from each(name, partial(_job, name, job, jobs, options))
+        yield from convert_or_refuse(name, partial(_convert_job, name, job, jobs, options))
 
 
-def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Options) -> Found:
+def _convert_job(name: str, job: Document, jobs: Mapping[str, Document], options: Options) -> Found:
     schedule = str(job.get("schedule") or "")
-    first = _first(job, jobs)
+    first = _root_job(job, jobs)
     if first is None:
         hint = "export all jobs: a dependent job takes its schedule from its parent"
-        return refused(name, f"depends on {job['parent_job']}, which is not in the file", hint)
+        return refused_job(name, f"depends on {job['parent_job']}, which is not in the file", hint)
     config = job.get("executor_config") or {}
     notes: list[str] = []
     if job["executor"] == "shell":
@@ -41,13 +48,16 @@ def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Option
             if assignment
         )
         env = {key.strip(): value for key, _, value in pairs}
-        command_options = {"directory": config.get("cwd"), "env": options.secrets.kept_apart(env)}
+        command_options = {
+            "directory": config.get("cwd"),
+            "env": options.secrets.extract_from_env(env),
+        }
         does = options.place.target(str(config.get("command") or ""), command_options)
     elif job["executor"] == "http":
-        does = {"webhook": _call(config)}
+        does = {"webhook": _webhook(config)}
     else:
         hint = "rewrite it with one of the protocols listed by chronosctl explain job.dispatch"
-        return refused(
+        return refused_job(
             name,
             f"uses the executor plugin {job['executor']}, which cannot be imported",
             hint,
@@ -84,7 +94,7 @@ def _job(name: str, job: Document, jobs: Mapping[str, Document], options: Option
     )
 
 
-def _first(job: Document, jobs: Mapping[str, Document]) -> Document | None:
+def _root_job(job: Document, jobs: Mapping[str, Document]) -> Document | None:
     """Return the first job in a chain of Dkron parent jobs, or None if it is missing."""
     for _ in range(_GENERATIONS_MAX):
         if not (parent := job.get("parent_job")):
@@ -104,12 +114,12 @@ def _timing(job: Document, options: Options) -> Document:
     if schedule.lower() == _MINUTELY:
         schedule = "0 * * * * *"
     if not schedule.startswith("@"):
-        schedule = _DRAWN.sub(lambda match: f"H/{match[1]}" if match[1] else "H", schedule)
+        schedule = _HASHED_FIELD.sub(lambda match: f"H/{match[1]}" if match[1] else "H", schedule)
     timezone = str(job.get("timezone") or options.timezone)
     return {"schedule": schedule, "timezone": timezone, "dialect": "robfig", "dst": "both"}
 
 
-def _call(config: Document) -> Document:
+def _webhook(config: Document) -> Document:
     lines = json.loads(config.get("headers") or "[]")
     pairs = (line.partition(":") for line in lines)
     codes = [int(code) for code in str(config.get("expectCode") or "").split(",") if code.strip()]

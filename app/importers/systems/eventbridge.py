@@ -7,10 +7,17 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from app.importers.aws import Unsupported, call_of
+from app.importers.aws import UnsupportedTarget, convert_aws_target
 from app.importers.delays import window_of
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
 from engine.core.clock import from_datetime, rfc3339
 from engine.model.job import Document
 from engine.timing.cron import DstPolicy
@@ -18,7 +25,7 @@ from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
 
 _MINUTE_US: Final = 60_000_000
-_ATTEMPTS: Final = 185
+_DEFAULT_RETRIES: Final = 185
 """EventBridge's default number of retries."""
 _ATTEMPTS_MAX: Final = 100
 _EXPORTS: Final = (
@@ -31,41 +38,47 @@ _EXPORTS: Final = (
 )
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     for document in documents_of(files, options.encoding):
         if not isinstance(document, dict):
             continue
         if isinstance(document.get("Rule"), dict):
             rule = document["Rule"]
             name = f"rules/{rule.get('Name')}"
-            yield from each(name, partial(_rule, rule, document.get("Targets") or []))
+            yield from convert_or_refuse(
+                name, partial(_convert_rule, rule, document.get("Targets") or [])
+            )
             continue
         for schedule in document.get("Schedules") or document.get("Rules") or [document]:
             if isinstance(schedule, dict) and "Name" in schedule:
-                yield from each(str(schedule["Name"]), partial(_schedule, schedule))
+                yield from convert_or_refuse(
+                    str(schedule["Name"]), partial(_convert_schedule, schedule)
+                )
 
 
-def _rule(rule: Document, targets: list[Document]) -> Iterator[Found]:
+def _convert_rule(rule: Document, targets: list[Document]) -> Iterator[Found]:
     """Yield one job for each target of a scheduled EventBridge rule. Rules use UTC."""
     for target in targets:
         name = str(rule["Name"]) + (f"/{target.get('Id')}" if len(targets) > 1 else "")
-        yield _schedule({**rule, "Name": name, "GroupName": "rules", "Target": target})
+        yield _convert_schedule({**rule, "Name": name, "GroupName": "rules", "Target": target})
 
 
-def _schedule(schedule: Document) -> Found:
+def _convert_schedule(schedule: Document) -> Found:
     name = f"{schedule.get('GroupName') or 'default'}/{schedule['Name']}"
     expression = str(schedule.get("ScheduleExpression") or "")
     target = schedule.get("Target") or {}
     if not expression or len(target) < 2:
-        return refused(name, "has no schedule or no target in this file", _EXPORTS[0], expression)
+        return refused_job(
+            name, "has no schedule or no target in this file", _EXPORTS[0], expression
+        )
     try:
-        call = call_of(target)
-    except Unsupported as error:
+        call = convert_aws_target(target)
+    except UnsupportedTarget as error:
         hint = (
             "call a Lambda function or a URL that does the work instead: see chronosctl "
             "explain job.webhook"
         )
-        return refused(name, str(error), hint, expression)
+        return refused_job(name, str(error), hint, expression)
     timing = Timing(
         text=expression,
         timezone=schedule.get("ScheduleExpressionTimezone") or "UTC",
@@ -87,7 +100,7 @@ def _schedule(schedule: Document) -> Found:
     differs = [*call.differs]
     for field, key in (("starts_at", "StartDate"), ("ends_at", "EndDate")):
         if schedule.get(key):
-            document[field] = _moment(schedule[key])
+            document[field] = _to_rfc3339(schedule[key])
     if expression.startswith("rate("):
         differs.append(
             f"runs {expression} at fixed times, whereas EventBridge counts from when the "
@@ -110,11 +123,11 @@ def _schedule(schedule: Document) -> Found:
 
 
 def _retries(policy: Document) -> Document:
-    attempts = int(policy.get("MaximumRetryAttempts", _ATTEMPTS)) + 1
+    attempts = int(policy.get("MaximumRetryAttempts", _DEFAULT_RETRIES)) + 1
     return {"max_attempts": min(attempts, _ATTEMPTS_MAX), "max_interval": "15m"}
 
 
-def _moment(written: object) -> str | None:
+def _to_rfc3339(written: object) -> str | None:
     """Convert a date from the AWS CLI (ISO 8601) or API (Unix time) to RFC 3339."""
     if isinstance(written, int | float):
         return rfc3339(int(written * 1_000_000))

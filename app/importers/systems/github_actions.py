@@ -9,21 +9,30 @@ from pathlib import PurePosixPath
 from typing import Any, Final
 
 from app.files.document import parse
-from app.importers.files import File, named
-from app.importers.importer import Found, Importer, Options, each, importers, refused
+from app.importers.files import ImportFile, files_with_suffix
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
 
 _BRANCH: Final = "main"
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
-    for file in named(files, ".yml", ".yaml"):
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+    for file in files_with_suffix(files, ".yml", ".yaml"):
         for document in parse(file.text(options.encoding), file.name):
             if isinstance(document, dict) and "jobs" in document:
                 name = PurePosixPath(file.name).name
-                yield from each(name, partial(_workflow, name, document, options))
+                yield from convert_or_refuse(
+                    name, partial(_convert_workflow, name, document, options)
+                )
 
 
-def _workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator[Found]:
+def _convert_workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator[Found]:
     """Yield one job for each schedule of a GitHub Actions workflow."""
     events = workflow.get("on")
     schedules = events.get("schedule") if isinstance(events, dict) else None
@@ -32,7 +41,7 @@ def _workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator
         cron = str(entry.get("cron", "")) if isinstance(entry, dict) else str(entry)
         if not isinstance(events, dict) or "workflow_dispatch" not in events:
             hint = "add workflow_dispatch under on: in the workflow file, and import it again"
-            yield refused(name, "can only be started by GitHub's own scheduler", hint, cron)
+            yield refused_job(name, "can only be started by GitHub's own scheduler", hint, cron)
             continue
         path = f"/actions/workflows/{file}/dispatches"
         call = {

@@ -8,16 +8,23 @@ from copy import deepcopy
 from functools import partial
 from typing import Any, Final
 
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
-from app.importers.secrets import Secrets
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
+from app.importers.secrets import ExtractedSecrets
 from engine.model.document import LONG_TIMEOUT_US_MAX
 from engine.model.job import Document
 from engine.model.targets.kubernetes import containers_of
 from engine.model.targets.line import holds_secret
 
 _ZONE: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
-_BACKOFF: Final = 6
+_DEFAULT_BACKOFF_LIMIT: Final = 6
 """Kubernetes' default `backoffLimit`: how many times a failed pod is retried."""
 _DAY_S: Final = 86_400
 _MODES: Final = ("defaultMode", "mode")
@@ -25,14 +32,14 @@ _MODES: Final = ("defaultMode", "mode")
 _CONCURRENCY: Final = {"Allow": "allow", "Forbid": "forbid", "Replace": "replace"}
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     for document in documents_of(files, options.encoding):
-        for item in _opened(document):
+        for item in _list_items(document):
             if isinstance(item, dict) and item.get("kind") == "CronJob":
-                yield from each(_name(item), partial(_found, item, options))
+                yield from convert_or_refuse(_name(item), partial(_convert_cronjob, item, options))
 
 
-def _opened(document: Any) -> Iterator[Any]:
+def _list_items(document: Any) -> Iterator[Any]:
     """Yield the items of a Kubernetes `List`, or the document itself if it is not one."""
     if isinstance(document, dict) and isinstance(items := document.get("items"), list):
         kind = str(document.get("kind", "")).removesuffix("List")
@@ -49,7 +56,7 @@ def _name(cronjob: Document) -> str:
     return f"{about.get('namespace') or 'default'}/{about.get('name') or ''}"
 
 
-def _found(cronjob: Document, options: Options) -> Found:
+def _convert_cronjob(cronjob: Document, options: Options) -> Found:
     name = _name(cronjob)
     space, _, short_name = name.partition("/")
     spec = cronjob.get("spec") or {}
@@ -61,7 +68,7 @@ def _found(cronjob: Document, options: Options) -> Found:
         manifest = _manifest(spec["jobTemplate"], space, short_name, options.secrets)
     except (AttributeError, KeyError, IndexError, TypeError):
         hint = "export the complete CronJob with kubectl get cronjobs -A -o yaml"
-        return refused(name, "has no containers in its job template", hint, schedule)
+        return refused_job(name, "has no containers in its job template", hint, schedule)
     policy = spec.get("concurrencyPolicy") or "Allow"
     deadline = spec.get("startingDeadlineSeconds")
     limit = manifest["spec"].get("activeDeadlineSeconds")
@@ -86,33 +93,33 @@ def _found(cronjob: Document, options: Options) -> Found:
     return Found(name=name, schedule=schedule, document=document, is_off=bool(spec.get("suspend")))
 
 
-def _manifest(template: Document, space: str, name: str, secrets: Secrets) -> Document:
+def _manifest(template: Document, space: str, name: str, secrets: ExtractedSecrets) -> Document:
     """Build the Job manifest of a CronJob, replacing secret values with references."""
     template = deepcopy(template)
     spec = template["spec"]
-    spec.setdefault("backoffLimit", _BACKOFF)
+    spec.setdefault("backoffLimit", _DEFAULT_BACKOFF_LIMIT)
     for container in containers_of(template):
         for variable in container.get("env") or ():
             value = variable.get("value")
             if isinstance(value, str) and holds_secret(variable["name"], value):
                 variable["value"] = secrets.keep(variable["name"], value)
-    _mend_modes(spec)
+    _parse_octal_modes(spec)
     labels = (template.get("metadata") or {}).get("labels")
     about = {"name": name, "namespace": space} | ({"labels": labels} if labels else {})
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": about, "spec": spec}
 
 
-def _mend_modes(value: Any) -> None:
+def _parse_octal_modes(value: Any) -> None:
     """Convert file modes written as octal strings, such as 0644, to integers in place."""
     if isinstance(value, dict):
         for key, child in value.items():
             if key in _MODES and isinstance(child, str) and child.isdigit():
                 value[key] = int(child, 8)
             else:
-                _mend_modes(child)
+                _parse_octal_modes(child)
     elif isinstance(value, list):
         for child in value:
-            _mend_modes(child)
+            _parse_octal_modes(child)
 
 
 importers.register("kubernetes")(

@@ -8,8 +8,15 @@ from functools import partial
 from itertools import pairwise
 from typing import Any, Final
 
-from app.importers.files import File, documents_of
-from app.importers.importer import Found, Importer, Options, each, importers, refused
+from app.importers.files import ImportFile, documents_of
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
 from app.importers.scripts import script_of
 from engine.model.job import Document
 from engine.model.workflow_document import as_job
@@ -19,18 +26,18 @@ _OPTION: Final = re.compile(r"\$\{option\.([\w.-]+)\}|@option\.([\w.-]+)@")
 _KINDS: Final = ("exec", "script", "scriptfile", "scripturl", "jobref", "type")
 
 
-class _Unknown(ValueError):
+class _UnsupportedStep(ValueError):
     """A Rundeck step that has no equivalent in Chronos."""
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     rows = [entry for entry in documents_of(files, options.encoding) if isinstance(entry, dict)]
     for job in rows:
         if job.get("name") and "sequence" in job:
-            yield from each(str(job["name"]), partial(_job, job, options))
+            yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job, options))
 
 
-def _job(job: Document, options: Options) -> Found:
+def _convert_job(job: Document, options: Options) -> Found:
     group = f"{job['group']}/" if job.get("group") else ""
     name = f"{group}{job['name']}"
     schedule = _schedule(job.get("schedule") or {})
@@ -42,17 +49,19 @@ def _job(job: Document, options: Options) -> Found:
     sequence = job["sequence"] or {}
     try:
         steps = [_step(command, values, options) for command in sequence.get("commands") or ()]
-    except _Unknown as error:
+    except _UnsupportedStep as error:
         hint = "rewrite the step as a command, in Rundeck or in Chronos"
-        return refused(name, str(error), hint, schedule)
+        return refused_job(name, str(error), hint, schedule)
     if not steps:
-        return refused(name, "has no steps", "no action is needed", schedule)
+        return refused_job(name, "has no steps", "no action is needed", schedule)
     document = _document(job, name, schedule, options)
     if len(steps) == 1 and steps[0][0] != "job":
         kind, config = steps[0]
         document |= {"dispatch": {"type": kind, kind: config}, "guarantee": "at_most_once"}
     else:
-        document = as_job(document | _graph(steps, goes_on=bool(sequence.get("keepgoing"))))
+        document = as_job(
+            document | _sequential_graph(steps, goes_on=bool(sequence.get("keepgoing")))
+        )
     differs = []
     if nodes := (job.get("nodefilters") or {}).get("filter"):
         differs.append(f"runs in one location, whereas Rundeck runs it on the nodes {nodes}")
@@ -109,7 +118,7 @@ def _schedule(schedule: Document) -> str:
 def _step(step: Any, values: Mapping[str, str], options: Options) -> tuple[str, Document]:
     """Return the protocol and options of a Rundeck step, using default option values."""
     if not isinstance(step, dict):
-        raise _Unknown("has an empty or malformed step")
+        raise _UnsupportedStep("has an empty or malformed step")
 
     def filled(text: str) -> str:
         return _OPTION.sub(lambda match: values.get(match[1] or match[2], ""), text)
@@ -127,10 +136,10 @@ def _step(step: Any, values: Mapping[str, str], options: Options) -> tuple[str, 
         group = f"{reference['group']}/" if reference.get("group") else ""
         return "job", {"job": f"{group}{reference['name']}"}
     kind = next((candidate for candidate in _KINDS if candidate in step), "an unknown kind")
-    raise _Unknown(f"has an unsupported step: {step[kind] if kind == 'type' else kind}")
+    raise _UnsupportedStep(f"has an unsupported step: {step[kind] if kind == 'type' else kind}")
 
 
-def _graph(steps: Sequence[tuple[str, Document]], *, goes_on: bool) -> Document:
+def _sequential_graph(steps: Sequence[tuple[str, Document]], *, goes_on: bool) -> Document:
     """Build the nodes and edges of a workflow that runs the steps one after another."""
     nodes: dict[str, Document] = {}
     for number, (kind, config) in enumerate(steps, 1):

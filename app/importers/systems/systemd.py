@@ -9,10 +9,22 @@ from functools import partial
 from typing import Final
 
 from app.importers.delays import window_of
-from app.importers.files import File
-from app.importers.importer import Found, Importer, Options, each, importers, refused
-from app.importers.oncalendar import CalendarEvent, NoEvent, read_event, timing_of
-from app.importers.units import Unit, span, span_us, units_of
+from app.importers.files import ImportFile
+from app.importers.importer import (
+    Found,
+    Importer,
+    Options,
+    convert_or_refuse,
+    importers,
+    refused_job,
+)
+from app.importers.oncalendar import (
+    CalendarEvent,
+    CalendarEventError,
+    parse_calendar_event,
+    timing_of,
+)
+from app.importers.units import Unit, span_to_duration, span_us, units_of
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.model.job import Document
@@ -26,14 +38,16 @@ _REPEATED: Final = {
 _ONCE: Final = ("OnBootSec", "OnStartupSec", "OnActiveSec", "OnClockChange", "OnTimezoneChange")
 
 
-def _read(files: Sequence[File], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
     units = units_of(files, options.encoding)
     for name, timer in units.items():
         if name.endswith(".timer"):
-            yield from each(name, partial(_timer, name, timer, units, options))
+            yield from convert_or_refuse(name, partial(_convert_timer, name, timer, units, options))
 
 
-def _timer(name: str, timer: Unit, units: dict[str, Unit], options: Options) -> Iterator[Found]:
+def _convert_timer(
+    name: str, timer: Unit, units: dict[str, Unit], options: Options
+) -> Iterator[Found]:
     """Yield the jobs for a timer: one, unless its events do not fit a single schedule."""
     unit = timer.last(_TIMER, "Unit") or name.removesuffix(".timer") + ".service"
     events = timer.all(_TIMER, "OnCalendar")
@@ -41,7 +55,7 @@ def _timer(name: str, timer: Unit, units: dict[str, Unit], options: Options) -> 
     schedule_text = " / ".join([*events, *(f"{key}={timer.last(_TIMER, key)}" for key in repeated)])
     if "@." in name:
         hint = "list its instances with systemctl list-timers, and create a job for each"
-        yield refused(
+        yield refused_job(
             name,
             "is a template unit, and the file does not list its instances",
             hint,
@@ -51,19 +65,21 @@ def _timer(name: str, timer: Unit, units: dict[str, Unit], options: Options) -> 
     if not events and not repeated:
         once = next((key for key in _ONCE if timer.last(_TIMER, key)), "no time")
         reason = f"starts only once, triggered by {once}, which has no equivalent in a cluster"
-        yield refused(
+        yield refused_job(
             name, reason, "keep it in systemd, and use chronosctl watch to be alerted if it fails"
         )
         return
     document = _document(name, timer, unit, units, options)
     number = 0
     try:
-        for event in _merged([read_event(expression) for expression in events]):
+        for event in _merge_events([parse_calendar_event(expression) for expression in events]):
             number += 1
             source_name = name if number == 1 else f"{name} ({number})"
-            yield _by_calendar(source_name, event, schedule_text, document, timer, options)
-    except NoEvent as error:
-        yield refused(
+            yield _convert_calendar_event(
+                source_name, event, schedule_text, document, timer, options
+            )
+    except CalendarEventError as error:
+        yield refused_job(
             name,
             f"OnCalendar {error}",
             "check the expression with systemd-analyze calendar",
@@ -74,9 +90,9 @@ def _timer(name: str, timer: Unit, units: dict[str, Unit], options: Options) -> 
         number += 1
         source_name = name if number == 1 else f"{name} ({number})"
         try:
-            period = span(timer.last(_TIMER, setting))
+            period = span_to_duration(timer.last(_TIMER, setting))
         except InvalidDocument as error:
-            yield refused(
+            yield refused_job(
                 source_name, f"{setting}: {error}", "fix it in the unit file", schedule_text
             )
             continue
@@ -107,7 +123,7 @@ def _document(
     }
 
 
-def _merged(events: list[CalendarEvent]) -> list[CalendarEvent]:
+def _merge_events(events: list[CalendarEvent]) -> list[CalendarEvent]:
     """Merge calendar events that differ in only one part: 06:00 and 18:00 give 06,18:00."""
     merged_events: list[CalendarEvent] = []
     for event in events:
@@ -130,7 +146,7 @@ def _merged(events: list[CalendarEvent]) -> list[CalendarEvent]:
     return merged_events
 
 
-def _by_calendar(
+def _convert_calendar_event(
     name: str,
     event: CalendarEvent,
     schedule_text: str,
@@ -141,9 +157,9 @@ def _by_calendar(
     timezone = event.timezone or options.timezone
     try:
         timing = timing_of(event, timezone)
-    except NoEvent as error:
+    except CalendarEventError as error:
         hint = "schedule only the days of the month, and check the day of the week in the command"
-        return refused(name, f"OnCalendar {error}", hint, schedule_text)
+        return refused_job(name, f"OnCalendar {error}", hint, schedule_text)
     document = common | timing | {"dst": "skip"}
     differs = ["starts on the whole second, without the fraction"] if event.has_fraction else []
     if (delay := timer.last(_TIMER, "RandomizedDelaySec")) and span_us(delay):

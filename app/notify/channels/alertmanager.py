@@ -10,14 +10,14 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from app.notify.posting import post
-from app.notify.sending import CARRIERS, Note
-from engine.model.incident import News
+from app.notify.sending import CHANNEL_BACKENDS, Note
+from engine.model.incident import NotificationReason
 
-LASTS: Final = timedelta(days=30)
+ALERT_LIFETIME: Final = timedelta(days=30)
 
 
-@CARRIERS.register("alertmanager+http")
-@CARRIERS.register("alertmanager+https")
+@CHANNEL_BACKENDS.register("alertmanager+http")
+@CHANNEL_BACKENDS.register("alertmanager+https")
 def send(address: str, note: Note) -> None:
     """Raise or resolve an alert in Alertmanager."""
     incident = note.document
@@ -30,7 +30,9 @@ def send(address: str, note: Note) -> None:
         "labels": labels,
         "annotations": {"summary": note.title, "description": note.text},
         "startsAt": begins,
-        "endsAt": ends if note.news is News.RESOLVED else datetime.fromisoformat(begins) + LASTS,
+        "endsAt": ends
+        if note.news is NotificationReason.RESOLVED
+        else datetime.fromisoformat(begins) + ALERT_LIFETIME,
         "generatorURL": note.link,
     }
     base = address.partition("+")[2].rstrip("/")

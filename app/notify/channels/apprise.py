@@ -15,11 +15,11 @@ from typing import Final
 import msgspec
 
 from app.notify.markup import break_mentions_and_links, escape_markdown
-from app.notify.sending import CARRIERS, Note, Undelivered, current_route
-from engine.core.extras import lacks
+from app.notify.sending import CHANNEL_BACKENDS, Note, Undelivered, current_route
+from engine.core.extras import missing_extra as lacks
 from engine.core.program import program
 from engine.dispatch.egress import Route
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 
 TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
@@ -28,7 +28,7 @@ HOST_REFUSED: Final = 3
 """Exit status of the Apprise process if the namespace may not call the service."""
 
 
-class _Order(msgspec.Struct):
+class _AppriseRequest(msgspec.Struct):
     """The message that the Apprise process reads from its standard input."""
 
     address: str
@@ -38,13 +38,15 @@ class _Order(msgspec.Struct):
     route: Route
 
 
-@CARRIERS.register("apprise")
+@CHANNEL_BACKENDS.register("apprise")
 def send(address: str, note: Note) -> None:
     """Send one notification through an Apprise subprocess."""
     if missing_extra := lacks("notify"):
         raise Undelivered(missing_extra)
-    kind = "success" if note.news is News.RESOLVED else "failure"
-    order = _Order(address, kind=kind, route=current_route(), **escaped_message(address, note))
+    kind = "success" if note.news is NotificationReason.RESOLVED else "failure"
+    order = _AppriseRequest(
+        address, kind=kind, route=current_route(), **escaped_message(address, note)
+    )
     payload = msgspec.json.encode(order, enc_hook=str).decode()
     command = program(__name__)
     try:
@@ -74,7 +76,9 @@ def _main() -> None:
     """Send the message on standard input. On failure, stderr ends with the reason."""
     from app.notify.confinement import Confinement
 
-    order = msgspec.json.decode(sys.stdin.read(), type=_Order, dec_hook=lambda _, path: Path(path))
+    order = msgspec.json.decode(
+        sys.stdin.read(), type=_AppriseRequest, dec_hook=lambda _, path: Path(path)
+    )
     confinement = Confinement(order.route)
     with confinement.installed():
         error = _notify(order)
@@ -84,7 +88,7 @@ def _main() -> None:
     sys.exit(error or 0)
 
 
-def _notify(order: _Order) -> str:
+def _notify(order: _AppriseRequest) -> str:
     """Send a message with Apprise, and return the error, or "" on success."""
     import apprise
 

@@ -13,8 +13,8 @@ from urllib.parse import parse_qsl, urlsplit
 
 from app.notify import markup
 from app.notify.posting import post
-from app.notify.sending import CARRIERS, Carry, Note
-from engine.model.incident import News
+from app.notify.sending import CHANNEL_BACKENDS, ChannelBackend, Note
+from engine.model.incident import NotificationReason
 from engine.model.job import Document
 
 TEXT_MAX: Final = 1_900
@@ -35,7 +35,7 @@ HOSTS: Final = {
 }
 """Chat services by the suffix of their host names."""
 
-Form: TypeAlias = Callable[[str, Note], tuple[str, Document]]
+PayloadBuilder: TypeAlias = Callable[[str, Note], tuple[str, Document]]
 """A function from an address and a notification to the URL and JSON body to post."""
 
 
@@ -74,7 +74,7 @@ def _telegram(url: str, note: Note) -> tuple[str, Document]:
     For example: `.../bot<token>/sendMessage?chat_id=-100123`.
     """
     endpoint, _, query = url.partition("?")
-    is_silent = note.news is News.RESOLVED
+    is_silent = note.news is NotificationReason.RESOLVED
     text = f"{note.title}\n{note.text}"
     options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
     entities = markup.telegram_entities(text, note.links)
@@ -88,7 +88,7 @@ def _telegram(url: str, note: Note) -> tuple[str, Document]:
 
 def _ntfy(url: str, note: Note) -> tuple[str, Document]:
     server, _, topic = url.rstrip("/").rpartition("/")
-    priority = 3 if note.news is News.RESOLVED else 4
+    priority = 3 if note.news is NotificationReason.RESOLVED else 4
     body = {"topic": topic, "title": note.title, "message": note.text, "priority": priority}
     return f"{server}/", body | ({"click": note.link} if note.link else {})
 
@@ -112,7 +112,7 @@ def _teams(url: str, note: Note) -> tuple[str, Document]:
     return url, {"type": "message", "attachments": [{"contentType": kind, "content": card}]}
 
 
-FORMS: Final[dict[str, Form]] = {
+PAYLOAD_BUILDERS: Final[dict[str, PayloadBuilder]] = {
     "slack": _slack,
     "discord": _discord,
     "telegram": _telegram,
@@ -121,20 +121,20 @@ FORMS: Final[dict[str, Form]] = {
 }
 
 
-def form_at(address: str) -> Form | None:
+def payload_builder_for(address: str) -> PayloadBuilder | None:
     """Return the payload builder for a URL's chat service, or None for a custom webhook."""
     host = f".{urlsplit(address).hostname}"
-    matches = (FORMS[name] for end, name in HOSTS.items() if host.endswith(f".{end}"))
+    matches = (PAYLOAD_BUILDERS[name] for end, name in HOSTS.items() if host.endswith(f".{end}"))
     return next(matches, None)
 
 
-def _carry(form: Form) -> Carry:
+def _make_sender(form: PayloadBuilder) -> ChannelBackend:
     def send(address: str, note: Note) -> None:
         post(*form(address.partition("+")[2], note))
 
     return send
 
 
-for name, one in FORMS.items():
+for name, one in PAYLOAD_BUILDERS.items():
     for transport in ("http", "https"):
-        CARRIERS.register(f"{name}+{transport}")(_carry(one))
+        CHANNEL_BACKENDS.register(f"{name}+{transport}")(_make_sender(one))

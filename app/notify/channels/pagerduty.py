@@ -10,15 +10,15 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from app.notify.posting import post
-from app.notify.sending import CARRIERS, Note
-from engine.model.incident import News
+from app.notify.sending import CHANNEL_BACKENDS, Note
+from engine.model.incident import NotificationReason
 
 HOST: Final = "events.pagerduty.com"
 SUMMARY_MAX: Final = 1_024
 
 
-@CARRIERS.register("pagerduty")
-@CARRIERS.register("pagerduty+http")
+@CHANNEL_BACKENDS.register("pagerduty")
+@CHANNEL_BACKENDS.register("pagerduty+http")
 def send(address: str, note: Note) -> None:
     """Trigger or resolve a PagerDuty incident."""
     scheme = "http" if address.startswith("pagerduty+http:") else "https"
@@ -26,7 +26,7 @@ def send(address: str, note: Note) -> None:
     if not key:
         key, host = host, HOST
     event = {"routing_key": key, "event_action": "trigger", "dedup_key": note.thread}
-    if note.news is News.RESOLVED:
+    if note.news is NotificationReason.RESOLVED:
         event["event_action"] = "resolve"
     summary = f"{note.title}: {note.text.partition(chr(10))[0]}"[:SUMMARY_MAX]
     payload = {

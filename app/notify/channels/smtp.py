@@ -18,10 +18,10 @@ from email.utils import formatdate
 from typing import Final
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from app.notify.sending import CARRIERS, Note, Undelivered, current_route
+from app.notify.sending import CHANNEL_BACKENDS, Note, Undelivered, current_route
 from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
@@ -38,8 +38,8 @@ class _SmtpOverTls(smtplib.SMTP_SSL, _Smtp):
     """An SMTP client that wraps the restricted socket of `_Smtp` in TLS."""
 
 
-@CARRIERS.register("smtp")
-@CARRIERS.register("smtps")
+@CHANNEL_BACKENDS.register("smtp")
+@CHANNEL_BACKENDS.register("smtps")
 def send(address: str, note: Note) -> None:
     """Send one notification as an email."""
     parts = urlsplit(address)
@@ -62,7 +62,7 @@ def send(address: str, note: Note) -> None:
     mail["Message-ID"] = f"<{note.id}@{host}>"
     mail["References"] = f"<{note.thread}@{host}>"
     mail["Auto-Submitted"] = "auto-generated"
-    mail["Importance"] = "normal" if note.news is News.RESOLVED else "high"
+    mail["Importance"] = "normal" if note.news is NotificationReason.RESOLVED else "high"
     mail.set_content(note.text)
     context = tls_context(Connection(address), current_route().settings.ca_file)
     port = parts.port or PORTS[parts.scheme]

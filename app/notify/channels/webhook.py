@@ -16,19 +16,19 @@ from urllib.parse import urldefrag
 
 import orjson
 
-from app.notify.channels.chats import form_at
+from app.notify.channels.chats import payload_builder_for
 from app.notify.posting import post
-from app.notify.sending import CARRIERS, Note, Undelivered
+from app.notify.sending import CHANNEL_BACKENDS, Note, Undelivered
 
 KEY: Final = "whsec_"
 
 
-@CARRIERS.register("http")
-@CARRIERS.register("https")
+@CHANNEL_BACKENDS.register("http")
+@CHANNEL_BACKENDS.register("https")
 def send(address: str, note: Note) -> None:
     """Post a notification, in a chat service's format if the URL belongs to one."""
     url, key = urldefrag(address)
-    if form := form_at(url):
+    if form := payload_builder_for(url):
         post(*form(url, note))
     else:
         post(url, note.document, _headers(note, key))

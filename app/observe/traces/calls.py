@@ -22,7 +22,7 @@ STATEMENT_MAX: Final = 2_000
 Attributes: TypeAlias = dict[str, str | int | float]
 
 
-class Call(NamedTuple):
+class SpanDescription(NamedTuple):
     """The span name, kind and attributes shared by all attempts of one job version.
 
     `status` is the name of the attribute that holds the target's response code.
@@ -34,35 +34,39 @@ class Call(NamedTuple):
     status: str = ""
 
 
-def call_of(job: Job) -> Call:
+def describe_attempt_span(job: Job) -> SpanDescription:
     """Return the span description for a job's attempts, without any secrets."""
     spec = job.spec
     if spec.calls_a_url:
         url = redacted_url(spec.url)
         attributes: Attributes = {"http.request.method": spec.method, "url.full": url}
-        return Call(spec.method, CLIENT, attributes | _server(url), "http.response.status_code")
+        return SpanDescription(
+            spec.method, CLIENT, attributes | _server_attributes(url), "http.response.status_code"
+        )
     if spec.target is None or spec.runs_elsewhere:
-        return Call(
+        return SpanDescription(
             f"{spec.method.lower()} {spec.protocol}", INTERNAL, {"chronos.target": spec.url}
         )
-    return _by_options(spec, options_of(spec.target))
+    return _describe_target(spec, options_of(spec.target))
 
 
-def _by_options(spec: JobSpec, options: Options) -> Call:
+def _describe_target(spec: JobSpec, options: Options) -> SpanDescription:
     if isinstance(options, Line):
         program = program_of(options.run)
         process: Attributes = {"process.executable.name": program, "chronos.target": spec.url}
-        host = _server(spec.url) if isinstance(options, Server) else {}
-        return Call(f"run {program}", CLIENT, host | process, "process.exit.code")
-    server = _server(spec.url) | {"chronos.target": spec.url}
+        host = _server_attributes(spec.url) if isinstance(options, Server) else {}
+        return SpanDescription(f"run {program}", CLIENT, host | process, "process.exit.code")
+    server = _server_attributes(spec.url) | {"chronos.target": spec.url}
     if isinstance(options, Container):
         image: Attributes = {"container.image.name": options.image}
-        return Call(f"run {options.image}", CLIENT, server | image, "process.exit.code")
+        return SpanDescription(f"run {options.image}", CLIENT, server | image, "process.exit.code")
     if isinstance(options, Grpc):
         attributes: Attributes = {"rpc.system.name": "grpc", "rpc.method": options.method}
-        return Call(options.method, CLIENT, server | attributes, "rpc.response.status_code")
+        return SpanDescription(
+            options.method, CLIENT, server | attributes, "rpc.response.status_code"
+        )
     if isinstance(options, Sql):
-        return _statement(spec, options, server)
+        return _describe_sql(spec, options, server)
     if isinstance(options, Message):
         attributes = {
             "messaging.system": spec.protocol,
@@ -70,11 +74,11 @@ def _by_options(spec: JobSpec, options: Options) -> Call:
             "messaging.operation.type": "send",
             "messaging.destination.name": options.place,
         }
-        return Call(f"publish {options.place}", PRODUCER, server | attributes)
-    return Call(f"{spec.method.lower()} {spec.protocol}", CLIENT, server)
+        return SpanDescription(f"publish {options.place}", PRODUCER, server | attributes)
+    return SpanDescription(f"{spec.method.lower()} {spec.protocol}", CLIENT, server)
 
 
-def _statement(spec: JobSpec, options: Sql, server: Attributes) -> Call:
+def _describe_sql(spec: JobSpec, options: Sql, server: Attributes) -> SpanDescription:
     """Describe a SQL span. The statement is safe to show, as values are sent separately."""
     parts = urlsplit(spec.url)
     scheme = {"postgres": "postgresql", "sql": "other_sql"}.get(parts.scheme, parts.scheme)
@@ -85,10 +89,12 @@ def _statement(spec: JobSpec, options: Sql, server: Attributes) -> Call:
     database = parts.path.strip("/") if parts.hostname else ""
     if database:
         attributes["db.namespace"] = database
-    return Call(database or scheme, CLIENT, server | attributes, "db.response.status_code")
+    return SpanDescription(
+        database or scheme, CLIENT, server | attributes, "db.response.status_code"
+    )
 
 
-def _server(url: str) -> Attributes:
+def _server_attributes(url: str) -> Attributes:
     """Return the span attributes for a URL's first host and port, if it has a host."""
     parts = urlsplit(url)
     first = parts.netloc.rpartition("@")[2].split(",")[0]

@@ -86,8 +86,8 @@ def destination_of(settings: TracesSettings) -> Destination | None:
         headers[name] = before + settings.key
     headers |= {name.lower(): value for name, value in settings.headers.items()}
     project = settings.attributes.get("gcp.project_id", project)
-    link = settings.link or _filled(preset.link, url, project)
-    return Destination(_whole(url, protocol), protocol, headers, link, project, account)
+    link = settings.link or _fill_link_template(preset.link, url, project)
+    return Destination(_with_traces_path(url, protocol), protocol, headers, link, project, account)
 
 
 def _protocol(settings: TracesSettings, url: str) -> str:
@@ -98,7 +98,7 @@ def _protocol(settings: TracesSettings, url: str) -> str:
     return "grpc" if urlsplit(url).port == GRPC_PORT else "http"
 
 
-def _whole(url: str, protocol: str) -> str:
+def _with_traces_path(url: str, protocol: str) -> str:
     """Append the protocol's traces path to an endpoint, unless it already ends with it."""
     if protocol == "grpc":
         return url
@@ -107,7 +107,7 @@ def _whole(url: str, protocol: str) -> str:
     return url if url.endswith("/traces") else url + PATH
 
 
-def _filled(link: str, url: str, project: str) -> str:
+def _fill_link_template(link: str, url: str, project: str) -> str:
     """Fill in a trace link's host, region and project, or return "" if one is unknown."""
     parts = urlsplit(url)
     region = re.search(r"\.([a-z]{2}(?:-[a-z]+)+-[0-9]+)\.", parts.netloc)

@@ -18,11 +18,11 @@ from engine.state.messages import Committed
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, RetryScheduled
 from engine.state.view import View
 
-KEPT_MAX: Final = 10_000
+QUEUE_SIZE_MAX: Final = 10_000
 """Capacity of each queue (failures, successes). When it is full, the oldest are dropped."""
 
 
-class Ended(NamedTuple):
+class TraceRecord(NamedTuple):
     """A finished attempt to trace, and its run if that has finished too.
 
     `result` is None if the run ended without an attempt in progress.
@@ -34,7 +34,7 @@ class Ended(NamedTuple):
     run: ExecutionEnded | None
 
 
-class EndedRuns:
+class TraceBuffer:
     """A Raft log subscriber that queues finished attempts and runs for tracing.
 
     Args:
@@ -52,11 +52,11 @@ class EndedRuns:
     ):
         self._view = view
         self._epoch = epoch
-        self._is_chosen = is_chosen
+        self._is_sampled = is_chosen
         self._own_epoch = 0
         # Separate queues, so that many successes never push out a failure.
-        self._failures: deque[Ended] = deque(maxlen=KEPT_MAX)
-        self._successes: deque[Ended] = deque(maxlen=KEPT_MAX)
+        self._failures: deque[TraceRecord] = deque(maxlen=QUEUE_SIZE_MAX)
+        self._successes: deque[TraceRecord] = deque(maxlen=QUEUE_SIZE_MAX)
         self._failed_steps: dict[ExecutionId, ExecutionId] = {}
         """The outermost workflow run of each step that failed recently."""
         self._parents: dict[ExecutionId, ExecutionId] = {}
@@ -81,26 +81,27 @@ class EndedRuns:
             elif type(event) is ExecutionEnded:
                 self._run_ended(event, attempt)
             elif type(event) is RetryScheduled and attempt is not None:
-                self._keep(
-                    self._failures, Ended(attempt.job, attempt.execution, attempt.result, None)
+                self._enqueue(
+                    self._failures,
+                    TraceRecord(attempt.job, attempt.execution, attempt.result, None),
                 )
 
     def _run_ended(self, run: ExecutionEnded, attempt: AttemptEnded | None) -> None:
         execution, result = run.execution, run.result
         if attempt is not None and attempt.execution.id == execution.id:
             result = attempt.result  # including a cancelled attempt
-        ended = Ended(run.job, execution, result, run)
+        ended = TraceRecord(run.job, execution, result, run)
         if (
             run.status is not Status.SUCCESS
             or execution.attempt > 1
             or execution.id in self._parents
         ):
-            self._keep(self._failures, ended)
-        elif self._is_chosen is None or self._is_chosen(execution.root or execution.id):
-            self._keep(self._successes, ended)
+            self._enqueue(self._failures, ended)
+        elif self._is_sampled is None or self._is_sampled(execution.root or execution.id):
+            self._enqueue(self._successes, ended)
 
-    def _keep(self, queue: deque[Ended], ended: Ended) -> None:
-        if len(queue) == KEPT_MAX:
+    def _enqueue(self, queue: deque[TraceRecord], ended: TraceRecord) -> None:
+        if len(queue) == QUEUE_SIZE_MAX:
             self.dropped += 1
         queue.append(ended)
         execution = ended.execution
@@ -112,9 +113,9 @@ class EndedRuns:
         """Return the root run of the trace that contains a recently failed run."""
         return self._failed_steps.get(run, run)
 
-    def next(self, most: int) -> list[Ended]:
+    def next(self, most: int) -> list[TraceRecord]:
         """Remove and return up to `most` queued records, failures first."""
-        records: list[Ended] = []
+        records: list[TraceRecord] = []
         for queue in (self._failures, self._successes):
             while queue and len(records) < most:
                 records.append(queue.popleft())
@@ -126,5 +127,5 @@ class EndedRuns:
 
 def _remember(roots: dict[ExecutionId, ExecutionId], run: ExecutionId, root: ExecutionId) -> None:
     roots[run] = root
-    if len(roots) > KEPT_MAX:
+    if len(roots) > QUEUE_SIZE_MAX:
         del roots[next(iter(roots))]

@@ -15,9 +15,9 @@ from typing import Any, Final
 import structlog
 
 from app.observe.traces.destinations import Destination, destination_of
-from app.observe.traces.ended import Ended, EndedRuns
-from app.observe.traces.sampling import chosen_by
-from app.observe.traces.senders import SpanSender, Unsent, resource_of, sender_of
+from app.observe.traces.ended import TraceBuffer, TraceRecord
+from app.observe.traces.sampling import sampler_for
+from app.observe.traces.senders import SpanExportError, SpanSender, resource_attributes, sender_of
 from app.settings.traces import TracesSettings
 from engine.core.clock import SECOND_US, Clock
 from engine.core.extras import explain
@@ -27,21 +27,21 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-PACE_S: Final = 1.0
-BATCH: Final = 250
+EXPORT_INTERVAL_S: Final = 1.0
+BATCH_SIZE: Final = 250
 """Number of attempts per batch, which is about a thousand spans."""
 SLICE: Final = 10
-REST_S: Final = 0.002
-RESTS_MAX: Final = 500
+PAUSE_S: Final = 0.002
+PAUSES_MAX: Final = 500
 """Maximum number of times that building a batch pauses while attempts wait for dispatch."""
 BACKLOG: Final = 2_500
 """Number of buffered records above which the exporter stops pausing for the dispatcher."""
 WAIT_S_MAX: Final = 30.0
-ASKED_S_MAX: Final = 600.0
+RETRY_AFTER_S_MAX: Final = 600.0
 STOP_S: Final = 3.0
 ALARM_US: Final = 60 * SECOND_US
 """Time that a tracing backend may be unreachable, as during a restart, before an alarm."""
-REMEMBERED_US: Final = 600 * SECOND_US
+LOSS_ALARM_US: Final = 600 * SECOND_US
 
 
 class TraceExporter:
@@ -60,7 +60,7 @@ class TraceExporter:
         self,
         settings: TracesSettings,
         destination: Destination,
-        ended: EndedRuns,
+        ended: TraceBuffer,
         *,
         node: str,
         clock: Clock,
@@ -78,7 +78,7 @@ class TraceExporter:
         self._batch: tuple[Any, int] | None = None
         self._waits_s = 0.0
         self._failing_since_us: int | None = None
-        self._fault = ""
+        self._error = ""
         self._refused = 0
         self._lost_before = 0
         self._lost_us: int | None = None
@@ -111,9 +111,9 @@ class TraceExporter:
         if dropped > self._lost_before:
             self._lost_before, self._lost_us = dropped, now_us
         is_away = self._failing_since_us is not None and now_us - self._failing_since_us > ALARM_US
-        has_lost = self._lost_us is not None and now_us - self._lost_us < REMEMBERED_US
+        has_lost = self._lost_us is not None and now_us - self._lost_us < LOSS_ALARM_US
         if is_away or has_lost:
-            reason = self._fault or (
+            reason = self._error or (
                 "the backend was unreachable, or runs finish faster than it accepts spans"
             )
             # The wording must stay the same while the alarm lasts, or it would open a new incident.
@@ -126,16 +126,20 @@ class TraceExporter:
 
     def _run(self) -> None:
         try:
-            from app.observe.traces.spans import Batches
+            from app.observe.traces.spans import SpanBatchBuilder
 
             sender = sender_of(self._destination, self._settings, self._clock)
         except (ImportError, OSError, ValueError) as error:
             missing = explain(error) if isinstance(error, ModuleNotFoundError) else None
             self._give_up(missing or str(error))
             return
-        builder = Batches(resource_of(self._settings, self._destination.project, self._node))
+        builder = SpanBatchBuilder(
+            resource_attributes(self._settings, self._destination.project, self._node)
+        )
         try:
-            while not self._stopping.wait(self._waits_s or (0.0 if self._has_more else PACE_S)):
+            while not self._stopping.wait(
+                self._waits_s or (0.0 if self._has_more else EXPORT_INTERVAL_S)
+            ):
                 self._turn(builder, sender)
             while self._has_more or self._batch:
                 self._turn(builder, sender)
@@ -146,58 +150,58 @@ class TraceExporter:
 
     @property
     def _has_more(self) -> bool:
-        return len(self.ended) >= BATCH or (self._stopping.is_set() and len(self.ended) > 0)
+        return len(self.ended) >= BATCH_SIZE or (self._stopping.is_set() and len(self.ended) > 0)
 
     def _give_up(self, reason: str) -> None:
         log.warning("trace export disabled", reason=reason)
-        self._fault, self._failing_since_us = reason, -ALARM_US
-        while not self._stopping.wait(PACE_S):
-            self._refused += len(self.ended.next(BATCH * 100))
+        self._error, self._failing_since_us = reason, -ALARM_US
+        while not self._stopping.wait(EXPORT_INTERVAL_S):
+            self._refused += len(self.ended.next(BATCH_SIZE * 100))
 
     def _turn(self, builder: Any, sender: SpanSender) -> None:
         """Send the next batch of spans, or retry the previous one if it was not accepted."""
         if self._batch is None:
-            ended = self.ended.next(BATCH)
+            ended = self.ended.next(BATCH_SIZE)
             if not ended:
                 return
-            self._batch = builder.batch(self._gently(ended)), len(ended)
+            self._batch = builder.batch(self._throttled(ended)), len(ended)
         batch, attempts = self._batch
         try:
             rejection = sender.send(batch)
-        except Unsent as error:
-            self._failed(str(error), attempts, error)
+        except SpanExportError as error:
+            self._record_failure(str(error), attempts, error)
             return
         except Exception as error:  # a bug in a library must not end the thread
             log.exception("trace export failed")
-            self._failed(type(error).__name__, attempts, Unsent("", is_final=True))
+            self._record_failure(type(error).__name__, attempts, SpanExportError("", is_final=True))
             return
         self._batch, self._waits_s, self._failing_since_us = None, 0.0, None
         self.sent += attempts
         if rejection:
             self._lost_us = self._clock.monotonic_us()
-        if rejection != self._fault:
-            self._fault = rejection
+        if rejection != self._error:
+            self._error = rejection
             log.info("trace backend accepted batch", url=self.url, fault=rejection)
 
-    def _failed(self, reason: str, attempts: int, error: Unsent) -> None:
+    def _record_failure(self, reason: str, attempts: int, error: SpanExportError) -> None:
         if self._failing_since_us is None:
             self._failing_since_us = self._clock.monotonic_us()
-            self._fault = reason
+            self._error = reason
             log.warning("trace backend did not accept batch", url=self.url, reason=reason)
         own_s = min(2 * self._waits_s, WAIT_S_MAX)
-        self._waits_s = max(PACE_S, own_s, min(error.wait_s, ASKED_S_MAX))
+        self._waits_s = max(EXPORT_INTERVAL_S, own_s, min(error.wait_s, RETRY_AFTER_S_MAX))
         if error.is_final:
             self._batch = None
             self._refused += attempts
 
-    def _gently(self, ended: list[Ended]) -> Iterator[Ended]:
+    def _throttled(self, ended: list[TraceRecord]) -> Iterator[TraceRecord]:
         """Yield the records, pausing to leave CPU time for the dispatcher threads."""
-        rests = RESTS_MAX
+        rests = PAUSES_MAX
         for index, record in enumerate(ended):
             if index % SLICE == 0 and not self._stopping.is_set():
-                time.sleep(REST_S / 4)
+                time.sleep(PAUSE_S / 4)
                 while rests and self._is_busy() and len(self.ended) < BACKLOG:
-                    time.sleep(REST_S)
+                    time.sleep(PAUSE_S)
                     rests -= 1
             yield record
 
@@ -213,10 +217,10 @@ def exporter_of(
 ) -> TraceExporter | None:
     """Create the trace exporter for the settings, or return None if tracing is off.
 
-    `epoch` is passed to `EndedRuns`, and the other arguments to `TraceExporter`.
+    `epoch` is passed to `TraceBuffer`, and the other arguments to `TraceExporter`.
     """
     destination = destination_of(settings)
     if destination is None:
         return None
-    ended = EndedRuns(view, epoch, chosen_by(settings))
+    ended = TraceBuffer(view, epoch, sampler_for(settings))
     return TraceExporter(settings, destination, ended, node=node, clock=clock, is_busy=is_busy)

@@ -16,7 +16,7 @@ _RANDOM_BYTES: Final = 7
 _OPEN: Final = (Status.PENDING, Status.RUNNING)
 
 
-class Sampling:
+class TraceSampler:
     """Samples runs that succeed on their first attempt by trace ID, and keeps all others.
 
     Args:
@@ -24,23 +24,23 @@ class Sampling:
     """
 
     def __init__(self, share: float):
-        self._least = round((1 - share) * 256**_RANDOM_BYTES)
+        self._threshold = round((1 - share) * 256**_RANDOM_BYTES)
 
     def chosen(self, run: ExecutionId) -> bool:
         """Return whether a run's trace is kept whatever its outcome. Known before it starts."""
-        if not self._least:
+        if not self._threshold:
             return True
-        return int.from_bytes(trace_id(run)[-_RANDOM_BYTES:]) >= self._least
+        return int.from_bytes(trace_id(run)[-_RANDOM_BYTES:]) >= self._threshold
 
     def keeps(self, run: ExecutionId, status: str, attempts: int) -> bool:
         """Return whether the trace is kept for a run with this status and number of attempts."""
         return attempts > 1 or status != Status.SUCCESS or self.chosen(run)
 
 
-def chosen_by(settings: TracesSettings) -> Callable[[ExecutionId], bool] | None:
+def sampler_for(settings: TracesSettings) -> Callable[[ExecutionId], bool] | None:
     """Return the function that samples successful runs; None if all or no traces are kept."""
     is_some = settings.is_on and settings.successes < 1
-    return Sampling(settings.successes).chosen if is_some else None
+    return TraceSampler(settings.successes).chosen if is_some else None
 
 
 class TraceLinks:
@@ -49,7 +49,7 @@ class TraceLinks:
     def __init__(self, settings: TracesSettings):
         destination = destination_of(settings)
         self._link = destination.link if destination else ""
-        self._sampling = Sampling(settings.successes)
+        self._sampling = TraceSampler(settings.successes)
 
     def of(self, run: ExecutionId) -> str:
         """Return the URL of a run's trace, even if not sampled, or "" if no link is configured."""

@@ -22,22 +22,22 @@ from engine.core.version import VERSION
 from engine.dispatch.headers import USER_AGENT
 
 PROTOBUF: Final = "application/x-protobuf"
-PASSING: Final = frozenset({429, 502, 503, 504})
+RETRYABLE_STATUSES: Final = frozenset({429, 502, 503, 504})
 """HTTP status codes after which the OTLP specification says to retry a batch."""
-PASSING_GRPC: Final = frozenset(
+RETRYABLE_GRPC_CODES: Final = frozenset(
     {
         *("CANCELLED", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "OUT_OF_RANGE"),
         *("UNAVAILABLE", "DATA_LOSS"),
     }
 )
 EXPORT: Final = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
-SHOWN: Final = 300
-TOKEN_S: Final = 3600
-RENEWED_S: Final = 300
+ERROR_LENGTH_MAX: Final = 300
+TOKEN_LIFETIME_S: Final = 3600
+TOKEN_RENEWAL_MARGIN_S: Final = 300
 GOOGLE_SCOPE: Final = "https://www.googleapis.com/auth/trace.append"
 
 
-class Unsent(Exception):
+class SpanExportError(Exception):
     """A tracing backend did not accept a batch. `is_final` means that retrying cannot help.
 
     `wait_s` is the delay that the backend requested before a retry.
@@ -58,7 +58,7 @@ class SpanSender(Protocol):
         Return the backend's error message if it rejected some spans, or "" if it accepted all.
 
         Raises:
-            Unsent: the backend did not accept the batch.
+            SpanExportError: the backend did not accept the batch.
         """
         ...
 
@@ -86,7 +86,7 @@ class HttpSender:
         self._clock = clock
         self._destination = destination
         self._is_zipkin = destination.protocol == "zipkin"
-        self._token = Token(destination.account) if destination.account else None
+        self._token = ServiceAccountToken(destination.account) if destination.account else None
         # Compression gains nothing for a nearby backend on plain HTTP.
         self._compresses = destination.url.startswith("https:")
         self._client = httpx.Client(timeout=settings.timeout_us / 1e6, verify=_context(settings))
@@ -107,11 +107,11 @@ class HttpSender:
         try:
             response = self._client.post(self._destination.url, content=body, headers=headers)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
-            raise Unsent(str(error) or type(error).__name__) from None
+            raise SpanExportError(str(error) or type(error).__name__) from None
         if not response.is_success:
             raise _refusal(response)
         is_otlp = response.headers.get("content-type", "").startswith(PROTOBUF)
-        return _faults(response.content) if is_otlp and response.content else ""
+        return _partial_rejection(response.content) if is_otlp and response.content else ""
 
     def close(self) -> None:
         """Close the HTTP client."""
@@ -143,7 +143,7 @@ class GrpcSender:
         self._compression = grpc.Compression.Gzip if is_secure else None
         self._timeout_s = settings.timeout_us / 1e6
         self._metadata = tuple(destination.headers.items())
-        self._fault = grpc.RpcError
+        self._rpc_error = grpc.RpcError
 
     def send(self, batch: Any) -> str:
         """Export a batch of spans, and return the error message for any rejected spans."""
@@ -154,17 +154,19 @@ class GrpcSender:
                 metadata=self._metadata,
                 compression=self._compression,
             )
-        except self._fault as error:
+        except self._rpc_error as error:
             code = error.code().name
-            raise Unsent(f"{code}: {error.details()}", is_final=code not in PASSING_GRPC) from None
-        return _faults(response)
+            raise SpanExportError(
+                f"{code}: {error.details()}", is_final=code not in RETRYABLE_GRPC_CODES
+            ) from None
+        return _partial_rejection(response)
 
     def close(self) -> None:
         """Close the gRPC channel."""
         self._channel.close()
 
 
-class Token:
+class ServiceAccountToken:
     """A self-signed JWT for a Google service account, which needs no token request."""
 
     def __init__(self, account: str):
@@ -175,10 +177,10 @@ class Token:
     def text(self, now_us: Instant) -> str:
         """Return a JWT that remains valid for at least a few minutes."""
         now_s = now_us // SECOND_US
-        if now_s > self._until_s - RENEWED_S:
+        if now_s > self._until_s - TOKEN_RENEWAL_MARGIN_S:
             import jwt
 
-            account, self._until_s = self._account, now_s + TOKEN_S
+            account, self._until_s = self._account, now_s + TOKEN_LIFETIME_S
             claims = {
                 "iss": account["client_email"],
                 "sub": account["client_email"],
@@ -191,18 +193,18 @@ class Token:
         return self._text
 
 
-def _refusal(response: httpx.Response) -> Unsent:
+def _refusal(response: httpx.Response) -> SpanExportError:
     text = response.text if response.headers.get("content-type", "").startswith("text/") else ""
-    reason = f"HTTP {response.status_code} {' '.join(text.split())}".strip()[:SHOWN]
+    reason = f"HTTP {response.status_code} {' '.join(text.split())}".strip()[:ERROR_LENGTH_MAX]
     wait = response.headers.get("retry-after", "")
-    return Unsent(
+    return SpanExportError(
         reason,
-        is_final=response.status_code not in PASSING,
+        is_final=response.status_code not in RETRYABLE_STATUSES,
         wait_s=float(wait) if wait.isascii() and wait.isdecimal() else 0.0,
     )
 
 
-def _faults(response: bytes) -> str:
+def _partial_rejection(response: bytes) -> str:
     """Return the error message of an OTLP response that rejects some spans, or ""."""
     from google.protobuf.message import DecodeError
     from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceResponse
@@ -213,7 +215,7 @@ def _faults(response: bytes) -> str:
         return ""
     if not partly.rejected_spans:
         return ""
-    return f"the backend rejected {partly.rejected_spans} spans: {partly.error_message[:SHOWN]}"
+    return f"the backend rejected {partly.rejected_spans} spans: {partly.error_message[:ERROR_LENGTH_MAX]}"
 
 
 def _trusted(settings: TracesSettings) -> str:
@@ -232,7 +234,7 @@ def _context(settings: TracesSettings) -> ssl.SSLContext:
     return context
 
 
-def resource_of(settings: TracesSettings, project: str, node: str) -> Mapping[str, str]:
+def resource_attributes(settings: TracesSettings, project: str, node: str) -> Mapping[str, str]:
     """Return the resource attributes for a node's spans. Configured attributes take priority."""
     attributes = {
         "service.name": "chronos",

@@ -19,13 +19,13 @@ import structlog
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
-from app.observe.traces.calls import INTERNAL, Call, call_of
-from app.observe.traces.ended import Ended
+from app.observe.traces.calls import INTERNAL, SpanDescription, describe_attempt_span
+from app.observe.traces.ended import TraceRecord
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.core.version import VERSION
 from engine.dispatch.headers import span_id, trace_id
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.execution import AttemptOutcome, AttemptResult, Status, Trigger
 from engine.model.job import Job
 
@@ -36,16 +36,16 @@ ERROR: Final = 2
 RUN: Final = "run"
 LATE_US_MAX: Final = 3600 * SECOND_US
 """If a run starts later than this, as in a backfill, its trace begins at its actual start."""
-WORDS_MAX: Final = 1_000
-JOBS_KEPT: Final = 20_000
-NOTHING: Final[Mapping[str, str | float]] = {}
-NUMBERS: Final = ("http.response.status_code", "process.exit.code")
+STATUS_MESSAGE_MAX: Final = 1_000
+JOB_CACHE_SIZE: Final = 20_000
+NO_ATTRIBUTES: Final[Mapping[str, str | float]] = {}
+NUMERIC_ATTRIBUTES: Final = ("http.response.status_code", "process.exit.code")
 """Status attributes that are integers. OpenTelemetry defines the others as strings."""
-MOMENTS: Final = {"request": "sent", "response": "answered"}
+SPAN_EVENT_NAMES: Final = {"request": "sent", "response": "answered"}
 """Span event names, by the kind of step in an attempt's timeline."""
 
 
-class Batches:
+class SpanBatchBuilder:
     """Builds OTLP batches of spans. Used from a single thread.
 
     Args:
@@ -55,25 +55,25 @@ class Batches:
     def __init__(self, attributes: Mapping[str, str]):
         empty = ExportTraceServiceRequest()
         resource = empty.resource_spans.add()
-        _add_all(resource.resource.attributes, attributes)
+        _add_attributes(resource.resource.attributes, attributes)
         scope = resource.scope_spans.add().scope
         scope.name, scope.version = "chronos", VERSION
         self._empty: bytes = empty.SerializeToString()
-        self._jobs: dict[tuple[JobId, int], tuple[Call, bytes, bytes]] = {}
-        self._before: dict[JobId, tuple[bytes, bytes]] = {}
+        self._jobs: dict[tuple[JobId, int], tuple[SpanDescription, bytes, bytes]] = {}
+        self._previous_runs: dict[JobId, tuple[bytes, bytes]] = {}
 
-    def batch(self, ended: Iterable[Ended]) -> Any:
+    def batch(self, ended: Iterable[TraceRecord]) -> Any:
         """Return an `ExportTraceServiceRequest` with the spans of these finished attempts."""
         batch = ExportTraceServiceRequest.FromString(self._empty)
         spans = batch.resource_spans[0].scope_spans[0].spans
         for record in ended:
             try:
-                self._tell(spans, record)
+                self._add_spans(spans, record)
             except Exception:  # one bad record must not block the others
                 log.exception("spans for run could not be built", execution=record.execution.id)
         return batch
 
-    def _tell(self, spans: Any, ended: Ended) -> None:
+    def _add_spans(self, spans: Any, ended: TraceRecord) -> None:
         execution = ended.execution
         call, of_call, of_run = self._known(ended)
         trace, root = trace_id(execution.root or execution.id), span_id(execution.id, RUN)
@@ -82,17 +82,17 @@ class Batches:
             begun_us = execution.attempt_started_us
             if begun_us < result.started_us:
                 waited = span_id(execution.id, f"dispatch/{result.attempt}")
-                _add(spans, trace, waited, root, begun_us, result.started_us, _DISPATCH)
+                _add_span(spans, trace, waited, root, begun_us, result.started_us, _DISPATCH)
             identity = span_id(execution.id, result.attempt)
-            span = _add(
+            span = _add_span(
                 spans, trace, identity, root, result.started_us, result.finished_us, of_call
             )
             _describe(span, call, result)
         if ended.run is not None:
-            self._tell_run(spans, ended, trace, root, of_run)
+            self._add_run_spans(spans, ended, trace, root, of_run)
 
-    def _tell_run(
-        self, spans: Any, ended: Ended, trace: bytes, root: bytes, template: bytes
+    def _add_run_spans(
+        self, spans: Any, ended: TraceRecord, trace: bytes, root: bytes, template: bytes
     ) -> None:
         execution, run = ended.execution, ended.run
         assert run is not None
@@ -101,51 +101,55 @@ class Batches:
         since_us = due_us if 0 <= begun_us - due_us <= LATE_US_MAX else begun_us
         if since_us < begun_us:
             claim = span_id(execution.id, "claim")
-            _add(spans, trace, claim, root, since_us, begun_us, _CLAIM)
+            _add_span(spans, trace, claim, root, since_us, begun_us, _CLAIM)
         part = execution.part
         parent = span_id(part.run, RUN) if part and execution.root else b""
-        span = _add(spans, trace, root, parent, since_us, max(since_us, run.completed_us), template)
-        span.MergeFromString(_ended(run.status, execution.trigger, execution.attempt))
+        span = _add_span(
+            spans, trace, root, parent, since_us, max(since_us, run.completed_us), template
+        )
+        span.MergeFromString(
+            _run_outcome_template(run.status, execution.trigger, execution.attempt)
+        )
         late_s = (begun_us - due_us) / SECOND_US
-        _add_all(
+        _add_attributes(
             span.attributes,
             {"chronos.execution.id": execution.id, "chronos.execution.lateness": late_s},
         )
         if run.status not in (Status.SUCCESS, Status.CANCELLED):
             reason = run.reason or (run.result.error if run.result else "")
-            span.status.code, span.status.message = ERROR, reason[:WORDS_MAX]
+            span.status.code, span.status.message = ERROR, reason[:STATUS_MESSAGE_MAX]
         if part is not None:
             step = {"chronos.workflow.run_id": part.run, "chronos.workflow.step": part.node}
-            _add_all(span.attributes, step)
+            _add_attributes(span.attributes, step)
             if part.item >= 0:
-                _add_all(span.attributes, {"chronos.workflow.item": part.item})
+                _add_attributes(span.attributes, {"chronos.workflow.item": part.item})
         if execution.traceparent:
             _, caller_trace, caller_span, _ = execution.traceparent.split("-")
             _link(span, bytes.fromhex(caller_trace), bytes.fromhex(caller_span), "caller")
         if original := execution.replay_of:
             _link(span, trace_id(original), span_id(original, RUN), "replay_of")
-        if before := self._before.get(ended.job.id):
+        if before := self._previous_runs.get(ended.job.id):
             _link(span, *before, "before")
-        if len(self._before) >= JOBS_KEPT:
-            self._before.clear()
-        self._before[ended.job.id] = trace, root
+        if len(self._previous_runs) >= JOB_CACHE_SIZE:
+            self._previous_runs.clear()
+        self._previous_runs[ended.job.id] = trace, root
 
-    def _known(self, ended: Ended) -> tuple[Call, bytes, bytes]:
+    def _known(self, ended: TraceRecord) -> tuple[SpanDescription, bytes, bytes]:
         """Return the cached span templates of a job version. Parsing is faster than rebuilding."""
         job, change = ended.job, ended.execution.change
         if change is not None:
-            return _shared(changed(job, change))
+            return _job_templates(job_with_change(job, change))
         key = job.id, job.version
         templates = self._jobs.get(key)
         if templates is None:
-            if len(self._jobs) >= JOBS_KEPT:
+            if len(self._jobs) >= JOB_CACHE_SIZE:
                 self._jobs.clear()
-            templates = self._jobs[key] = _shared(job)
+            templates = self._jobs[key] = _job_templates(job)
         return templates
 
 
-def _shared(job: Job) -> tuple[Call, bytes, bytes]:
-    call = call_of(job)
+def _job_templates(job: Job) -> tuple[SpanDescription, bytes, bytes]:
+    call = describe_attempt_span(job)
     named: dict[str, str | float] = {
         "chronos.job.id": job.id,
         "chronos.job.name": job.name,
@@ -156,13 +160,13 @@ def _shared(job: Job) -> tuple[Call, bytes, bytes]:
     return call, _template(call.name, call.kind, call.attributes), run
 
 
-def _template(name: str, kind: Any, attributes: Mapping[str, str | float] = NOTHING) -> bytes:
+def _template(name: str, kind: Any, attributes: Mapping[str, str | float] = NO_ATTRIBUTES) -> bytes:
     span = Span(name=name, kind=kind)
-    _add_all(span.attributes, attributes)
+    _add_attributes(span.attributes, attributes)
     return bytes(span.SerializeToString())
 
 
-def _add(
+def _add_span(
     spans: Any,
     trace: bytes,
     identity: bytes,
@@ -182,7 +186,7 @@ def _add(
     return span
 
 
-def _add_all(container: Any, attributes: Mapping[str, str | float]) -> None:
+def _add_attributes(container: Any, attributes: Mapping[str, str | float]) -> None:
     for name, value in attributes.items():
         any_value = container.add(key=name).value
         if isinstance(value, str):
@@ -198,20 +202,20 @@ def _link(span: Any, trace: bytes, target: bytes, relation: str) -> None:
     link.attributes.add(key="chronos.link").value.string_value = relation
 
 
-def _describe(span: Any, call: Call, result: AttemptResult) -> None:
+def _describe(span: Any, call: SpanDescription, result: AttemptResult) -> None:
     """Add an attempt's response code, error, and request and response times to its span."""
     code = str(result.status_code) if result.status_code else ""
     for kind, offset_us, detail in _steps(result.trace):
         if kind == "response" and call.status and not code:
             code = str(_decode_detail(detail).get("code", ""))
-        if kind in MOMENTS:
+        if kind in SPAN_EVENT_NAMES:
             at_us = min(max(0, offset_us) + result.started_us, result.finished_us)
-            span.events.add(name=MOMENTS[kind], time_unix_nano=at_us * 1000)
+            span.events.add(name=SPAN_EVENT_NAMES[kind], time_unix_nano=at_us * 1000)
     has_failed = result.outcome not in (AttemptOutcome.SUCCESS, AttemptOutcome.CANCELLED)
     error = (code or result.outcome.value) if has_failed else ""
-    span.MergeFromString(_answered(call.status, code, error, result.attempt))
+    span.MergeFromString(_attempt_outcome_template(call.status, code, error, result.attempt))
     if has_failed:
-        span.status.code, span.status.message = ERROR, result.error[:WORDS_MAX]
+        span.status.code, span.status.message = ERROR, result.error[:STATUS_MESSAGE_MAX]
 
 
 def _steps(trace: str) -> list[tuple[str, int, msgspec.Raw]]:
@@ -222,7 +226,7 @@ def _steps(trace: str) -> list[tuple[str, int, msgspec.Raw]]:
 
 
 @lru_cache(maxsize=1024)
-def _ended(status: Status, trigger: Trigger, attempts: int) -> bytes:
+def _run_outcome_template(status: Status, trigger: Trigger, attempts: int) -> bytes:
     """Return the serialized span attributes for a run's outcome, cached as many are alike."""
     attributes = {
         "chronos.execution.status": status.value,
@@ -233,11 +237,11 @@ def _ended(status: Status, trigger: Trigger, attempts: int) -> bytes:
 
 
 @lru_cache(maxsize=1024)
-def _answered(name: str, code: str, error: str, attempt: int) -> bytes:
+def _attempt_outcome_template(name: str, code: str, error: str, attempt: int) -> bytes:
     """Return the serialized span attributes for an attempt's outcome, cached for reuse."""
     attributes: dict[str, str | float] = {}
     if name and code:
-        attributes[name] = int(code) if name in NUMBERS else code
+        attributes[name] = int(code) if name in NUMERIC_ATTRIBUTES else code
     if error:
         attributes["error.type"] = error
     if attempt > 1:

@@ -1,6 +1,6 @@
 """Node faults for chaos experiments, with one module for each kind of fault.
 
-Every injected fault expires unless it is renewed; see `Lasting`.
+Every injected fault expires unless it is renewed; see `ExpiringValue`.
 """
 
 from __future__ import annotations
@@ -9,15 +9,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from app.operate.burden import Burden
+from app.operate.burden import StressProcesses
 from engine.core.ids import Instant
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 from engine.core.registry import import_all
 from engine.core.value import Record
 from engine.raft.pysync.links import Links
 
 
-class Order(Record, frozen=True, kw_only=True):
+class FaultOrder(Record, frozen=True, kw_only=True):
     """The leader's instruction, issued at `given_us`, to inject a fault into a node.
 
     `peers` are the Raft addresses of other nodes. The meaning of `percent` and `delay_us` depends
@@ -44,17 +44,17 @@ class Effects(Record, frozen=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Seams:
+class FaultHooks:
     """The hooks through which faults are injected into this node."""
 
     links: Links
-    silence: Lasting[bool]
+    silence: ExpiringValue[bool]
     """Whether the node's API withholds all responses."""
-    ahead_us: Lasting[int]
+    ahead_us: ExpiringValue[int]
     """Microseconds by which the node's clock is set ahead."""
-    write_s: Lasting[float]
+    write_s: ExpiringValue[float]
     """Extra seconds that each write to the history takes. Infinity simulates a full disk."""
-    burden: Burden
+    burden: StressProcesses
     hand_over: Callable[[], None]
 
     def hits(self) -> int:
@@ -62,18 +62,18 @@ class Seams:
         return self.links.hits + self.ahead_us.hits + self.write_s.hits + self.burden.hits
 
 
-Fault: TypeAlias = Callable[[Seams, Order, int], None]
+FaultHandler: TypeAlias = Callable[[FaultHooks, FaultOrder, int], None]
 """Applies a fault order for a number of microseconds, or ends the fault if that is 0."""
 
-CARRIED_OUT: Final[dict[str, Fault]] = {}
+FAULT_HANDLERS: Final[dict[str, FaultHandler]] = {}
 """Fault handlers by the name of their fault."""
 
 
-def carries_out(name: str) -> Callable[[Fault], Fault]:
+def fault_handler(name: str) -> Callable[[FaultHandler], FaultHandler]:
     """Register a function as the handler of the named fault."""
 
-    def keep(fault: Fault) -> Fault:
-        CARRIED_OUT[name] = fault
+    def keep(fault: FaultHandler) -> FaultHandler:
+        FAULT_HANDLERS[name] = fault
         return fault
 
     return keep

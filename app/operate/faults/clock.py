@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from app.operate.faults import Order, Seams, carries_out
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
 
 
-@carries_out("clock")
-def set_ahead(node: Seams, order: Order, lasts_us: int) -> None:
+@fault_handler("clock")
+def set_ahead(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
     """Set this process's clock ahead by the order's delay. The system clock is unchanged."""
     node.ahead_us.give(order.delay_us, lasts_us)

@@ -8,26 +8,26 @@ import time
 from math import inf
 from typing import Final
 
-from app.operate.faults import Order, Seams, carries_out
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
 from engine.core.clock import SECOND_US
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 
-LOOK_S: Final = 0.05
+POLL_INTERVAL_S: Final = 0.05
 
 
-@carries_out("disk-full")
-def fill(node: Seams, _order: Order, lasts_us: int) -> None:
+@fault_handler("disk-full")
+def fill(node: FaultHooks, _order: FaultOrder, lasts_us: int) -> None:
     """Make writes to the history fail as on a full disk. The history retries them."""
     node.write_s.give(inf, lasts_us)
 
 
-@carries_out("disk-slow")
-def slow_down(node: Seams, order: Order, lasts_us: int) -> None:
+@fault_handler("disk-slow")
+def slow_down(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
     """Delay each write to the history by the order's delay."""
     node.write_s.give(order.delay_us / SECOND_US, lasts_us)
 
 
-def meet(write_s: Lasting[float]) -> None:
+def apply_disk_fault(write_s: ExpiringValue[float]) -> None:
     """Delay or fail a history write according to the active disk fault.
 
     Raises:
@@ -40,4 +40,4 @@ def meet(write_s: Lasting[float]) -> None:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         if time.monotonic() - began >= takes_s:
             return
-        time.sleep(LOOK_S)
+        time.sleep(POLL_INTERVAL_S)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from app.operate.faults import Order, Seams, carries_out
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
 from engine.core.clock import SECOND_US
-from engine.raft.pysync.links import Disturbed
+from engine.raft.pysync.links import LinkFault
 
 
-@carries_out("latency")
-def hold_back(node: Seams, order: Order, lasts_us: int) -> None:
+@fault_handler("latency")
+def hold_back(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
     """Delay messages to and from the order's peers by its delay, in each direction."""
-    node.links.give(Disturbed(frozenset(order.peers), order.delay_us / SECOND_US), lasts_us)
+    node.links.give(LinkFault(frozenset(order.peers), order.delay_us / SECOND_US), lasts_us)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from app.operate.faults import Order, Seams, carries_out
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
 
 
-@carries_out("leader")
-def hand_over(node: Seams, _order: Order, lasts_us: int) -> None:
+@fault_handler("leader")
+def hand_over(node: FaultHooks, _order: FaultOrder, lasts_us: int) -> None:
     """Transfer leadership to another node once, as an upgrade does."""
     if lasts_us:
         node.hand_over()

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from app.operate.faults import Order, Seams, carries_out
-from engine.raft.pysync.links import Disturbed
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
+from engine.raft.pysync.links import LinkFault
 
 
-@carries_out("partition")
-def cut(node: Seams, order: Order, lasts_us: int) -> None:
+@fault_handler("partition")
+def cut(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
     """Cut the Raft connections to the order's peers.
 
     The REST API stays reachable, because orders arrive through it.
     """
-    node.links.give(Disturbed(frozenset(order.peers)), lasts_us)
+    node.links.give(LinkFault(frozenset(order.peers)), lasts_us)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from app.operate.faults import Order, Seams, carries_out
-from engine.raft.pysync.links import Disturbed
+from app.operate.faults import FaultHooks, FaultOrder, fault_handler
+from engine.raft.pysync.links import LinkFault
 
 
-@carries_out("silence")
-def be_silent(node: Seams, order: Order, lasts_us: int) -> None:
+@fault_handler("silence")
+def be_silent(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
     """Stop responding to other nodes and to API callers, whose requests wait until the end."""
-    node.links.give(Disturbed(frozenset(order.peers)), lasts_us)
+    node.links.give(LinkFault(frozenset(order.peers)), lasts_us)
     node.silence.give(True, lasts_us)

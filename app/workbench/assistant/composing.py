@@ -6,39 +6,39 @@ from datetime import UTC, datetime, time
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from app.workbench.assistant.said import DAYS, Said, Time, Unclear
+from app.workbench.assistant.said import DAYS, ScheduleParts, Time, UnclearPhrase
 
 _SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600}
 
 
-def schedule_of(parts: Said) -> str:
-    """Return the schedule expression for a parsed phrase, or raise `Unclear`."""
+def schedule_of(parts: ScheduleParts) -> str:
+    """Return the schedule expression for a parsed phrase, or raise `UnclearPhrase`."""
     count, unit = parts.every or (0, "")
     if parts.by_hand:
         return "@manually"
     if parts.once or parts.moment:
-        return _moment_of(parts)
+        return _one_time_schedule(parts)
     if unit in _SECONDS:
-        return _often(parts, count, unit)
+        return _interval_schedule(parts, count, unit)
     if count > 1 and unit in ("day", "week"):
-        raise Unclear(
+        raise UnclearPhrase(
             f"a schedule cannot count {unit}s: on which days of the week or month should it run?",
         )
     if unsure := [name for name, is_sure in parts.nth.items() if not (is_sure or unit == "month")]:
-        day = phrase_of(unsure[0])
-        raise Unclear(
+        day = describe_nth_weekday(unsure[0])
+        raise UnclearPhrase(
             f"is that {day} of each month? A schedule cannot count weeks",
             (f"{day} of the month",),
         )
     if not (parts.repeats or parts.every or parts.nth or parts.dates or parts.not_days):
         if parts.days:
-            raise Unclear("should it run every week, or only once?", ("every week",))
+            raise UnclearPhrase("should it run every week, or only once?", ("every week",))
         if not parts.times or parts.months:
-            raise Unclear("how often?", ("every day", "every weekday", "every week"))
-    return _by_days(parts, count, unit)
+            raise UnclearPhrase("how often?", ("every day", "every weekday", "every week"))
+    return _calendar_schedule(parts, count, unit)
 
 
-def phrase_of(nth: str) -> str:
+def describe_nth_weekday(nth: str) -> str:
     """Describe a cron nth-weekday value in English, such as "the 2nd Tuesday" for TUE#2."""
     day, _, number = nth.partition("#")
     names = ("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday")
@@ -47,30 +47,30 @@ def phrase_of(nth: str) -> str:
     return f"the {ordinal if number else 'last'} {name}"
 
 
-def _moment_of(parts: Said) -> str:
+def _one_time_schedule(parts: ScheduleParts) -> str:
     moment = parts.moment
     if moment is None:
         if len(parts.times) != 1 or parts.once is None:
-            raise Unclear("at what time?")
-        hour, minute = _resolved(parts)[0]
+            raise UnclearPhrase("at what time?")
+        hour, minute = _times_of_day(parts)[0]
         zone = ZoneInfo(parts.zone) if parts.zone else parts.now.tzinfo
         moment = datetime.combine(parts.once, time(hour, minute), zone)
     if moment <= parts.now:
-        raise Unclear(f"{moment:%Y-%m-%d %H:%M} has passed; choose a time in the future")
+        raise UnclearPhrase(f"{moment:%Y-%m-%d %H:%M} has passed; choose a time in the future")
     return f"@at {moment.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
-def _often(parts: Said, count: float, unit: str) -> str:
+def _interval_schedule(parts: ScheduleParts, count: float, unit: str) -> str:
     """Return a schedule that fires every `count` seconds, minutes or hours."""
     if parts.times or parts.part:
-        raise Unclear("between which times should it run?", ("from 9:00 to 16:59",))
+        raise UnclearPhrase("between which times should it run?", ("from 9:00 to 16:59",))
     seconds = round(count * _SECONDS[unit])
     if seconds <= 0 or seconds != count * _SECONDS[unit]:
-        raise Unclear(f"every {count:g} {unit}s is not a positive whole number of seconds")
+        raise UnclearPhrase(f"every {count:g} {unit}s is not a positive whole number of seconds")
     if seconds == 86_400:
-        raise Unclear("at what time of day?")
+        raise UnclearPhrase("at what time of day?")
     days = _day_fields(parts)
-    first, last = _hours(parts, seconds)
+    first, last = _hour_range(parts, seconds)
     span = "*" if (first, last) == (0, 23) else f"{first}-{last}"
     minute = parts.minute or 0
     if seconds < 60 and 60 % seconds == 0 and span == "*":
@@ -82,23 +82,23 @@ def _often(parts: Said, count: float, unit: str) -> str:
         if span == "*" or hours == 1:
             return f"{minute} {span if hours == 1 else _step(hours)} {days}"
     if days != "* * *" or span != "*" or parts.minute is not None:
-        raise Unclear(
+        raise UnclearPhrase(
             f"every {count:g} {unit}s does not fit into a day evenly; which interval should it use?"
         )
     return f"@every {seconds}s"
 
 
-def _hours(parts: Said, seconds: int) -> tuple[int, int]:
+def _hour_range(parts: ScheduleParts, seconds: int) -> tuple[int, int]:
     """Return the first and last hour of the phrase's daily time window."""
     if parts.window is None:
         return 0, 23
-    first, last = ([_exact(bound, parts.part)] for bound in parts.window)
+    first, last = ([_to_24_hour(bound, parts.part)] for bound in parts.window)
     (hour, minute), (end, until) = first[0], last[0]
     if minute or (until and until < 60 - seconds // 60) or end <= hour:
-        raise Unclear("a time window must cover whole hours, such as from 9:00 to 16:59")
+        raise UnclearPhrase("a time window must cover whole hours, such as from 9:00 to 16:59")
     if not until and seconds < 3_600:
         choices = (f"from {hour}:00 to {end - 1}:59", f"from {hour}:00 to {end}:59")
-        raise Unclear("when should the last run of the day be?", choices)
+        raise UnclearPhrase("when should the last run of the day be?", choices)
     return hour, end
 
 
@@ -106,21 +106,21 @@ def _step(size: int) -> str:
     return "*" if size == 1 else f"*/{size}"
 
 
-def _day_fields(parts: Said) -> str:
+def _day_fields(parts: ScheduleParts) -> str:
     """Return the cron fields for day of month, month and day of week."""
     if any(not 1 <= int(date) <= 31 for date in parts.dates if date.isdigit()):
-        raise Unclear("the day of the month must be between 1 and 31")
+        raise UnclearPhrase("the day of the month must be between 1 and 31")
     days = parts.days - parts.not_days or (
         set(range(7)) - parts.not_days if parts.not_days else set()
     )
     if parts.dates and (days or parts.nth):
-        raise Unclear("should it run on days of the month, or on days of the week?")
-    week = ",".join([*_spans(days), *parts.nth]) or "*"
-    months = ",".join(_spans(parts.months)) or "*"
+        raise UnclearPhrase("should it run on days of the month, or on days of the week?")
+    week = ",".join([*_cron_ranges(days), *parts.nth]) or "*"
+    months = ",".join(_cron_ranges(parts.months)) or "*"
     return f"{','.join(parts.dates) or '*'} {months} {week}"
 
 
-def _spans(values: set[int]) -> list[str]:
+def _cron_ranges(values: set[int]) -> list[str]:
     """Format numbers for a cron field, writing three or more consecutive ones as a range."""
     groups = list[list[int]]()
     for value in sorted(values):
@@ -131,10 +131,10 @@ def _spans(values: set[int]) -> list[str]:
     return [f"{row[0]}-{row[-1]}" if len(row) > 2 else ",".join(map(str, row)) for row in groups]
 
 
-def _by_days(parts: Said, count: float, unit: str) -> str:
+def _calendar_schedule(parts: ScheduleParts, count: float, unit: str) -> str:
     """Return a cron expression that fires on particular days at particular times."""
     if parts.minute is not None or parts.window is not None:
-        raise Unclear("in which hour should it run?")
+        raise UnclearPhrase("in which hour should it run?")
     is_plain = not (parts.days or parts.nth or parts.dates or parts.not_days)
     if (
         is_plain
@@ -142,13 +142,13 @@ def _by_days(parts: Said, count: float, unit: str) -> str:
         and unit in ("week", "month", "quarter", "year")
         and not parts.months
     ):
-        raise Unclear(f"on which day of the {unit}?")
+        raise UnclearPhrase(f"on which day of the {unit}?")
     if not parts.times and parts.part:
-        raise Unclear("at what time?")
+        raise UnclearPhrase("at what time?")
     if unit in ("month", "quarter") and is_plain:
         months = int(count) * (3 if unit == "quarter" else 1)
         if 12 % months:
-            raise Unclear(
+            raise UnclearPhrase(
                 f"every {months} months does not fit into a year evenly; in which months "
                 "should it run?"
             )
@@ -156,22 +156,22 @@ def _by_days(parts: Said, count: float, unit: str) -> str:
         parts.months |= set(range(1, 13, months)) if months > 1 else set()
     elif unit == "year" and is_plain:
         if count > 1:
-            raise Unclear("a schedule cannot repeat less often than once a year")
+            raise UnclearPhrase("a schedule cannot repeat less often than once a year")
         parts.dates.append("1")
         parts.months.add(1)
     elif unit == "week" and is_plain:
         parts.days.add(0)
-    times = _resolved(parts) or [(0, 0)]
+    times = _times_of_day(parts) or [(0, 0)]
     minutes = {minute for _, minute in times}
     if len(minutes) > 1:
-        raise Unclear(
+        raise UnclearPhrase(
             "all times in one schedule must have the same minute; create a job for each time"
         )
     hours = ",".join(str(hour) for hour in sorted({hour for hour, _ in times}))
     return f"{minutes.pop()} {hours} {_day_fields(parts)}"
 
 
-def _resolved(parts: Said) -> list[tuple[int, int]]:
+def _times_of_day(parts: ScheduleParts) -> list[tuple[int, int]]:
     """Return the phrase's times of day as (hour, minute) on the 24-hour clock."""
     halves = {(clock_time.hour, clock_time.minute) for clock_time in parts.times if clock_time.half}
     has_24 = any(clock_time.hour > 12 and not clock_time.half for clock_time in parts.times)
@@ -181,18 +181,18 @@ def _resolved(parts: Said) -> list[tuple[int, int]]:
         if clock_time.half
         or (clock_time.hour, clock_time.minute) not in halves  # repeated later with am or pm
     ]
-    return [_exact(clock_time, parts.part) for clock_time in times]
+    return [_to_24_hour(clock_time, parts.part) for clock_time in times]
 
 
-def _exact(clock_time: Time, part: str) -> tuple[int, int]:
+def _to_24_hour(clock_time: Time, part: str) -> tuple[int, int]:
     """Convert a parsed time to (hour, minute) on the 24-hour clock.
 
     Raises:
-        Unclear: the time is invalid, or could be either am or pm.
+        UnclearPhrase: the time is invalid, or could be either am or pm.
     """
     hour, half = clock_time.hour, clock_time.half
     if hour > 23 or clock_time.minute > 59 or (half and not 1 <= hour <= 12):
-        raise Unclear(
+        raise UnclearPhrase(
             f"{hour}:{clock_time.minute:02}{half and half + 'm'} is not a valid time of day"
         )
     if half:
@@ -206,4 +206,6 @@ def _exact(clock_time: Time, part: str) -> tuple[int, int]:
     if not clock_time.is_bare and hour >= 8:
         return hour, clock_time.minute
     label = f"{hour}:{clock_time.minute:02}"
-    raise Unclear(f"{label} in the morning, or in the evening?", (f"{label} am", f"{label} pm"))
+    raise UnclearPhrase(
+        f"{label} in the morning, or in the evening?", (f"{label} am", f"{label} pm")
+    )

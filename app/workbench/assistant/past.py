@@ -21,7 +21,7 @@ _UNITS: Final = r"minute|min|hour|h|day|week|month"
 _DAY: Final = "|".join(
     ("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday")
 )
-PAST: Final = (
+TIME_RANGE_PATTERN: Final = (
     r"(?:(?:in|within|during|over|of|from|for|on) )?(?:the )?"
     rf"(?:(?P<count>(?:last|past)(?: \d+)? (?:{_UNITS}))s?|(?P<named>today|yesterday|last night"
     rf"|this morning|(?:this|last) (?:week|month|year)|(?:last )?(?:{_DAY})|\d{{4}}-\d\d-\d\d))\b"
@@ -29,8 +29,8 @@ PAST: Final = (
 """Pattern for a time range in a question. After "since", the range extends to now."""
 
 
-def span_of(match: re.Match[str], now: datetime) -> Span:
-    """Return the time range for a match of `PAST`.
+def parse_time_range(match: re.Match[str], now: datetime) -> Span:
+    """Return the time range for a match of `TIME_RANGE_PATTERN`.
 
     Raises:
         ValueError: the matched date does not exist.
@@ -38,14 +38,14 @@ def span_of(match: re.Match[str], now: datetime) -> Span:
     if match["count"]:
         _, *number, unit = match["count"].lower().split()
         if not number and unit in ("week", "month"):
-            return _NAMED[f"last {unit}"](now)
+            return _NAMED_RANGES[f"last {unit}"](now)
         hours = {"m": 1 / 60, "h": 1.0, "d": 24.0, "w": 168.0}
         size = 720.0 if unit == "month" else hours[unit[0]]
         back = timedelta(hours=size * int(number[0] if number else 1))
         return Span((now.astimezone(UTC) - back).astimezone(now.tzinfo))
     name = match["named"].lower()
-    if name in _NAMED:
-        return _NAMED[name](now)
+    if name in _NAMED_RANGES:
+        return _NAMED_RANGES[name](now)
     if name[0].isdigit():
         day = datetime.fromisoformat(name).replace(tzinfo=now.tzinfo)
     else:
@@ -72,7 +72,7 @@ def _week(now: datetime, back: int = 0) -> datetime:
     return _midnight(now, 1 - now.isoweekday() - 7 * back)
 
 
-_NAMED: Final[dict[str, Callable[[datetime], Span]]] = {
+_NAMED_RANGES: Final[dict[str, Callable[[datetime], Span]]] = {
     "today": lambda now: Span(_midnight(now)),
     "yesterday": lambda now: Span(_midnight(now, -1), _midnight(now)),
     "last night": lambda now: Span(_hour(_midnight(now, -1), 18), _hour(now, 6)),

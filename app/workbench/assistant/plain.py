@@ -38,10 +38,10 @@ _SECOND: Final = re.compile(r"\bsecond (?=[a-z])")
 _MARKS: Final = str.maketrans({"\u2019": "'", "\u2013": "-", "\u2014": "-", "?": " ", "!": " "})
 
 
-def plain(text: str) -> str:
+def normalize_phrase(text: str) -> str:
     """Return text in lower case, without accents, and with numbers written as digits.
 
-    >>> plain("Every  Twenty-five minutes!")
+    >>> normalize_phrase("Every  Twenty-five minutes!")
     'every 25 minutes'
     """
     flat = unicodedata.normalize("NFKD", text.translate(_MARKS)).casefold()

@@ -12,12 +12,12 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from app.workbench.assistant.past import PAST, Span, span_of
-from app.workbench.assistant.said import Unclear, Unknown, read_words
+from app.workbench.assistant.past import TIME_RANGE_PATTERN, Span, parse_time_range
+from app.workbench.assistant.said import UnclearPhrase, UnknownWords, apply_parsing_rules
 
 QUESTION_MAX: Final = 500
 FIRST_YEAR: Final = 1970
-BEGINNINGS: Final = re.compile(
+QUESTION_START: Final = re.compile(
     r"\s*(?:which|what|how (?:many|much|often|long)|who|when (?:did|was|has)|why|list|show|count"
     r")\b",
     re.IGNORECASE,
@@ -26,7 +26,7 @@ BEGINNINGS: Final = re.compile(
 
 
 @dataclass
-class Asked:
+class ParsedQuestion:
     """A parsed question about run history.
 
     Attributes:
@@ -56,10 +56,10 @@ class Asked:
             self.where.append(condition)
 
 
-Rule = Callable[[Asked, re.Match[str]], None]
+Rule = Callable[[ParsedQuestion, re.Match[str]], None]
 _RULES: Final[list[tuple[re.Pattern[str], Rule]]] = []
 _NAME: Final = r"[A-Za-z0-9][\w.-]*"
-_WHOLE: Final = r"(?![-/.]\w)"
+_NOT_PART_OF_NAME: Final = r"(?![-/.]\w)"
 """Lookahead that stops a keyword from matching the start of a job name."""
 _NO_NAME: Final = (
     r"(?:the|an?|all|any|each|every|it|they|jobs?|runs?|executions|last|past|failures|errors|what"
@@ -69,7 +69,7 @@ _NO_NAME: Final = (
 _UNITS_MS: Final = {"s": 1_000, "m": 60_000, "h": 3_600_000}
 
 
-def asked_in(question: str, now: datetime, knows: Callable[[str], bool]) -> Asked:
+def parse_question(question: str, now: datetime, knows: Callable[[str], bool]) -> ParsedQuestion:
     """Parse an English question about run history.
 
     Args:
@@ -78,14 +78,14 @@ def asked_in(question: str, now: datetime, knows: Callable[[str], bool]) -> Aske
         knows: returns whether a job with the given name exists.
 
     Raises:
-        Unclear: the question contains words that are not understood.
+        UnclearPhrase: the question contains words that are not understood.
     """
     if len(question) > QUESTION_MAX:
-        raise Unclear(f"ask the question in at most {QUESTION_MAX} characters")
-    parsed = Asked(now, knows)
-    read_words(" ".join(question.split()), " ,;.?!", _RULES, parsed)
+        raise UnclearPhrase(f"ask the question in at most {QUESTION_MAX} characters")
+    parsed = ParsedQuestion(now, knows)
+    apply_parsing_rules(" ".join(question.split()), " ,;.?!", _RULES, parsed)
     if not parsed.shows:
-        raise Unclear(
+        raise UnclearPhrase(
             "what do you want to see: which jobs, which runs, or how many?", ("which jobs",)
         )
     return parsed
@@ -104,110 +104,112 @@ def rule(pattern: str) -> Callable[[Rule], Rule]:
     """Register a handler for words that match `pattern`. The first matching rule wins."""
 
     def keep(read: Rule) -> Rule:
-        _RULES.append((re.compile(f"(?:{pattern}){_WHOLE}", re.IGNORECASE), read))
+        _RULES.append((re.compile(f"(?:{pattern}){_NOT_PART_OF_NAME}", re.IGNORECASE), read))
         return read
 
     return keep
 
 
-def _shows(pattern: str, subject: str) -> None:
+def _subject_rule(pattern: str, subject: str) -> None:
     """Register a pattern whose words set the subject of a question."""
     rule(pattern)(lambda asked, _: asked.show(subject))
 
 
-def _only(pattern: str, condition: str) -> None:
+def _condition_rule(pattern: str, condition: str) -> None:
     """Register a pattern whose words add a SQL condition to a question."""
     rule(pattern)(lambda asked, _: asked.only(condition))
 
 
-@rule(rf"(since )?{PAST}")
-def _past(asked: Asked, found: re.Match[str]) -> None:
+@rule(rf"(since )?{TIME_RANGE_PATTERN}")
+def _past(asked: ParsedQuestion, found: re.Match[str]) -> None:
     try:
-        span = span_of(found, asked.now)
+        span = parse_time_range(found, asked.now)
         is_known = span.since.year >= FIRST_YEAR
     except (ValueError, OverflowError):
         is_known = False
     if not is_known:
-        raise Unclear(f"there is no history for {found[0]}")
+        raise UnclearPhrase(f"there is no history for {found[0]}")
     asked.span = Span(span.since) if found[1] else span
 
 
 @rule(r"(?:the )?(?:top|first|last|latest|newest) (\d+)(?: (?=runs|executions|jobs|failures))?")
-def _limit(asked: Asked, found: re.Match[str]) -> None:
+def _limit(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.limit = min(int(found[1]), 1000)
 
 
-_shows(r"how (?:many|often)(?: (?:runs|executions|times))?\b|count\b", "count")
-_shows(r"how long\b", "duration")
-_shows(r"when (?:did|was|has)\b", "latest")
-_shows(r"why (?:did|does|do|has|have)\b", "reasons")
-_shows(r"who (?:changed|edited|created|touched)\b", "changes")
+_subject_rule(r"how (?:many|often)(?: (?:runs|executions|times))?\b|count\b", "count")
+_subject_rule(r"how long\b", "duration")
+_subject_rule(r"when (?:did|was|has)\b", "latest")
+_subject_rule(r"why (?:did|does|do|has|have)\b", "reasons")
+_subject_rule(r"who (?:changed|edited|created|touched)\b", "changes")
 
 
 @rule(
     r"(?:(?:which|what) (?:jobs )?(?:was|were) |who )(changed|created|deleted|disabled|enabled)\b"
 )
-def _changed(asked: Asked, found: re.Match[str]) -> None:
+def _changed(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.show("changes")
     if found[1].lower() != "changed":
         asked.only(f"change = '{found[1].lower()}'")
 
 
-_shows(r"(?:which|what|list|show)(?: me)?(?: all)?(?: the)? jobs\b", "jobs")
-_shows(r"(?:which|what|list|show)(?: me)?(?: all)?(?: the)? (?:runs|executions)\b", "runs")
-_shows(r"(?:runs|executions)\b", "runs")
+_subject_rule(r"(?:which|what|list|show)(?: me)?(?: all)?(?: the)? jobs\b", "jobs")
+_subject_rule(r"(?:which|what|list|show)(?: me)?(?: all)?(?: the)? (?:runs|executions)\b", "runs")
+_subject_rule(r"(?:runs|executions)\b", "runs")
 
 
 @rule(r"(?:per|by|each|for each|every) (hour|day|week|month|job|namespace|status|trigger|node)\b")
-def _by(asked: Asked, found: re.Match[str]) -> None:
+def _by(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.shows = "count"
     asked.by = found[1].lower()
 
 
 @rule(r"(?:failures|errors)\b")
-def _failures(asked: Asked, _: re.Match[str]) -> None:
+def _failures(asked: ParsedQuestion, _: re.Match[str]) -> None:
     asked.only("status = 'failed'")
     asked.show("runs")
 
 
-_only(r"timed out\b|(?:had|with) time-?outs?\b",
+_condition_rule(r"timed out\b|(?:had|with) time-?outs?\b",
       "id IN (SELECT execution_id FROM attempts WHERE outcome = 'timeout')")  # fmt: skip
-_only(r"fail(?:ed|ing|s)?\b|broke\b|went wrong\b", "status = 'failed'")
-_only(r"succe(?:ed(?:ed)?|ssful)\b|went well\b|worked\b", "status = 'success'")
-_only(r"skipped\b|missed\b|did(?: not|n't) run\b", "status = 'skipped'")
-_only(r"cancell?ed\b", "status = 'cancelled'")
-_only(r"(?:started |ran )?late\b", "lateness_ms > 60000")
-_only(r"needed (?:retries|several attempts)\b|(?:were )?(?:retried|tried again)\b", "attempts > 1")
-_only(r"(?:started )?(?:by hand|manually)\b", "trigger = 'manual'")
+_condition_rule(r"fail(?:ed|ing|s)?\b|broke\b|went wrong\b", "status = 'failed'")
+_condition_rule(r"succe(?:ed(?:ed)?|ssful)\b|went well\b|worked\b", "status = 'success'")
+_condition_rule(r"skipped\b|missed\b|did(?: not|n't) run\b", "status = 'skipped'")
+_condition_rule(r"cancell?ed\b", "status = 'cancelled'")
+_condition_rule(r"(?:started |ran )?late\b", "lateness_ms > 60000")
+_condition_rule(
+    r"needed (?:retries|several attempts)\b|(?:were )?(?:retried|tried again)\b", "attempts > 1"
+)
+_condition_rule(r"(?:started )?(?:by hand|manually)\b", "trigger = 'manual'")
 
 
 @rule(r"(?:took|take|ran|lasted) (?:longer|more) than (\d+) ?(s|m|h)[a-z]*\b")
-def _longer(asked: Asked, found: re.Match[str]) -> None:
+def _longer(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.only(f"duration_ms > {int(found[1]) * _UNITS_MS[found[2].lower()]}")
 
 
 @rule(r"(?:with |by )?(?:an? )?(?:status |code |http )*([1-5]\d\d)\b")
-def _code(asked: Asked, found: re.Match[str]) -> None:
+def _code(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.only(f"status_code = {found[1]}")
 
 
 @rule(rf"in (?:the )?namespace ({_NAME})")
-def _namespace(asked: Asked, found: re.Match[str]) -> None:
+def _namespace(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.only(f"namespace = {literal(found[1].rstrip('.'))}")
 
 
 @rule(rf"(?:tagged|with the tag) ({_NAME})[:=]({_NAME})")
-def _tag(asked: Asked, found: re.Match[str]) -> None:
+def _tag(asked: ParsedQuestion, found: re.Match[str]) -> None:
     asked.only(f"tags->>{literal(found[1])} = {literal(found[2])}")
 
 
 @rule(rf"(?:of|for|did|does|has|job) (?!{_NO_NAME})(?:({_NAME})/)?({_NAME})")
-def _named(asked: Asked, found: re.Match[str]) -> None:
+def _named(asked: ParsedQuestion, found: re.Match[str]) -> None:
     """Treat the word after "of", "for", "job" and the like as a job name."""
-    _only_job(asked, found[1], found[2])
+    _filter_by_job(asked, found[1], found[2])
 
 
-def _only_job(parsed: Asked, namespace: str | None, name: str) -> None:
+def _filter_by_job(parsed: ParsedQuestion, namespace: str | None, name: str) -> None:
     if namespace:
         parsed.only(f"namespace = {literal(namespace)}")
     parsed.only(f"job_name = {literal(name.rstrip('.'))}")
@@ -217,16 +219,16 @@ def _only_job(parsed: Asked, namespace: str | None, name: str) -> None:
     r"(?:please|the|was|were|did|does|do|has|have|had|is|are|there|ran?|runs?|in|of|for|me|show|list"
     r"|all|jobs|take|took|and|last|started|what|which|that|on|with|from|at|long|it|a)\b"
 )
-def _filler(asked: Asked, found: re.Match[str]) -> None:
+def _filler(asked: ParsedQuestion, found: re.Match[str]) -> None:
     """Skip filler words. Question words among them make runs the default subject."""
     if found[0].lower() in ("what", "which", "show", "list"):
         asked.show("runs")
 
 
 @rule(rf"(?:({_NAME})/)?({_NAME})")
-def _job(asked: Asked, found: re.Match[str]) -> None:
+def _job(asked: ParsedQuestion, found: re.Match[str]) -> None:
     """Treat a leftover word as a job name if it looks like one or such a job exists."""
     name = found[2].rstrip(".")
     if not (found[1] or re.search(r"[-_.\d]", name) or asked.knows(name)):
-        raise Unknown(f'what does "{name}" mean here? If it is a job, write "job {name}"')
-    _only_job(asked, found[1], name)
+        raise UnknownWords(f'what does "{name}" mean here? If it is a job, write "job {name}"')
+    _filter_by_job(asked, found[1], name)

@@ -19,19 +19,19 @@ SQL_TASK: Final = (
     "or, if these tables cannot answer it, a short question in the field question. Times are UTC. "
     "The tables and their columns:\n"
 )
-_TEXTS: Final = ("schedule", "timezone", "name", "description", "timeout")
+_TEXT_FIELDS: Final = ("schedule", "timezone", "name", "description", "timeout")
 RETRIES_MAX: Final = 20
 
 
-def job_of(response: Mapping[str, Any]) -> Document:
+def job_from_response(response: Mapping[str, Any]) -> Document:
     """Return the job fields that a model may set. These never include the job's target.
 
-    >>> job_of({"schedule": "0 7 * * 1", "webhook": {"url": "http://elsewhere"}, "retries": 2})
+    >>> job_from_response({"schedule": "0 7 * * 1", "webhook": {"url": "http://elsewhere"}, "retries": 2})
     {'schedule': '0 7 * * 1', 'retry_policy': {'max_attempts': 3}}
     """
     job: Document = {
         name: response[name]
-        for name in _TEXTS
+        for name in _TEXT_FIELDS
         if isinstance(response.get(name), str) and response[name].strip()
     }
     retries = response.get("retries")
@@ -40,7 +40,7 @@ def job_of(response: Mapping[str, Any]) -> Document:
     return job
 
 
-def question_of(response: Mapping[str, Any]) -> str:
+def question_from_response(response: Mapping[str, Any]) -> str:
     """Return the model's follow-up question on one line, or "" if it has none."""
     question = response.get("question")
     return " ".join(question.split())[:200] if isinstance(question, str) else ""

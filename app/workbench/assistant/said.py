@@ -22,7 +22,7 @@ QUARTERS: Final = frozenset({1, 4, 7, 10})
 ENDS_OF_QUARTERS: Final = frozenset({3, 6, 9, 12})
 
 
-class Unclear(Exception):
+class UnclearPhrase(Exception):
     """A phrase is ambiguous or incomplete. The message asks the user for what is missing."""
 
     def __init__(self, question: str, choices: tuple[str, ...] = ()):
@@ -31,11 +31,11 @@ class Unclear(Exception):
         self.choices = choices
 
 
-class Unknown(Unclear):
+class UnknownWords(UnclearPhrase):
     """A phrase contains words that match no parsing rule. A language model may know them."""
 
 
-def read_words(
+def apply_parsing_rules(
     text: str, marks: str, rules: Iterable[tuple[re.Pattern[str], Read[T]]], result: T
 ) -> None:
     """Consume a text from left to right, applying the first matching rule at each position.
@@ -47,7 +47,7 @@ def read_words(
         result: the object in which the handlers record their results.
 
     Raises:
-        Unknown: some words match no rule.
+        UnknownWords: some words match no rule.
     """
     rest, unknown_words, rules = text, list[str](), tuple(rules)
     while rest := rest.lstrip(marks):
@@ -60,10 +60,10 @@ def read_words(
             word, _, rest = rest.partition(" ")
             unknown_words.append(word)
     if unknown_words:
-        raise Unknown(f'what does "{" ".join(unknown_words)}" mean here?')
+        raise UnknownWords(f'what does "{" ".join(unknown_words)}" mean here?')
 
 
-class Understood(NamedTuple):
+class ParsedSchedule(NamedTuple):
     """The schedule parsed from a phrase. `timezone` is empty if the phrase names none."""
 
     schedule: str
@@ -84,7 +84,7 @@ class Time(NamedTuple):
 
 
 @dataclass
-class Said:
+class ScheduleParts:
     """The parts of a schedule collected while parsing an English phrase.
 
     `every` is the interval, as a count and a unit. `repeats` is set if a weekday recurs every week.
@@ -110,7 +110,9 @@ class Said:
     zone: str = ""
 
     def repeat(self, count: float, unit: str) -> None:
-        """Set the schedule's interval, or raise `Unclear` if it already has a different one."""
+        """Set the schedule's interval, or raise `UnclearPhrase` if it already has a different one."""
         if self.every not in (None, (count, unit)):
-            raise Unclear("that describes more than one schedule; create a separate job for each")
+            raise UnclearPhrase(
+                "that describes more than one schedule; create a separate job for each"
+            )
         self.every = (count, unit)

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from app.workbench.assistant.phrases import understand
+from app.workbench.assistant.phrases import parse_schedule_phrase
 from app.workbench.assistant.plain import NUMBERS
-from app.workbench.assistant.said import Unclear, Understood, Unknown
+from app.workbench.assistant.said import ParsedSchedule, UnclearPhrase, UnknownWords
 from engine.core.ids import Instant
 from engine.model.job import Document
 from engine.timing.union import SEPARATOR
@@ -59,17 +59,17 @@ def part(pattern: str) -> Callable[[Part], Part]:
     return keep
 
 
-def changed_in(sentence: str) -> str:
+def job_to_change(sentence: str) -> str:
     """Return the job that a sentence changes, as `name` or `namespace/name`, or "" if none.
 
-    >>> changed_in("move shop/orders to 7am"), changed_in("call https://example.com/move daily")
+    >>> job_to_change("move shop/orders to 7am"), job_to_change("call https://example.com/move daily")
     ('shop/orders', '')
     """
     match = _CHANGE.match(sentence)
     return match[1] if match else ""
 
 
-def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Draft:
+def draft_from_sentence(sentence: str, timezone: str, now: Instant, before: str = "") -> Draft:
     """Draft the job that a sentence describes, without saving anything.
 
     Args:
@@ -80,11 +80,11 @@ def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Dr
             gives only a time.
 
     Raises:
-        Unclear: the sentence is too long.
+        UnclearPhrase: the sentence is too long.
         InvalidDocument: the time zone is unknown.
     """
     if len(sentence) > SENTENCE_MAX:
-        raise Unclear(f"describe the job in at most {SENTENCE_MAX:,} characters")
+        raise UnclearPhrase(f"describe the job in at most {SENTENCE_MAX:,} characters")
     job: Document = {}
     changed = _CHANGE.match(sentence)
     rest = sentence[changed.end() :] if changed else sentence
@@ -92,27 +92,29 @@ def draft_of(sentence: str, timezone: str, now: Instant, before: str = "") -> Dr
         if match := pattern.search(rest):
             read(job, match)
             rest = f"{rest[: match.start()]} , {rest[match.end() :]}"
-    question, choices, parsed = "", tuple[str, ...](), Understood("")
+    question, choices, parsed = "", tuple[str, ...](), ParsedSchedule("")
     is_unknown = False
     if rest.strip(" ,.;:"):
         try:
-            parsed = understand(rest, timezone, now)
-        except Unclear as unclear:
+            parsed = parse_schedule_phrase(rest, timezone, now)
+        except UnclearPhrase as unclear:
             question, choices = unclear.question, unclear.choices
-            is_unknown = isinstance(unclear, Unknown)
+            is_unknown = isinstance(unclear, UnknownWords)
     if parsed.schedule:
-        schedule = _on_its_days(parsed.schedule, rest, before)
+        schedule = _keep_previous_days(parsed.schedule, rest, before)
         job |= {"schedule": schedule, "timezone": parsed.timezone or timezone}
     if changed:
-        job |= _placed(changed[1])
+        job |= _name_and_namespace(changed[1])
     elif "webhook" in job:
         job["webhook"].setdefault("method", "GET")
     is_named = "name" in job
-    job = {"name": _named(job)} | job if _named(job) else job
-    return Draft(job, missing_in(job), question, choices, is_named, bool(changed), is_unknown)
+    job = {"name": _job_name(job)} | job if _job_name(job) else job
+    return Draft(
+        job, missing_job_fields(job), question, choices, is_named, bool(changed), is_unknown
+    )
 
 
-def _on_its_days(schedule: str, phrase: str, before: str) -> str:
+def _keep_previous_days(schedule: str, phrase: str, before: str) -> str:
     """Keep the previous schedule's days if the phrase only gives a new time of day."""
     fields, previous_fields = schedule.split(), [] if SEPARATOR in before else before.split()
     if (
@@ -124,13 +126,13 @@ def _on_its_days(schedule: str, phrase: str, before: str) -> str:
     return " ".join([*fields[:2], *previous_fields[2:]])
 
 
-def missing_in(job: Document) -> tuple[str, ...]:
+def missing_job_fields(job: Document) -> tuple[str, ...]:
     """Return the required job fields that a draft lacks."""
     needed = {"name": "name" in job, "schedule": "schedule" in job, "target": _has_target(job)}
     return tuple(field for field, is_there in needed.items() if not is_there)
 
 
-def _placed(name: str) -> Document:
+def _name_and_namespace(name: str) -> Document:
     """Split `name` or `namespace/name` into the fields of a job definition."""
     namespace, slash, job_name = name.rpartition("/")
     return {"name": job_name} | ({"namespace": namespace} if slash else {})
@@ -140,7 +142,7 @@ def _has_target(job: Document) -> bool:
     return "webhook" in job or "dispatch" in job
 
 
-def _named(job: Document) -> str:
+def _job_name(job: Document) -> str:
     """Return the job's explicit name, or derive one from its URL or command."""
     if "name" in job:
         return str(job["name"])

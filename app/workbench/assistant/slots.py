@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from app.workbench.assistant.plain import plain
+from app.workbench.assistant.plain import normalize_phrase
 from app.workbench.source import read_yaml
 
 FILE: Final = Path(__file__).parents[3] / "data" / "schedules" / "kinds.yaml"
-MINUTES: Final = 1440
+MINUTES_PER_DAY: Final = 1440
 
 
-class Slot(NamedTuple):
+class ScheduleSuggestion(NamedTuple):
     """A suggested schedule, its description and use case, and the runs that start then."""
 
     schedule: str
@@ -32,7 +32,9 @@ def _kinds() -> list[dict[str, Any]]:
     return kinds
 
 
-def suggested(description: str, starts: Sequence[int]) -> tuple[str, list[Slot]]:
+def suggest_schedules(
+    description: str, starts: Sequence[int]
+) -> tuple[str, list[ScheduleSuggestion]]:
     """Classify a job's description, and return its kind of work and suggested schedules.
 
     Args:
@@ -40,18 +42,20 @@ def suggested(description: str, starts: Sequence[int]) -> tuple[str, list[Slot]]
             different ones are spread out.
         starts: the number of runs that start in each minute of the day, in the job's time zone.
     """
-    text = plain(description)
+    text = normalize_phrase(description)
     kind = next(
         candidate
         for candidate in _kinds()
         if not candidate["words"] or re.search(rf"\b(?:{'|'.join(candidate['words'])})", text)
     )
-    return kind["kind"], [_slot(template, text, starts) for template in kind["slots"]]
+    return kind["kind"], [_quietest_schedule(template, text, starts) for template in kind["slots"]]
 
 
-def _slot(slot: dict[str, Any], description: str, starts: Sequence[int]) -> Slot:
+def _quietest_schedule(
+    slot: dict[str, Any], description: str, starts: Sequence[int]
+) -> ScheduleSuggestion:
     """Pick a schedule template's least busy minute, breaking ties by the description's hash."""
-    step = slot.get("step", MINUTES)
+    step = slot.get("step", MINUTES_PER_DAY)
     first, last = slot.get("hours", (0, 23))
     open_minutes = range(step) if "step" in slot else range(first * 60, last * 60 + 60)
 
@@ -65,4 +69,4 @@ def _slot(slot: dict[str, Any], description: str, starts: Sequence[int]) -> Slot
         slot[name].format(minute=minute, hour=hour, time=f"{hour:02}:{minute:02}")
         for name in ("schedule", "say")
     )
-    return Slot(schedule, phrase, slot["use_case"], cost(chosen)[0])
+    return ScheduleSuggestion(schedule, phrase, slot["use_case"], cost(chosen)[0])

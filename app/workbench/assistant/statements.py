@@ -5,19 +5,19 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Final
 
-from app.workbench.assistant.questions import Asked
+from app.workbench.assistant.questions import ParsedQuestion
 
-ROWS: Final = 100
-_WHY: Final = "coalesce(nullif(error, ''), reason)"
+DEFAULT_ROW_LIMIT: Final = 100
+_REASON_SQL: Final = "coalesce(nullif(error, ''), reason)"
 _COLUMNS: Final = {
     "jobs": "namespace, job_name, count(*) AS runs, max(scheduled_time) AS latest",
     "runs": "scheduled_time, namespace, job_name, status, duration_ms, attempts, status_code, "
-    f"{_WHY} AS why, id",
+    f"{_REASON_SQL} AS why, id",
     "count": "count(*) AS runs, count(DISTINCT job_id) AS jobs",
     "duration": "job_name, count(*) AS runs, round(median(duration_ms)) AS median_ms, "
     "round(quantile_cont(duration_ms, 0.95)) AS p95_ms, max(duration_ms) AS longest_ms",
     "latest": "namespace, job_name, status, max(scheduled_time) AS latest",
-    "reasons": f"{_WHY} AS why, status_code, count(*) AS runs, max(scheduled_time) AS latest",
+    "reasons": f"{_REASON_SQL} AS why, status_code, count(*) AS runs, max(scheduled_time) AS latest",
     "changes": "recorded_at, namespace, job_name, change, version, changed_by, comment",
 }
 _ORDERS: Final = {
@@ -28,19 +28,19 @@ _ORDERS: Final = {
     "reasons": "runs DESC",
     "changes": "recorded_at DESC",
 }
-_BY: Final = {
+_GROUP_EXPRESSIONS: Final = {
     **{unit: f"date_trunc('{unit}', scheduled_time)" for unit in ("hour", "day", "week", "month")},
     "job": "job_name",
     "node": "node_id",
 }
 
 
-def statement(question: str, parsed: Asked) -> str:
+def question_to_sql(question: str, parsed: ParsedQuestion) -> str:
     """Return a SELECT on the history tables, with the question as a leading comment."""
     time = "recorded_at" if parsed.shows == "changes" else "scheduled_time"
     columns, order = _COLUMNS[parsed.shows], _ORDERS.get(parsed.shows, "")
     if parsed.by:
-        columns = f"{_BY.get(parsed.by, parsed.by)} AS {parsed.by}, {columns}"
+        columns = f"{_GROUP_EXPRESSIONS.get(parsed.by, parsed.by)} AS {parsed.by}, {columns}"
         order = parsed.by if parsed.by in ("hour", "day", "week", "month") else "runs DESC"
     conditions = [*parsed.where]
     if parsed.shows == "duration":
@@ -49,8 +49,8 @@ def statement(question: str, parsed: Asked) -> str:
         since, until = parsed.span
         # The tables are partitioned by day, so this condition avoids reading earlier files.
         conditions.append(f"d >= DATE '{since.astimezone(UTC):%Y-%m-%d}'")
-        conditions.append(f"{time} >= {_moment(since)}")
-        conditions += [f"{time} < {_moment(until)}"] if until else []
+        conditions.append(f"{time} >= {_timestamp_literal(since)}")
+        conditions += [f"{time} < {_timestamp_literal(until)}"] if until else []
     lines = [
         f"-- {' '.join(question.split())}",
         f"SELECT {columns}",
@@ -62,10 +62,10 @@ def statement(question: str, parsed: Asked) -> str:
         lines.append("GROUP BY ALL")
     if order:
         lines.append(f"ORDER BY {order}")
-        lines.append(f"LIMIT {parsed.limit or ROWS}")
+        lines.append(f"LIMIT {parsed.limit or DEFAULT_ROW_LIMIT}")
     return "\n".join(lines)
 
 
-def _moment(moment: datetime) -> str:
+def _timestamp_literal(moment: datetime) -> str:
     """Format a time as a SQL timestamp literal in UTC, which the history tables use."""
     return f"TIMESTAMP '{moment.astimezone(UTC):%Y-%m-%d %H:%M:%S}'"

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from app.workbench.search.moments import MOMENT, moment_of
+from app.workbench.search.moments import SINCE_PATTERN, parse_since
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 
@@ -30,7 +30,7 @@ _CHOICES: Final = {
     "state": ("failing", "failed", "paused", "enabled", "running"),
     "rhythm": ("nightly", "hourly", "daily", "weekly", "monthly", "quarterly", "yearly"),
 }
-SAID: Final = (
+FILTER_PHRASES: Final = (
     ("kind", "manual", r"how (?:do|can|should|does|to)\b(?: i| we| one)?|manual|documentation"),
     ("kind", "template", "templates?"),
     ("kind", "workflow", "workflows"),
@@ -55,17 +55,17 @@ SAID: Final = (
     ("team", "", rf"(?:of |by |from )?(?:the )?team (?P<value>{_NAME})"),
     ("team", "", rf"(?:of |by |from )?(?:the )?(?P<value>{_NAME}) team"),
     ("target", "", rf"(?:that |which |who )?(?:call|calls|calling|target) (?P<value>{_NAME})"),
-    ("since", "", f"(?P<value>{MOMENT})"),
+    ("since", "", f"(?P<value>{SINCE_PATTERN})"),
 )
 """Filter phrases as (key, fixed value or "", pattern). The first match for a key wins."""
-_NAMED: Final = frozenset({"namespace", "team", "target"})
+_MUST_EXIST: Final = frozenset({"namespace", "team", "target"})
 """Filter keys that are recognized in plain English only if the named value exists."""
-_SURE: Final = re.compile(
+_EXPLICIT_FILTER: Final = re.compile(
     r'(?<!\S)(kind|state|rhythm|namespace|team|tag|target|since):("[^"]*"|\S+)', re.IGNORECASE
 )
-_SPOKEN: Final = [
+_PHRASE_PATTERNS: Final = [
     (key, value, re.compile(rf"(?<![\w./:=-])(?:{phrase})(?![\w/:=-]|\.\w)", re.IGNORECASE))
-    for key, value, phrase in SAID
+    for key, value, phrase in FILTER_PHRASES
 ]
 _QUOTED: Final = re.compile(r'"[^"]*"')
 
@@ -97,7 +97,7 @@ class Filter:
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class SearchQuery:
     """A parsed search query.
 
     Attributes:
@@ -124,38 +124,38 @@ class Asked:
         return " ".join(f"{self.question[:start]} {self.question[end:]}".split())
 
 
-Known = Callable[[str, str], bool]
+NameExists = Callable[[str, str], bool]
 """Callback that returns whether the caller can see a name, such as `("team", "shop")`."""
 
 
-def read(question: str, known: Known, now_us: Instant) -> Asked:
+def parse_search_query(question: str, known: NameExists, now_us: Instant) -> SearchQuery:
     """Parse a search query into filters and keywords. "Yesterday" is relative to `now_us`."""
     by_key: dict[str, Filter] = {}
     text = question
-    for match in _SURE.finditer(question):
+    for match in _EXPLICIT_FILTER.finditer(question):
         key = match[1].lower()
-        value = _value(key, match[2].strip('"').lower(), now_us)
+        value = _normalize_value(key, match[2].strip('"').lower(), now_us)
         if value and key not in by_key:
             by_key[key] = Filter(key, value, match.span())
             text = _blank(text, match)
     name = text
     spoken = _QUOTED.sub(lambda quoted: "\0" * len(quoted[0]), text)
-    for key, value, pattern in _SPOKEN:
+    for key, value, pattern in _PHRASE_PATTERNS:
         for match in pattern.finditer(spoken) if key not in by_key else ():
-            filter_value = value or _value(key, match["value"].lower(), now_us)
-            if filter_value and (key not in _NAMED or known(key, filter_value)):
+            filter_value = value or _normalize_value(key, match["value"].lower(), now_us)
+            if filter_value and (key not in _MUST_EXIST or known(key, filter_value)):
                 by_key[key] = Filter(key, filter_value, match.span())
                 spoken, text = _blank(spoken, match), _blank(text, match)
                 name = _blank(name, match) if key == "kind" else name
                 break
     filters = sorted(by_key.values(), key=lambda query_filter: query_filter.said)
-    return Asked(question, tuple(filters), " ".join(text.split()), " ".join(name.split()))
+    return SearchQuery(question, tuple(filters), " ".join(text.split()), " ".join(name.split()))
 
 
-def _value(key: str, text: str, now_us: Instant) -> str:
+def _normalize_value(key: str, text: str, now_us: Instant) -> str:
     """Normalize a filter value to its `key:value` form, or return "" if it is invalid."""
     if key == "since":
-        return rfc3339(moment_of(text, now_us)) or ""
+        return rfc3339(parse_since(text, now_us)) or ""
     if key in _CHOICES and text in _CHOICES[key]:
         return text
     if key == "rhythm" and (match := _PERIOD.fullmatch(text)):

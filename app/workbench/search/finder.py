@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from app.workbench.search.filters import Asked, read
-from app.workbench.search.jobs import Jobs
+from app.workbench.search.filters import SearchQuery, parse_search_query
+from app.workbench.search.jobs import JobIndex
 from app.workbench.search.library import Library
-from app.workbench.search.meanings import Meanings
-from app.workbench.search.results import LEAST, Found, Search, Seen
-from app.workbench.search.words import words_of
+from app.workbench.search.meanings import EmbeddingStore
+from app.workbench.search.results import SCORE_MIN, Search, SearchResult, SearchScope
+from app.workbench.search.words import query_words
 from engine.state.view import View
 
-UNREAD: Final = "some jobs are missing because they are still being indexed"
+INDEXING_NOTE: Final = "some jobs are missing because they are still being indexed"
 
 
-class Answer(NamedTuple):
+class SearchResponse(NamedTuple):
     """A parsed search query and its best results. `note` explains any limitation."""
 
-    asked: Asked
-    results: list[Found]
+    asked: SearchQuery
+    results: list[SearchResult]
     note: str
 
 
@@ -31,39 +31,39 @@ class Finder:
         meanings: the embeddings of texts and queries.
     """
 
-    def __init__(self, view: View, meanings: Meanings):
-        self.jobs = Jobs(view, meanings)
+    def __init__(self, view: View, meanings: EmbeddingStore):
+        self.jobs = JobIndex(view, meanings)
         self.library = Library(view, meanings)
         self._meanings = meanings
 
     def refresh(self) -> None:
         """Update the search indexes ahead of the next query."""
-        self.library.shelves()
+        self.library.current_index()
         self.jobs.read()
 
-    def find(self, question: str, scope: Seen, limit: int) -> Answer:
+    def find(self, question: str, scope: SearchScope, limit: int) -> SearchResponse:
         """Return the best results that a caller may see. An empty query lists pages and actions."""
-        query = self._read(question, scope)
-        likeness, note = self._meanings.of_question(query.words)
+        query = self._parse_query(question, scope)
+        likeness, note = self._meanings.similarities(query.words)
         search = Search(query, likeness, scope, limit)
-        results = [*search.in_library(self.library.shelves())]
-        if words_of(question):
+        results = [*search.in_library(self.library.current_index())]
+        if query_words(question):
             with self.jobs.table() as table:
                 results += search.in_jobs(table)
-                note = note if self.jobs.is_whole else UNREAD
+                note = note if self.jobs.is_whole else INDEXING_NOTE
             results += search.in_history()
-        unique = dict[tuple[str, ...], Found]()
+        unique = dict[tuple[str, ...], SearchResult]()
         for result in sorted(results, key=lambda result: -result.score):
             unique.setdefault(result.key, result)
         best = [*unique.values()][:limit]
-        least = max(LEAST, best[0].score / 2) if best and query.name else 0.0
-        return Answer(query, [result for result in best if result.score >= least], note)
+        least = max(SCORE_MIN, best[0].score / 2) if best and query.name else 0.0
+        return SearchResponse(query, [result for result in best if result.score >= least], note)
 
-    def _read(self, question: str, scope: Seen) -> Asked:
+    def _parse_query(self, question: str, scope: SearchScope) -> SearchQuery:
         namespaces = scope.access.where("job:read")
 
         def known(key: str, value: str) -> bool:
             with self.jobs.table() as table:
-                return bool((table.having(key, value) & table.seen_in(namespaces)).any())
+                return bool((table.having(key, value) & table.in_namespaces(namespaces)).any())
 
-        return read(question, known, scope.view.now_us)
+        return parse_search_query(question, known, scope.view.now_us)

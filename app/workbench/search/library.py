@@ -6,16 +6,16 @@ from collections.abc import Sequence
 from threading import Lock
 from typing import NamedTuple
 
-from app.workbench.marketplace import BUILT_IN, Shelf, catalogue
-from app.workbench.places import Place, places
+from app.workbench.marketplace import BUILT_IN, CatalogEntry, catalogue
+from app.workbench.places import PaletteDestination, palette_destinations
 from app.workbench.search.index import TextIndex
 from app.workbench.search.manual import Section, sections
-from app.workbench.search.meanings import Meanings
+from app.workbench.search.meanings import EmbeddingStore
 from engine.model.template import PublishedTemplate
 from engine.state.view import View
 
 
-class Entry(NamedTuple):
+class LibraryEntry(NamedTuple):
     """A searchable page, action, template or manual section.
 
     A caller must have the permission `needs` and access to `namespace` to see it.
@@ -30,22 +30,26 @@ class Entry(NamedTuple):
     namespace: str = BUILT_IN
 
 
-class Shelves:
+class LibraryIndex:
     """All searchable pages, actions, templates and manual sections, with their text index."""
 
-    def __init__(self, published: Sequence[Sequence[PublishedTemplate]], meanings: Meanings):
+    def __init__(self, published: Sequence[Sequence[PublishedTemplate]], meanings: EmbeddingStore):
         self.texts = TextIndex(meanings)
-        self.entries: list[Entry] = []
-        for destination in places():
-            self._add(_of_place(destination), f"{destination.detail} {destination.words}")
+        self.entries: list[LibraryEntry] = []
+        for destination in palette_destinations():
+            self._add(
+                _entry_for_destination(destination), f"{destination.detail} {destination.words}"
+            )
         for shelf in catalogue(published):
             newest = shelf.newest
             tags = " ".join(newest.tags)
-            self._add(_of_shelf(shelf), f"template {newest.ref} {tags} {newest.description}")
+            self._add(
+                _entry_for_template(shelf), f"template {newest.ref} {tags} {newest.description}"
+            )
         for section in sections():
-            self._add(_of_section(section), section.text)
+            self._add(_entry_for_section(section), section.text)
 
-    def _add(self, entry: Entry, body: str) -> None:
+    def _add(self, entry: LibraryEntry, body: str) -> None:
         self.texts.add(entry.title, body)
         self.entries.append(entry)
 
@@ -58,27 +62,27 @@ class Library:
         meanings: the embeddings of the entries' texts.
     """
 
-    def __init__(self, view: View, meanings: Meanings):
+    def __init__(self, view: View, meanings: EmbeddingStore):
         self._view = view
         self._meanings = meanings
         self._lock = Lock()
-        self._made: tuple[Sequence[Sequence[PublishedTemplate]], Shelves] | None = None
+        self._cached: tuple[Sequence[Sequence[PublishedTemplate]], LibraryIndex] | None = None
 
-    def shelves(self) -> Shelves:
+    def current_index(self) -> LibraryIndex:
         """Return the current library index, rebuilding it if the templates have changed."""
         published = self._view.templates()
         with self._lock:
-            if self._made is not None and self._made[0] == published:
-                return self._made[1]
-            former, shelves = self._made, Shelves(published, self._meanings)
-            self._made = published, shelves
+            if self._cached is not None and self._cached[0] == published:
+                return self._cached[1]
+            former, shelves = self._cached, LibraryIndex(published, self._meanings)
+            self._cached = published, shelves
             if former is not None:
                 former[1].texts.close()
             return shelves
 
 
-def _of_place(destination: Place) -> Entry:
-    return Entry(
+def _entry_for_destination(destination: PaletteDestination) -> LibraryEntry:
+    return LibraryEntry(
         destination.kind,
         destination.title,
         destination.detail,
@@ -88,17 +92,17 @@ def _of_place(destination: Place) -> Entry:
     )
 
 
-def _of_shelf(shelf: Shelf) -> Entry:
+def _entry_for_template(shelf: CatalogEntry) -> LibraryEntry:
     params = {"ref": shelf.newest.ref}
     if shelf.namespace != BUILT_IN:
         params["namespace"] = shelf.namespace
     newest = shelf.newest
-    return Entry(
+    return LibraryEntry(
         "template", newest.title, newest.ref, "template", params, namespace=shelf.namespace
     )
 
 
-def _of_section(section: Section) -> Entry:
+def _entry_for_section(section: Section) -> LibraryEntry:
     is_whole = section.title == section.page
     title = section.page if is_whole else f"{section.page}: {section.title}"
-    return Entry("manual", title, section.name, "manual", {"topic": section.name})
+    return LibraryEntry("manual", title, section.name, "manual", {"topic": section.name})

@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 FOLDER: Final = Path(__file__).resolve().parents[3] / "docs"
-ROOMS: Final = ("tutorial", "how-to", "explanation", "reference")
+MANUAL_FOLDERS: Final = ("tutorial", "how-to", "explanation", "reference")
 _HEADING: Final = re.compile(r"^#{1,3} (.+)$", re.MULTILINE)
-_EXAMPLE: Final = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+_CODE_BLOCK: Final = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
 """Matches fenced code blocks, whose `#` comments must not be read as headings."""
-_MARKS: Final = re.compile(r"!\[[^\]]*\]\([^)]*\)|\]\([^)]*\)|[`*|\[\]#]|-{3,}")
+_MARKUP: Final = re.compile(r"!\[[^\]]*\]\([^)]*\)|\]\([^)]*\)|[`*|\[\]#]|-{3,}")
 
 
 class Section(NamedTuple):
@@ -30,7 +30,7 @@ def pages(folder: Path = FOLDER) -> dict[str, Path]:
     """Return the manual's Markdown files by page name."""
     return {
         f"{chapter}/{file.stem}": file
-        for chapter in ROOMS
+        for chapter in MANUAL_FOLDERS
         for file in sorted((folder / chapter).glob("*.md"))
     }
 
@@ -41,12 +41,12 @@ def sections(folder: Path = FOLDER) -> tuple[Section, ...]:
     return tuple(
         section
         for name, file in pages(folder).items()
-        for section in _read(name, file.read_text(encoding="utf-8"))
+        for section in _split_sections(name, file.read_text(encoding="utf-8"))
     )
 
 
-def _read(name: str, text: str) -> Iterator[Section]:
-    text = _EXAMPLE.sub(lambda example: example[0].replace("\n#", "\n #"), text)
+def _split_sections(name: str, text: str) -> Iterator[Section]:
+    text = _CODE_BLOCK.sub(lambda example: example[0].replace("\n#", "\n #"), text)
     _, page, *parts = _HEADING.split(text)
     for title, under in zip((page, *parts[1::2]), parts[::2], strict=True):
-        yield Section(name, page, title, " ".join(_MARKS.sub(" ", under).split()))
+        yield Section(name, page, title, " ".join(_MARKUP.sub(" ", under).split()))

@@ -22,32 +22,33 @@ from engine.core.errors import ChronosError
 
 TEXTS_MAX: Final = 200_000
 """Maximum number of embedded texts. Any others are found by keyword only."""
-LETTERS_MAX: Final = 600
+EMBEDDED_CHARS_MAX: Final = 600
 """The number of leading characters of a text that are given to the model."""
 UNKNOWN: Final = 0
 """The ID for texts without an embedding. Its similarity to every query is zero."""
 KEY_BYTES: Final = 16
 NO_MODEL: Final = "keyword search only: no embedding model is configured on this node"
 Floats = NDArray[np.float32]
-Ask = Callable[[str], Floats]
+EmbedQuery = Callable[[str], Floats]
 
 
-class NotYet(ChronosError):
+class EmbeddingUnavailable(ChronosError):
     """An embedding cannot be computed right now. The message gives the reason."""
 
 
-class Meanings:
+class EmbeddingStore:
     """Thread-safe, reference-counted store of text embeddings for semantic search.
 
     Args:
-        ask: returns the vector for a query, or raises `NotYet`. None if there is no model.
+        ask: returns the vector for a query, or raises `EmbeddingUnavailable`. None if there is no
+            model.
     """
 
-    def __init__(self, ask: Ask | None = None):
+    def __init__(self, ask: EmbedQuery | None = None):
         self._ask = ask
         self._lock = Lock()
         self._numbers: dict[bytes, int] = {}
-        self._used: dict[int, tuple[bytes, int]] = {}
+        self._reference_counts: dict[int, tuple[bytes, int]] = {}
         """The text hash and reference count for each embedding ID."""
         self._free: list[int] = []
         self._waiting: dict[int, str] = {}
@@ -57,11 +58,11 @@ class Meanings:
     def number(self, text: str) -> int:
         """Register a text and return its embedding ID, which is valid until `release`.
 
-        The ID is an index into the result of `of_question`.
+        The ID is an index into the result of `similarities`.
         """
         if self._ask is None:
             return UNKNOWN
-        text = text[:LETTERS_MAX]
+        text = text[:EMBEDDED_CHARS_MAX]
         key = blake2b(text.encode(), digest_size=KEY_BYTES).digest()
         with self._lock:
             number = self._numbers.get(key, UNKNOWN)
@@ -73,8 +74,8 @@ class Meanings:
                 else:
                     self._waiting[number] = text
             if number != UNKNOWN:
-                _, uses = self._used.get(number, (key, 0))
-                self._used[number] = key, uses + 1
+                _, uses = self._reference_counts.get(number, (key, 0))
+                self._reference_counts[number] = key, uses + 1
             return number
 
     def release(self, number: int) -> None:
@@ -82,9 +83,9 @@ class Meanings:
         if number == UNKNOWN:
             return
         with self._lock:
-            key, uses = self._used.pop(number)
+            key, uses = self._reference_counts.pop(number)
             if uses > 1:
-                self._used[number] = key, uses - 1
+                self._reference_counts[number] = key, uses - 1
                 return
             del self._numbers[key]
             self._free.append(number)
@@ -120,7 +121,7 @@ class Meanings:
             self._vectors = grown
         self._vectors[numbers] = vectors
 
-    def of_question(self, query: str) -> tuple[Floats | None, str]:
+    def similarities(self, query: str) -> tuple[Floats | None, str]:
         """Return each embedding's similarity to a query (at most 1), or None and the reason."""
         if self._ask is None:
             return None, NO_MODEL
@@ -128,7 +129,7 @@ class Meanings:
             return None, ""
         try:
             vector = self._ask(query)
-        except NotYet as error:
+        except EmbeddingUnavailable as error:
             return None, f"keyword search only: {error}"
         vectors = self._vectors[: len(self._numbers) + len(self._free) + 1]
         if vectors.shape[1] != len(vector):

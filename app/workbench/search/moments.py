@@ -10,12 +10,12 @@ from engine.core.clock import from_datetime, to_datetime
 from engine.core.ids import Instant
 
 _DAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
-_BACK: Final = {"today": 0, "yesterday": 1}
+_DAYS_AGO: Final = {"today": 0, "yesterday": 1}
 _NIGHT: Final = timedelta(hours=6)
 """How long before midnight "last night" begins."""
 _SPAN: Final = r"(?:last|past) (?:\d{1,4} )?(?:minute|hour|day|week)s?"
 _DATE: Final = r"\d{4}-\d\d-\d\d(?:t\d\d:\d\d(?::\d\d)?z?)?"
-MOMENT: Final = (
+SINCE_PATTERN: Final = (
     rf"since (?:{'|'.join(_DAYS)}|{_DATE})|(?:since )?(?:today|yesterday|last night|this week)"
     rf"|(?:since |in |within )?(?:the )?{_SPAN}"
 )
@@ -23,16 +23,16 @@ MOMENT: Final = (
 _LEADING: Final = re.compile(r"(?:since |in |within )?(?:the )?")
 
 
-def moment_of(text: str, now_us: Instant) -> Instant | None:
+def parse_since(text: str, now_us: Instant) -> Instant | None:
     """Return the start time that a phrase refers to, or None if it is not a time.
 
-    >>> moment_of("in the last 2 hours", 7_200_000_001)
+    >>> parse_since("in the last 2 hours", 7_200_000_001)
     1
     """
     text, now = _LEADING.sub("", text.lower(), count=1), to_datetime(now_us)
     midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
-    if text in _BACK:
-        then = midnight - timedelta(days=_BACK[text])
+    if text in _DAYS_AGO:
+        then = midnight - timedelta(days=_DAYS_AGO[text])
     elif text == "last night":
         then = midnight - _NIGHT
     elif text == "this week":

@@ -14,13 +14,13 @@ from engine.timing.zones import find_zone
 
 MONDAY_US: Final[Instant] = 1_830_470_400_000_000
 """The first Monday of 2028. No time zone changes its clocks in the following weeks."""
-FIRES: Final = 4
+SAMPLED_FIRES: Final = 4
 NIGHT: Final = (20, 6)
 """The hours at which night begins and ends, in the job's time zone."""
 NIGHTLY: Final = "nightly"
 HOUR_S: Final = 3_600
 DAY_S: Final = 24 * HOUR_S
-SPANS: Final = {
+NAMED_INTERVALS: Final = {
     "hourly": (HOUR_S, HOUR_S),
     "daily": (DAY_S, DAY_S),
     NIGHTLY: (DAY_S, DAY_S),
@@ -32,26 +32,26 @@ SPANS: Final = {
 """The minimum and maximum seconds between fire times for each named frequency."""
 
 
-class Rhythm(NamedTuple):
+class Frequency(NamedTuple):
     """A schedule's interval in seconds (0 if it does not repeat), and whether it is nightly."""
 
     period_s: int
     is_nightly: bool
 
 
-def span_of(frequency: str) -> tuple[int, int]:
+def interval_range(frequency: str) -> tuple[int, int]:
     """Return the minimum and maximum interval in seconds for a frequency such as `daily`.
 
-    >>> span_of("5m"), span_of("hourly")
+    >>> interval_range("5m"), interval_range("hourly")
     ((300, 300), (3600, 3600))
     """
-    if frequency in SPANS:
-        return SPANS[frequency]
+    if frequency in NAMED_INTERVALS:
+        return NAMED_INTERVALS[frequency]
     period_s = int(frequency[:-1]) * {"m": 60, "h": HOUR_S}[frequency[-1]]
     return period_s, period_s
 
 
-def rhythm_of(timing: Timing) -> Rhythm:
+def frequency_of(timing: Timing) -> Frequency:
     """Return a schedule's frequency: the shortest gap between its first few fire times.
 
     For example, `0 9-17 * * *` counts as hourly.
@@ -59,15 +59,15 @@ def rhythm_of(timing: Timing) -> Rhythm:
     fires: list[Instant] = []
     try:
         schedule = schedule_of(replace(timing, starts_us=None, ends_us=None))
-        while len(fires) < FIRES:
+        while len(fires) < SAMPLED_FIRES:
             fire_us = schedule.next_after(fires[-1] if fires else MONDAY_US - 1)
             if fire_us is None:
                 break
             fires.append(fire_us)
         zone = find_zone(timing.timezone)
     except InvalidDocument:
-        return Rhythm(0, is_nightly=False)
+        return Frequency(0, is_nightly=False)
     spans = [later - earlier for earlier, later in pairwise(fires)]
     first_s = fires[0] // SECOND_US if fires else 0
     hour = (first_s + zone.offset_at(first_s)) // HOUR_S % 24
-    return Rhythm(min(spans, default=0) // SECOND_US, hour >= NIGHT[0] or hour < NIGHT[1])
+    return Frequency(min(spans, default=0) // SECOND_US, hour >= NIGHT[0] or hour < NIGHT[1])

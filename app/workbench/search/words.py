@@ -13,23 +13,23 @@ from typing import Final
 WORDS_MAX: Final = 8
 FUZZY_LETTERS_MIN: Final = 3
 WHOLE, BEGIN, PART, LETTERS = 8.0, 5.0, 3.0, 0.5
-ELSEWHERE: Final = 0.4
+BODY_WEIGHT: Final = 0.4
 """The weight of a word that matches outside the title."""
 _SPLIT: Final = re.compile(r"[\W_]+")
 _ENDINGS: Final = re.compile(r"(?<=\w{3})(?:ies|ing|ed|es|s|e|y)$")
 
 
-def words_in(text: str) -> list[str]:
+def tokenize_text(text: str) -> list[str]:
     """Split a text into lower-case words.
 
-    >>> words_in("etl_sales, nightly")
+    >>> tokenize_text("etl_sales, nightly")
     ['etl', 'sales', 'nightly']
     """
     return [word for word in _SPLIT.split(text.lower()) if word]
 
 
-FILLING: Final = frozenset(
-    words_in(
+STOP_WORDS: Final = frozenset(
+    tokenize_text(
         "a all an and any are as at be by can do does everything for from get has have how i in is"
         " it job jobs me my no not of on or our run runs should some something such that the their"
         " them there these they thing things this to was we what when where which who whose why"
@@ -48,23 +48,23 @@ def stem_of(word: str) -> str:
     return _ENDINGS.sub("", word)
 
 
-def words_of(question: str) -> list[str]:
+def query_words(question: str) -> list[str]:
     """Return the first `WORDS_MAX` words of a search query, in lower case.
 
-    >>> words_of("Pause  job default/nightly-backup")
+    >>> query_words("Pause  job default/nightly-backup")
     ['pause', 'job', 'default', 'nightly', 'backup']
     """
-    return words_in(question)[:WORDS_MAX]
+    return tokenize_text(question)[:WORDS_MAX]
 
 
-def telling(question: str) -> list[str]:
+def significant_words(question: str) -> list[str]:
     """Return a query's words without stop words, or all of them if only stop words remain.
 
-    >>> telling("where is the package"), telling("who is it")
+    >>> significant_words("where is the package"), significant_words("who is it")
     (['package'], ['who', 'is', 'it'])
     """
-    words = words_of(question)
-    return [word for word in words if word not in FILLING] or words
+    words = query_words(question)
+    return [word for word in words if word not in STOP_WORDS] or words
 
 
 def score(words: list[str], title: str, more: str = "") -> float:
@@ -78,8 +78,8 @@ def score(words: list[str], title: str, more: str = "") -> float:
     title, more = title.lower(), more.lower()
     total = 0.0
     for word in words:
-        word_score = max(_one(word, title), ELSEWHERE * _one(word, more))
-        if not word_score and len(word) >= FUZZY_LETTERS_MIN and _in_order(word, title):
+        word_score = max(_word_score(word, title), BODY_WEIGHT * _word_score(word, more))
+        if not word_score and len(word) >= FUZZY_LETTERS_MIN and _is_subsequence(word, title):
             word_score = LETTERS
         if not word_score:
             return 0.0
@@ -87,7 +87,7 @@ def score(words: list[str], title: str, more: str = "") -> float:
     return total / (1 + len(title) / 200) if words else 0.0
 
 
-def _one(word: str, text: str) -> float:
+def _word_score(word: str, text: str) -> float:
     offset = text.find(word)
     if offset < 0:
         return 0.0
@@ -97,7 +97,7 @@ def _one(word: str, text: str) -> float:
     return BEGIN if end < len(text) and text[end].isalnum() else WHOLE
 
 
-def _in_order(word: str, text: str) -> bool:
+def _is_subsequence(word: str, text: str) -> bool:
     offset = -1
     for letter in word:
         offset = text.find(letter, offset + 1)

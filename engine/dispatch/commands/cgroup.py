@@ -15,12 +15,12 @@ from typing import Final
 from engine.model.targets.command import Command
 
 ROOT: Final = Path("/sys/fs/cgroup")
-_OWN: Final = Path("/proc/self/cgroup")
-_NEEDED: Final = ("cpu", "memory", "pids")
+_SELF_CGROUP: Final = Path("/proc/self/cgroup")
+_CONTROLLERS: Final = ("cpu", "memory", "pids")
 _FOLDER: Final = "chronos-commands-"
 _PERIOD_US: Final = 100_000
-_LEAST_US: Final = 1_000
-_BESIDE: Final = 8
+_QUOTA_US_MIN: Final = 1_000
+_OVERHEAD_PROCESSES: Final = 8
 """Extra processes allowed for the sandbox itself and the programs that start it."""
 
 
@@ -38,9 +38,9 @@ class Cgroup:
             self._write("memory.max", command.memory << 20)
             with contextlib.suppress(OSError):  # the kernel may have swap accounting disabled
                 self._write("memory.swap.max", 0)
-            self._write("pids.max", command.processes + _BESIDE)
+            self._write("pids.max", command.processes + _OVERHEAD_PROCESSES)
             self._write(
-                "cpu.max", f"{max(_LEAST_US, round(command.cpus * _PERIOD_US))} {_PERIOD_US}"
+                "cpu.max", f"{max(_QUOTA_US_MIN, round(command.cpus * _PERIOD_US))} {_PERIOD_US}"
             )
         except OSError:
             self.close()
@@ -58,7 +58,7 @@ class Cgroup:
     @property
     def ran_out_of_memory(self) -> bool:
         """Whether the kernel killed a process in the group for exceeding the memory limit."""
-        return self._counted("memory.events", "oom_kill") > 0
+        return self._read_counter("memory.events", "oom_kill") > 0
 
     @property
     def memory_bytes(self) -> int:
@@ -74,7 +74,7 @@ class Cgroup:
             self._write("cgroup.kill", 1)
         _remove(self._path)
 
-    def _counted(self, file: str, name: str) -> int:
+    def _read_counter(self, file: str, name: str) -> int:
         with contextlib.suppress(OSError, ValueError):
             lines = (self._path / file).read_text().splitlines()
             return int(dict(line.split() for line in lines).get(name, 0))
@@ -84,15 +84,15 @@ class Cgroup:
         (self._path / file).write_text(str(value))
 
 
-def folder_for_groups(root: Path = ROOT, self_cgroup: Path = _OWN) -> Path | None:
+def folder_for_groups(root: Path = ROOT, self_cgroup: Path = _SELF_CGROUP) -> Path | None:
     """Return a directory in which to create cgroups, or None if cgroup v2 is unavailable."""
-    for parent in _places(root, self_cgroup):
+    for parent in _candidate_parents(root, self_cgroup):
         folder = parent / f"{_FOLDER}{os.getpid()}"
         try:
-            _share_out(parent)
+            _enable_controllers(parent)
             folder.mkdir(exist_ok=True)
-            _share_out(folder)
-            _try_out(folder)
+            _enable_controllers(folder)
+            _probe(folder)
         except OSError:
             continue
         for sibling in parent.glob(f"{_FOLDER}[0-9]*"):
@@ -115,7 +115,7 @@ def _remove(group: Path) -> None:
         group.rmdir()
 
 
-def _try_out(folder: Path) -> None:
+def _probe(folder: Path) -> None:
     """Test adding a process to a cgroup. Some systems allow creating groups but not this."""
     group = Cgroup(folder, "trial", Command(run="true"))
     try:
@@ -125,7 +125,7 @@ def _try_out(folder: Path) -> None:
         group.close()
 
 
-def _places(root: Path, self_cgroup: Path) -> Iterator[Path]:
+def _candidate_parents(root: Path, self_cgroup: Path) -> Iterator[Path]:
     """Yield possible parent cgroups: this process's parent group, then the root."""
     if not (root / "cgroup.controllers").exists():
         return
@@ -137,9 +137,9 @@ def _places(root: Path, self_cgroup: Path) -> Iterator[Path]:
     yield root
 
 
-def _share_out(folder: Path) -> None:
+def _enable_controllers(folder: Path) -> None:
     """Enable the cpu, memory and pids controllers for a cgroup's children."""
     shared = folder / "cgroup.subtree_control"
-    missing = set(_NEEDED) - set(shared.read_text().split())
+    missing = set(_CONTROLLERS) - set(shared.read_text().split())
     if missing:
         shared.write_text(" ".join(f"+{name}" for name in sorted(missing)))

@@ -16,17 +16,17 @@ from msgspec import structs
 from engine.dispatch.commands.cgroup import Cgroup, folder_for_groups, remove_left_over
 from engine.dispatch.commands.order import CommandSettings, Order, Ran
 from engine.dispatch.commands.process import StartProcess
-from engine.dispatch.commands.processes import used_below
-from engine.dispatch.commands.sandbox import in_sandbox
+from engine.dispatch.commands.processes import descendant_usage
+from engine.dispatch.commands.sandbox import sandbox_launch
 from engine.model.targets.command import Command
 
 log = structlog.get_logger(__name__)
 
-LOOK_S: Final = 0.2
+USAGE_POLL_INTERVAL_S: Final = 0.2
 REASON_MAX: Final = 500
 
 
-class Contained:
+class SandboxedCommand:
     """One execution of a command in a sandbox.
 
     Raises:
@@ -37,14 +37,16 @@ class Contained:
         self, order: Order, command: Command, settings: CommandSettings, start: StartProcess
     ):
         self._command = command
-        self._seconds = command.cpus * order.timeout_us / 1e6
+        self._cpu_seconds_max = command.cpus * order.timeout_us / 1e6
         self._group = _group(f"{order.execution_id}.{order.attempt}", command)
         self._reason = ""
         self._memory_bytes = 0
-        self._said, status_writer = os.pipe()
-        os.set_blocking(self._said, False)
+        self._status_pipe, status_writer = os.pipe()
+        os.set_blocking(self._status_pipe, False)
         try:
-            launch = in_sandbox(order, command, settings, status_writer, self._group is not None)
+            launch = sandbox_launch(
+                order, command, settings, status_writer, self._group is not None
+            )
         except BaseException:
             os.close(status_writer)
             self.close()
@@ -67,15 +69,17 @@ class Contained:
     async def _watch(self) -> None:
         while not self._reason:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(LOOK_S):
+                async with asyncio.timeout(USAGE_POLL_INTERVAL_S):
                     await self.process.over()
                     return
-            used = used_below(self.process.id)
+            used = descendant_usage(self.process.id)
             self._memory_bytes = max(self._memory_bytes, used.memory_bytes)
             if used.memory_bytes > self._command.memory << 20:
-                self._reason = self._too_large
-            elif used.cpu_s > self._seconds:
-                self._reason = f"the command used more than {self._seconds:.1f} s of processor time"
+                self._reason = self._memory_error
+            elif used.cpu_s > self._cpu_seconds_max:
+                self._reason = (
+                    f"the command used more than {self._cpu_seconds_max:.1f} s of processor time"
+                )
         self.process.kill()
 
     def came_to(self, ran: Ran) -> Ran:
@@ -83,7 +87,7 @@ class Contained:
         if self._group is not None:
             self._memory_bytes = self._group.memory_bytes
             if self._group.ran_out_of_memory:
-                self._reason = self._too_large
+                self._reason = self._memory_error
         limits = "rlimits" if self._group is None else "cgroup"
         ran = structs.replace(ran, memory_bytes=self._memory_bytes, limits=limits)
         status = self._status()
@@ -113,18 +117,18 @@ class Contained:
 
     def close(self) -> None:
         """Release the sandbox's status pipe and control group."""
-        os.close(self._said)
+        os.close(self._status_pipe)
         if self._group is not None:
             self._group.close()
 
     @property
-    def _too_large(self) -> str:
+    def _memory_error(self) -> str:
         return f"the command used more than {self._command.memory} MiB of memory"
 
     def _status(self) -> int | None:
         """Return the command's exit status from bubblewrap, or None if it never started."""
         with contextlib.suppress(BlockingIOError):
-            for line in os.read(self._said, 1 << 16).splitlines():
+            for line in os.read(self._status_pipe, 1 << 16).splitlines():
                 if "exit-code" in (message := msgspec.json.decode(line)):
                     return int(message["exit-code"])
         return None

@@ -17,15 +17,19 @@ from engine.model.targets.line import Line
 SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
-_MACHINES: Final = ("/etc/environment", "/etc/default/locale")
+_SYSTEM_ENV_FILES: Final = ("/etc/environment", "/etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
 """Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
 
 # A node has a high open-file limit, which breaks programs that use `select`.
-_FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
-AT_HOME: Final = _FILES + 'cd -- "$1" 2>/dev/null || cd /; unset OLDPWD; shift; exec "$@"'
-IN_FOLDER: Final = _FILES + 'cd -- "$1" || exit 126; unset OLDPWD; shift; exec "$@"'
+_LIMIT_OPEN_FILES: Final = "ulimit -S -n 1024 2>/dev/null; "
+START_IN_HOME: Final = (
+    _LIMIT_OPEN_FILES + 'cd -- "$1" 2>/dev/null || cd /; unset OLDPWD; shift; exec "$@"'
+)
+START_IN_DIRECTORY: Final = (
+    _LIMIT_OPEN_FILES + 'cd -- "$1" || exit 126; unset OLDPWD; shift; exec "$@"'
+)
 
 
 class Refused(Exception):
@@ -41,7 +45,7 @@ class Account(NamedTuple):
     home: str
 
     @property
-    def is_other(self) -> bool:
+    def is_other_user(self) -> bool:
         """Whether the account differs from the one that Chronos runs as."""
         return self.uid != os.geteuid()
 
@@ -94,7 +98,7 @@ def account_of(user: str, settings: CommandSettings) -> Account:
     return Account(entry.pw_name, entry.pw_uid, entry.pw_gid, entry.pw_dir)
 
 
-def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch:
+def host_launch(order: Order, command: Command, settings: CommandSettings) -> Launch:
     """Prepare a command to run directly on the host, as cron would run it.
 
     Raises:
@@ -103,8 +107,8 @@ def on_host(order: Order, command: Command, settings: CommandSettings) -> Launch
     account = account_of(command.user, settings)
     if not os.access(command.shell, os.X_OK):
         raise Refused(f"this machine has no shell {command.shell}")
-    environment = variables(order, command, account)
-    script = IN_FOLDER if command.directory else AT_HOME
+    environment = command_environment(order, command, account)
+    script = START_IN_DIRECTORY if command.directory else START_IN_HOME
     folder = command.directory or environment["HOME"]
     program, files = program_of(command)
     line = [SHELL, "-c", script, "chronos", folder, *program]
@@ -116,7 +120,7 @@ def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
     interpreter = interpreter_of(command)
     if not interpreter:
         return [command.shell, "-c", command.run], ()
-    script = in_memory(command.run.encode())
+    script = anonymous_file(command.run.encode())
     return [*interpreter, f"/dev/fd/{script}"], (script,)
 
 
@@ -126,18 +130,24 @@ def interpreter_of(command: Line) -> list[str]:
     return [*filter(None, shebang.groups())] if shebang else []
 
 
-def variables(order: Order, command: Command, account: Account) -> dict[str, str]:
+def command_environment(order: Order, command: Command, account: Account) -> dict[str, str]:
     """Return the environment variables for a command whose secrets are already resolved."""
     usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
-    return {**_machines(), **usual, **command.env, "LOGNAME": account.name, **order.variables()}
+    return {
+        **_system_environment(),
+        **usual,
+        **command.env,
+        "LOGNAME": account.name,
+        **order.variables(),
+    }
 
 
-def _machines() -> dict[str, str]:
+def _system_environment() -> dict[str, str]:
     """Return the variables that the machine sets for every login, such as the locale."""
-    return dict(variable for path in _MACHINES for variable in _settings(Path(path)))
+    return dict(variable for path in _SYSTEM_ENV_FILES for variable in _read_env_file(Path(path)))
 
 
-def _settings(path: Path) -> Iterator[tuple[str, str]]:
+def _read_env_file(path: Path) -> Iterator[tuple[str, str]]:
     try:
         lines = path.read_text(errors="replace").splitlines()
     except OSError:
@@ -147,7 +157,7 @@ def _settings(path: Path) -> Iterator[tuple[str, str]]:
             yield match[1], match[2].strip("\"'")
 
 
-def in_memory(data: bytes) -> int:
+def anonymous_file(data: bytes) -> int:
     """Return the descriptor of an anonymous file that contains `data`."""
     if hasattr(os, "memfd_create"):
         file = os.memfd_create("chronos")

@@ -10,12 +10,12 @@ from typing import Final, Protocol, cast
 from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.redactor import StreamRedactor
 
-SHOWN_EVERY_S: Final = 0.25
-SHOWN_MAX: Final = 16 * 1024
+PUBLISH_INTERVAL_S: Final = 0.25
+PUBLISH_CHARS_MAX: Final = 16 * 1024
 """Maximum characters in one live output update. Only the end of longer output is sent."""
-READ_A_SECOND: Final = 8 << 20
+READ_BYTES_PER_SECOND: Final = 8 << 20
 """Output rate limit. Faster writers are paused, so that reading does not occupy a CPU."""
-_LEFT_OUT: Final = "\n[{:>{width}} characters left out]\n"
+_OMISSION_MARKER: Final = "\n[{:>{width}} characters left out]\n"
 
 
 class Source(Protocol):
@@ -45,8 +45,8 @@ class Output(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._source: Source | None = None
         self._read, self._second = 0, 0.0
-        self._news: list[str] = []
-        self._showing: asyncio.TimerHandle | None = None
+        self._unpublished: list[str] = []
+        self._publish_timer: asyncio.TimerHandle | None = None
         self._begin = self._end = ""
         self._length = 0
         self._is_over = False
@@ -74,7 +74,7 @@ class Output(asyncio.Protocol):
         if now - self._second >= 1:
             self._read, self._second = 0, now
         self._read += size
-        if self._read > READ_A_SECOND and source is not None:
+        if self._read > READ_BYTES_PER_SECOND and source is not None:
             source.pause_reading()
             self._loop.call_at(self._second + 1, source.resume_reading)
 
@@ -96,15 +96,15 @@ class Output(asyncio.Protocol):
         if len(text) > capacity:
             end = self._end + text[capacity:]
             self._end = end[max(0, len(end) - self._kept_max) :]
-        self._news.append(text[-SHOWN_MAX:])
-        if self._showing is None:
-            self._showing = self._loop.call_later(SHOWN_EVERY_S, self._show)
+        self._unpublished.append(text[-PUBLISH_CHARS_MAX:])
+        if self._publish_timer is None:
+            self._publish_timer = self._loop.call_later(PUBLISH_INTERVAL_S, self._publish)
 
-    def _show(self) -> None:
-        self._showing = None
-        text, self._news = "".join(self._news), []
+    def _publish(self) -> None:
+        self._publish_timer = None
+        text, self._unpublished = "".join(self._unpublished), []
         if text:
-            self._on_output(text[-SHOWN_MAX:])
+            self._on_output(text[-PUBLISH_CHARS_MAX:])
 
     def over(self) -> str:
         """Return the stored output after the command has ended.
@@ -113,16 +113,16 @@ class Output(asyncio.Protocol):
         """
         self._take(self._redactor.feed(self._decode(b"", final=True)) + self._redactor.flush())
         self._is_over = True
-        if self._showing is not None:
-            self._showing.cancel()
-            self._show()
+        if self._publish_timer is not None:
+            self._publish_timer.cancel()
+            self._publish()
         if self._length <= self._kept_max:
             return self._begin
         width = len(str(self._length))
-        capacity = self._kept_max - len(_LEFT_OUT.format(0, width=width))
+        capacity = self._kept_max - len(_OMISSION_MARKER.format(0, width=width))
         if capacity <= 0:
             return self._begin
         end = capacity // 2
         last = (self._begin + self._end)[-end:] if end else ""
-        mark = _LEFT_OUT.format(self._length - capacity, width=width)
+        mark = _OMISSION_MARKER.format(self._length - capacity, width=width)
         return self._begin[: capacity - end] + mark + last

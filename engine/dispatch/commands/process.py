@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from engine.dispatch.commands import shim
-from engine.dispatch.commands.launch import Launch, in_memory
+from engine.dispatch.commands.launch import Launch, anonymous_file
 from engine.dispatch.commands.order import LeaseEnd
 
 RENEW_S: Final = 0.25
@@ -112,7 +112,7 @@ class Process:
                 on_error.callback(os.close, reading)
                 always.callback(os.close, writing)
                 # otherwise it could not open /dev/stdout and /dev/stderr
-                if launch.account.is_other:
+                if launch.account.is_other_user:
                     os.fchown(writing, launch.account.uid, launch.account.gid)
                 return reading, writing
 
@@ -124,7 +124,7 @@ class Process:
             # The shim holds these open, so SIGPIPE cannot cut a cleanup short if this program dies.
             readers = [end for end in (self.reading, self.stdout) if end is not None]
             limits = {"timeout_s": timeout_s, "lock_file": lock_file, "lease_until": lease()}
-            spec = in_memory(marshal.dumps(_spec(launch) | limits | {"readers": readers}))
+            spec = anonymous_file(marshal.dumps(_spec(launch) | limits | {"readers": readers}))
             always.callback(os.close, spec)
             self._shim = subprocess.Popen(
                 [sys.executable, *_SHIM_ARGUMENTS, str(remote.fileno()), str(spec)],
@@ -206,7 +206,7 @@ StartProcess: TypeAlias = Callable[[Launch], Process]
 
 def _spec(launch: Launch) -> dict[str, Any]:
     account, user = launch.account, None
-    if account.is_other:
+    if account.is_other_user:
         user = account.uid, account.gid, os.getgrouplist(account.name, account.gid)
     return {
         "arguments": launch.arguments,

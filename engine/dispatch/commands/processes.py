@@ -12,7 +12,7 @@ _TICKS: Final = os.sysconf("SC_CLK_TCK")
 _PROC: Final = Path("/proc")
 
 
-class Use(NamedTuple):
+class ProcessUsage(NamedTuple):
     """The combined memory and CPU time of a set of processes."""
 
     memory_bytes: int
@@ -36,7 +36,7 @@ def _children(process: int) -> list[int]:
     return children
 
 
-def used_below(process: int) -> Use:
+def descendant_usage(process: int) -> ProcessUsage:
     """Return the total usage of a process's descendants. Shared pages count once for each."""
     memory, ticks = 0, 0
     for pid in descendants(process):
@@ -49,4 +49,4 @@ def used_below(process: int) -> Use:
             # children.
             fields = (_PROC / str(pid) / "stat").read_text().rpartition(")")[2].split()
             ticks += sum(map(int, fields[11:15]))
-    return Use(memory, ticks / _TICKS)
+    return ProcessUsage(memory, ticks / _TICKS)

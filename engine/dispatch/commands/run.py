@@ -9,15 +9,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from engine.dispatch.commands.contained import Contained
-from engine.dispatch.commands.launch import Launch, Refused, in_memory, on_host
+from engine.dispatch.commands.contained import SandboxedCommand
+from engine.dispatch.commands.launch import Launch, Refused, anonymous_file, host_launch
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import Process, no_lease
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.targets.command import Command
 
-LAST_WORDS_S: Final = 0.5
+OUTPUT_DRAIN_S: Final = 0.5
 """How long to wait for output after a command exits. Its children may hold the pipe open."""
 
 
@@ -37,7 +37,7 @@ async def run(
         lease: returns the time until which the command may run.
     """
     try:
-        command = _allowed(order, settings).filled(order.namespace, order.secrets)
+        command = _check_mode(order, settings).filled(order.namespace, order.secrets)
         with _input(command.input) as stdin:
 
             def start(launch: Launch) -> Process:
@@ -45,17 +45,17 @@ async def run(
                 return Process(launch, stdin, *limits, separate_stdout=order.captures_output)
 
             if command.mode == "sandbox":
-                box = Contained(order, command, settings, start)
-                return await _until_over(order, command, on_output, box.process, box)
-            process = start(on_host(order, command, settings))
-            return await _until_over(order, command, on_output, process)
+                box = SandboxedCommand(order, command, settings, start)
+                return await _wait_for_result(order, command, on_output, box.process, box)
+            process = start(host_launch(order, command, settings))
+            return await _wait_for_result(order, command, on_output, process)
     except (Refused, ValueError) as refusal:  # includes options from a newer release
         return Ran(began=False, error=str(refusal), is_final=True)
     except OSError as os_error:
         return Ran(began=False, error=f"the command could not be started: {os_error}")
 
 
-def _allowed(order: Order, settings: CommandSettings) -> Command:
+def _check_mode(order: Order, settings: CommandSettings) -> Command:
     command = order.command
     if command.mode not in settings.modes:
         raise Refused(
@@ -65,12 +65,12 @@ def _allowed(order: Order, settings: CommandSettings) -> Command:
     return command
 
 
-async def _until_over(
+async def _wait_for_result(
     order: Order,
     command: Command,
     on_output: OnOutput,
     process: Process,
-    box: Contained | None = None,
+    box: SandboxedCommand | None = None,
 ) -> Ran:
     output = Output(command.output, on_output, order.secrets.values())
     try:
@@ -89,7 +89,7 @@ async def _until_over(
                     transport.close()
             raise
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(LAST_WORDS_S):
+            async with asyncio.timeout(OUTPUT_DRAIN_S):
                 await output.closed.wait()
                 if stdout:
                     await stdout.closed.wait()
@@ -127,7 +127,7 @@ async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport
 @contextmanager
 def _input(text: str) -> Iterator[int]:
     """Provide a descriptor with the text for a command's standard input."""
-    file = in_memory(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
+    file = anonymous_file(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
     try:
         yield file
     finally:

@@ -17,18 +17,18 @@ from engine.dispatch.commands.launch import (
     Launch,
     Refused,
     account_of,
-    in_memory,
+    anonymous_file,
+    command_environment,
     own_account,
     program_of,
-    variables,
 )
 from engine.dispatch.commands.order import CommandSettings, Order
-from engine.dispatch.commands.seccomp import system_calls
-from engine.model.targets.command import MACHINE, Command
+from engine.dispatch.commands.seccomp import seccomp_filter
+from engine.model.targets.command import HOST_SYSTEM_PATHS, Command
 
-PROGRAMS: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
+SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
 HOME: Final = "/tmp"  # noqa: S108  # private to the sandbox
-_SHARED: Final = "/dev/shm"  # noqa: S108  # also private to the sandbox
+_SHM: Final = "/dev/shm"  # noqa: S108  # also private to the sandbox
 _SYSTEM: Final = ("/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
 _ETC: Final = (
     *("alternatives", "ca-certificates", "crypto-policies", "fonts", "group", "hosts"),
@@ -38,12 +38,12 @@ _ETC: Final = (
 )
 """The files under /etc that programs need. The rest is hidden, as it may hold secrets."""
 _NOBODY: Final = "nobody"
-_BESIDE: Final = 3
+_OVERHEAD_PROCESSES: Final = 3
 """Extra processes allowed for the sandbox itself."""
 MIB: Final = 1 << 20
 
 
-def in_sandbox(
+def sandbox_launch(
     order: Order,
     command: Command,
     settings: CommandSettings,
@@ -62,34 +62,36 @@ def in_sandbox(
     Raises:
         Refused: bubblewrap is not installed, or the sandbox would expose a protected path.
     """
-    wrap = shutil.which("bwrap", path=PROGRAMS)
+    wrap = shutil.which("bwrap", path=SYSTEM_PATH)
     if wrap is None:
         raise Refused(
             "this machine has no bubblewrap, which sandboxed commands need; install the "
             "bubblewrap package"
         )
     account = _account(command.user, settings)
-    environment = variables(order, command, account)
+    environment = command_environment(order, command, account)
     if "HOME" not in command.env:
         environment["HOME"] = HOME
     options = [
         *("--unshare-user", "--disable-userns", "--unshare-ipc", "--unshare-pid", "--unshare-uts"),
         *("--unshare-cgroup-try", "--die-with-parent", "--cap-drop", "ALL"),
         *([] if command.network else ["--unshare-net"]),
-        *_files(command, settings),
+        *_mount_options(command, settings),
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
     ]
-    calls = in_memory(system_calls())
+    calls = anonymous_file(seccomp_filter())
     # Passed in a file: they include the environment, and any user can read a command line.
-    arguments = in_memory("\0".join(options).encode())
+    arguments = anonymous_file("\0".join(options).encode())
     program, scripts = program_of(command)
     line = [
         *(wrap, "--args", str(arguments), "--seccomp", str(calls), "--json-status-fd", str(status)),
-        *("--", *_limited(command, is_bounded)),
+        *("--", *_prlimit_arguments(command, is_bounded)),
         *program,
     ]
-    return Launch(line, {"PATH": PROGRAMS}, account, (arguments, calls, *scripts), is_sandbox=True)
+    return Launch(
+        line, {"PATH": SYSTEM_PATH}, account, (arguments, calls, *scripts), is_sandbox=True
+    )
 
 
 def _account(user: str, settings: CommandSettings) -> Account:
@@ -107,7 +109,7 @@ def _account(user: str, settings: CommandSettings) -> Account:
     return Account(nobody.pw_name, nobody.pw_uid, nobody.pw_gid, HOME)
 
 
-def _files(command: Command, settings: CommandSettings) -> Iterator[str]:
+def _mount_options(command: Command, settings: CommandSettings) -> Iterator[str]:
     """Yield the bubblewrap options that build the sandbox's file system. Order matters."""
     tmpfs_size = str(command.memory * MIB // 2)
     yield from ("--ro-bind", "/usr", "/usr")
@@ -119,15 +121,15 @@ def _files(command: Command, settings: CommandSettings) -> Iterator[str]:
     for name in _ETC:
         yield from ("--ro-bind-try", f"/etc/{name}", f"/etc/{name}")
     yield from ("--proc", "/proc", "--dev", "/dev")
-    yield from ("--size", tmpfs_size, "--perms", "1777", "--tmpfs", _SHARED)
+    yield from ("--size", tmpfs_size, "--perms", "1777", "--tmpfs", _SHM)
     yield from ("--remount-ro", "/dev", "--size", tmpfs_size, "--perms", "1777", "--tmpfs", HOME)
     private_paths = [os.path.realpath(path) for path in settings.own]
     for path in command.read:
-        yield from ("--ro-bind", _shown(path, private_paths), path)
+        yield from ("--ro-bind", _resolve_mount_source(path, private_paths), path)
     for path in ("/usr", *command.read):
         yield from _masks(path, private_paths)
     for path in command.write:
-        source = _shown(path, private_paths)
+        source = _resolve_mount_source(path, private_paths)
         # Masking is not enough: the command could move it by renaming the enclosing folder.
         if any(_is_within(private_path, source) for private_path in private_paths):
             raise Refused(
@@ -138,14 +140,16 @@ def _files(command: Command, settings: CommandSettings) -> Iterator[str]:
     yield from ("--remount-ro", "/")
 
 
-def _shown(path: str, private_paths: list[str]) -> str:
+def _resolve_mount_source(path: str, private_paths: list[str]) -> str:
     """Resolve a path that a job wants mounted, or raise `Refused` if it is not allowed."""
     resolved = os.path.realpath(path)
     if not os.path.exists(resolved):
         raise Refused(f"{path} does not exist on this machine")
     if any(_is_within(resolved, private_path) for private_path in private_paths):
         raise Refused(f"{path} belongs to Chronos itself and cannot be mounted in a sandbox")
-    if resolved == "/" or any(_is_within(resolved, system_path) for system_path in MACHINE):
+    if resolved == "/" or any(
+        _is_within(resolved, system_path) for system_path in HOST_SYSTEM_PATHS
+    ):
         raise Refused(
             f"{path} resolves to a protected system path, which cannot be mounted in a sandbox"
         )
@@ -168,11 +172,11 @@ def _is_within(path: str, folder: str) -> bool:
     return f"{path}/".startswith(f"{folder.rstrip('/')}/")
 
 
-def _limited(command: Command, is_bounded: bool) -> Iterator[str]:
+def _prlimit_arguments(command: Command, is_bounded: bool) -> Iterator[str]:
     """Yield the `prlimit` arguments that set resource limits and then execute the command."""
     yield from ("prlimit", "--core=0", "--nofile=1024:4096")
     # This counts only the sandbox's processes, because it has its own user namespace.
-    yield f"--nproc={command.processes + _BESIDE}"
+    yield f"--nproc={command.processes + _OVERHEAD_PROCESSES}"
     if not is_bounded:
         yield f"--data={command.memory * MIB}"
     yield "--"

@@ -20,7 +20,7 @@ from engine.core.ids import ExecutionId, JobId
 from engine.model.circuit import State
 
 WINDOW_US: Final = 60 * SECOND_US
-KEPT: Final = 2
+STREAK_MAX: Final = 2
 """The number of a job's past successes or failures that can offset later results."""
 CALLS_MIN: Final = 10
 JOBS_MIN: Final = 5
@@ -28,16 +28,16 @@ JOBS_MIN: Final = 5
 
 Fewer jobs do no harm, and often share an error that other jobs behind the same gateway do not have.
 """
-REST_US: Final = 5 * SECOND_US
-REST_US_MAX: Final = 30 * SECOND_US
+OPEN_DURATION_US: Final = 5 * SECOND_US
+OPEN_DURATION_US_MAX: Final = 30 * SECOND_US
 """The initial and maximum time that a breaker stays open before it sends probes.
 
 The maximum is short enough that a run that waits until the next minute is still there to be a
 probe.
 """
-PROBE_US: Final = 30 * SECOND_US
+PROBE_TIMEOUT_US: Final = 30 * SECOND_US
 """A probe with no response after this long has failed. A later response still counts."""
-UNASKED_US: Final = 3600 * SECOND_US
+IDLE_CLOSE_US: Final = 3600 * SECOND_US
 """A half-open breaker closes if its target is not called for this long."""
 FAILURE_TTL_US: Final = 300 * SECOND_US
 """How long a failed attempt lets the breaker hold back its job. This bounds how long a job that has
@@ -57,7 +57,11 @@ class Window:
     def add(self, job: JobId, *, has_failed: bool) -> None:
         """Count a call. A previously healthy job counts as failing after two failures in a row."""
         before = self.balances.get(job)
-        after = min(KEPT, (before or 0) + 1) if has_failed else max(-KEPT, (before or 0) - 1)
+        after = (
+            min(STREAK_MAX, (before or 0) + 1)
+            if has_failed
+            else max(-STREAK_MAX, (before or 0) - 1)
+        )
         self.balances[job] = after
         self.failing += (after >= 0) - (before is not None and before >= 0)
         self.calls += 1
@@ -109,7 +113,7 @@ class Breaker:
         if self.left > 0:
             self._left -= 1
             self._probes.add(identity)
-            self._until_us = self._until_us or now + PROBE_US
+            self._until_us = self._until_us or now + PROBE_TIMEOUT_US
 
     def ended(self, identity: ExecutionId, job: JobId, fault: str, now: int) -> None:
         """Record an attempt's result. `fault` describes the target's error, or is empty."""
@@ -149,16 +153,16 @@ class Breaker:
             self.failed_jobs.popitem(last=False)
         if self.state is State.OPEN and now >= self._until_us:
             self.state, self._left = State.HALF_OPEN, self.probes
-            self._well, self._until_us, self._unasked_us = 0, 0, now + UNASKED_US
+            self._well, self._until_us, self._unasked_us = 0, 0, now + IDLE_CLOSE_US
         elif self.state is State.HALF_OPEN and now >= (self._until_us or self._unasked_us):
             if self._well or not self._until_us:
                 self.close(now)
             else:
-                self.open(f"a probe got no answer within {PROBE_US // SECOND_US}s", now)
+                self.open(f"a probe got no answer within {PROBE_TIMEOUT_US // SECOND_US}s", now)
 
     def open(self, reason: str, now: int) -> None:
         """Open the breaker, for twice as long as last time, up to the maximum."""
-        rest_us = min(REST_US << min(self._rounds, 10), REST_US_MAX)
+        rest_us = min(OPEN_DURATION_US << min(self._rounds, 10), OPEN_DURATION_US_MAX)
         self.state, self.reason = State.OPEN, reason
         self._until_us, self._left = now + rest_us, 0
         self._rounds += 1

@@ -8,16 +8,16 @@ from engine.core.clock import SECOND_US
 from engine.core.rates import Rate
 
 SPAN_US: Final = 10 * SECOND_US
-ALWAYS: Final = 10
+RETRIES_ALWAYS_ALLOWED: Final = 10
 """The number of retries allowed in each ten seconds, however little else is sent."""
 
 
-class Budget:
+class RetryBudget:
     """Limits a target's retries to a share of its attempts in each ten-second window.
 
-    At least `ALWAYS` retries are allowed. This stops retrying jobs from making an outage much
-    worse. Each successful retry allows two more, so retries double in each round once the target
-    recovers. All times are monotonic microseconds.
+    At least `RETRIES_ALWAYS_ALLOWED` retries are allowed. This stops retrying jobs from making an
+    outage much worse. Each successful retry allows two more, so retries double in each round once
+    the target recovers. All times are monotonic microseconds.
     """
 
     __slots__ = ("_until_us", "calls", "retries", "share")
@@ -43,7 +43,7 @@ class Budget:
     def room(self, now: int) -> int:
         """Return how many retries may be sent now."""
         self._turn(now)
-        return max(0, max(ALWAYS, int(self.share * self.calls)) - self.retries)
+        return max(0, max(RETRIES_ALWAYS_ALLOWED, int(self.share * self.calls)) - self.retries)
 
     def take(self, now: int) -> bool:
         """Use one retry from the budget, and return False if none is left."""
@@ -53,7 +53,7 @@ class Budget:
         return True
 
 
-class Pace:
+class RateLimiter:
     """A token bucket that spaces attempts evenly. It saves up at most one second's worth."""
 
     __slots__ = ("_at_us", "_every_us", "_most", "_tokens")

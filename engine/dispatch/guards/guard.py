@@ -9,29 +9,29 @@ from typing import Final, NamedTuple
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, JobId
-from engine.dispatch.dispatcher import Answered, Request
+from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.guards.breaker import Breaker
-from engine.dispatch.guards.budget import Budget, Pace
-from engine.dispatch.guards.limits import DEFAULT, LimitBook, Limits
-from engine.dispatch.reached import reaches_others
+from engine.dispatch.guards.budget import RateLimiter, RetryBudget
+from engine.dispatch.guards.limits import DEFAULT, TargetLimits, TargetLimitTable
+from engine.dispatch.reached import uses_shared_server
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.waiting import Taken, Waiting
+from engine.dispatch.waiting import FairQueue, QueuedAttempt
 from engine.model.circuit import Circuit, State
 from engine.model.execution import AttemptOutcome, AttemptResult
 
 ALL: Final = 1 << 30
-FORGOTTEN_US: Final = 120 * SECOND_US
+IDLE_EXPIRY_US: Final = 120 * SECOND_US
 """A target's guard is removed after the target has been healthy for this long."""
-AHEAD_US: Final = 5 * SECOND_US
+MEMORY_QUEUE_US: Final = 5 * SECOND_US
 """Attempts that the rate limit allows within this time wait in memory; others in the log."""
-FIRST_BACK: Final = 20
-BACK_S: Final = 10
+RAMP_UP_INITIAL_RUNS: Final = 20
+RAMP_UP_S: Final = 10
 """Runs released in the first second after a target recovers. This doubles each second."""
-_BUSY: Final = frozenset({429, 502, 503, 504})
+_OVERLOAD_STATUSES: Final = frozenset({429, 502, 503, 504})
 """HTTP statuses that indicate an overloaded or broken target, not an error in one job."""
 
 
-class Shown(NamedTuple):
+class TargetStatus(NamedTuple):
     """A snapshot of a guarded target, for the leader to record in the Raft log.
 
     Attributes:
@@ -51,7 +51,7 @@ class Shown(NamedTuple):
     exempt_room: int
 
 
-class Aside(NamedTuple):
+class DeferredAttempt(NamedTuple):
     """An attempt that a guard deferred instead of sending, and the reason that it waits."""
 
     request: Request
@@ -60,20 +60,20 @@ class Aside(NamedTuple):
     wait_us: int
 
 
-def fault_of(result: AttemptResult, slow_us: int = 0) -> str:
+def target_error_of(result: AttemptResult, slow_us: int = 0) -> str:
     """Describe the target error that an attempt shows, or return "" if there is none.
 
     Failures that are specific to the job do not count against the target.
     """
     if slow_us and result.finished_us - result.started_us > slow_us:
         return f"an answer only after {format_duration(slow_us)}"
-    if isinstance(result, Answered):
+    if isinstance(result, TargetRejection):
         return ""
     if result.outcome is AttemptOutcome.TIMEOUT:
         return "a time-out"
     if result.outcome is not AttemptOutcome.FAILED or result.retry_after_us is None:
         return ""
-    if result.status_code in _BUSY:
+    if result.status_code in _OVERLOAD_STATUSES:
         return f"status {result.status_code}"
     return "" if result.status_code else "no answer"
 
@@ -92,7 +92,7 @@ class Guard:
     def __init__(
         self,
         name: str,
-        limits: Limits,
+        limits: TargetLimits,
         clock: Clock,
         reactor: Reactor,
         *,
@@ -109,17 +109,17 @@ class Guard:
         self.order: Circuit | None = None
         """A user's manual override of the circuit breaker, if there is one."""
         self.breaker = Breaker(limits.probes, limits.errors, now)
-        self.budget = Budget(limits.retries)
+        self.budget = RetryBudget(limits.retries)
         self.keep_to(limits)
 
-    def keep_to(self, limits: Limits) -> None:
+    def keep_to(self, limits: TargetLimits) -> None:
         """Apply new limits to the target."""
         self.limits = limits
         self.breaker.probes, self.breaker.errors = limits.probes, limits.errors
         self.budget.share = limits.retries
         if not limits.has_breaker and self.breaker.state is not State.CLOSED:
             self.breaker.close(self._clock.monotonic_us())
-        self._pace = Pace(limits.rate, self._clock.monotonic_us()) if limits.rate else None
+        self._pace = RateLimiter(limits.rate, self._clock.monotonic_us()) if limits.rate else None
 
     @property
     def bound(self) -> int:
@@ -171,27 +171,31 @@ class Guard:
         """Return how many attempts may wait in memory. The others wait in the Raft log."""
         if self.order is not None and self.order.is_open:
             return 0
-        return self._pace.within(AHEAD_US) if self._pace else ALL
+        return self._pace.within(MEMORY_QUEUE_US) if self._pace else ALL
 
     def is_idle(self, now: int) -> bool:
         """Return whether the target has been healthy long enough to discard its guard."""
         rate = self.limits.rate
-        kept_us = max(FORGOTTEN_US, rate.window_s * SECOND_US if rate else 0)
+        kept_us = max(IDLE_EXPIRY_US, rate.window_s * SECOND_US if rate else 0)
         is_well = self.breaker.state is State.CLOSED and self.order is None
         return is_well and now - self.seen_us > kept_us
 
-    def shown(self, waiting: int) -> Shown:
+    def shown(self, waiting: int) -> TargetStatus:
         """Return the target's status, given the number of attempts waiting in memory."""
         now, breaker = self._clock.monotonic_us(), self.breaker
         capacity = self.keeps()
         if breaker.state is not State.CLOSED:
             probes, failed_jobs = max(0, breaker.left - waiting), frozenset(breaker.failed_jobs)
             exempt_room = max(0, capacity - waiting)
-            return Shown(breaker.state, breaker.reason, probes, probes, failed_jobs, exempt_room)
+            return TargetStatus(
+                breaker.state, breaker.reason, probes, probes, failed_jobs, exempt_room
+            )
         if breaker.closed_us is not None:
             seconds = (now - breaker.closed_us) // SECOND_US
-            capacity = min(capacity, FIRST_BACK << seconds if seconds < BACK_S else ALL)
-        return Shown(
+            capacity = min(
+                capacity, RAMP_UP_INITIAL_RUNS << seconds if seconds < RAMP_UP_S else ALL
+            )
+        return TargetStatus(
             State.CLOSED, "", max(0, capacity - waiting), self.budget.room(now), frozenset(), 0
         )
 
@@ -220,29 +224,32 @@ class Guards:
         clock: the machine's clock.
     """
 
-    def __init__(self, waiting: Waiting, reactor: Reactor, clock: Clock):
+    def __init__(self, waiting: FairQueue, reactor: Reactor, clock: Clock):
         self._waiting = waiting
         self._reactor = reactor
         self._clock = clock
         self._guards: dict[str, Guard] = {}
-        self._book = LimitBook()
+        self._book = TargetLimitTable()
         self._is_on = False
-        self.shown: Mapping[str, Shown] | None = None
+        self.shown: Mapping[str, TargetStatus] | None = None
         """The status of each guarded target, updated every second. None while guards are off."""
-        self.aside: dict[tuple[ExecutionId, int], Aside] = {}
+        self.aside: dict[tuple[ExecutionId, int], DeferredAttempt] = {}
         """Deferred attempts that have not yet been recorded as waiting in the Raft log."""
         waiting.guard_of = self.of
 
     # ---- from any thread ------------------------------------------------------------------------
 
     def heed(
-        self, circuits: Sequence[Circuit], book: LimitBook, failed: Sequence[tuple[str, JobId]]
+        self,
+        circuits: Sequence[Circuit],
+        book: TargetLimitTable,
+        failed: Sequence[tuple[str, JobId]],
     ) -> None:
         """Apply the circuit breaker states from the Raft log, and the targets' limits.
 
         `failed` pairs targets with their failing jobs. Only a new leader needs it.
         """
-        self._reactor.order(partial(self._heed, tuple(circuits), book, failed))
+        self._reactor.order(partial(self._apply_state, tuple(circuits), book, failed))
 
     def holds(self, attempt: tuple[ExecutionId, int]) -> bool:
         """Return whether an attempt was deferred and is not yet recorded in the Raft log."""
@@ -250,8 +257,11 @@ class Guards:
 
     # ---- in the dispatch thread -----------------------------------------------------------------
 
-    def _heed(
-        self, circuits: Sequence[Circuit], book: LimitBook, failed: Sequence[tuple[str, JobId]]
+    def _apply_state(
+        self,
+        circuits: Sequence[Circuit],
+        book: TargetLimitTable,
+        failed: Sequence[tuple[str, JobId]],
     ) -> None:
         now, is_new = self._clock.monotonic_us(), not self._is_on
         self._is_on = True
@@ -264,7 +274,7 @@ class Guards:
         orders = {circuit.target: circuit for circuit in circuits if circuit.by}
         for circuit in circuits:
             if circuit.by or is_new:  # continue from the previous leader's breaker state
-                guard = self._guards.get(circuit.target) or self._new(circuit.target)
+                guard = self._guards.get(circuit.target) or self._create_guard(circuit.target)
                 if not circuit.by and guard.limits.has_breaker:
                     guard.breaker.open(circuit.reason, now)
         for name, job in failed if is_new else ():
@@ -292,10 +302,10 @@ class Guards:
         """Return a target's guard, or None if it does not need one, as most do not."""
         guard = self._guards.get(name)
         if guard is None and self._book and self._is_on and self._book.find(name):
-            return self._new(name)
+            return self._create_guard(name)
         return guard
 
-    def _new(self, name: str) -> Guard:
+    def _create_guard(self, name: str) -> Guard:
         limits = self._book.find(name) or DEFAULT
         wake = partial(self._waiting.offer, name)
         guard = Guard(name, limits, self._clock, self._reactor, wake=wake, defer=self._put_off)
@@ -303,11 +313,11 @@ class Guards:
         self._waiting.guard(name, guard)
         return guard
 
-    def puts_off(self, name: str, request: Request) -> bool:
+    def defers_retry(self, name: str, request: Request) -> bool:
         """Defer a retry if its target's retry budget is used up, and return whether it was."""
-        if not self._is_on or not reaches_others(request.job.spec.protocol):
+        if not self._is_on or not uses_shared_server(request.job.spec.protocol):
             return False
-        guard = self._guards.get(name) or self._new(name)
+        guard = self._guards.get(name) or self._create_guard(name)
         guard.seen_us = now = self._clock.monotonic_us()
         if guard.order or guard.breaker.state is not State.CLOSED or guard.budget.take(now):
             return False
@@ -317,17 +327,17 @@ class Guards:
 
     def _put_off(self, guard: Guard, request: Request, waited: str) -> None:
         attempt = request.execution.id, request.execution.attempt
-        self.aside[attempt] = Aside(request, guard.name, waited, guard.limits.wait_us)
+        self.aside[attempt] = DeferredAttempt(request, guard.name, waited, guard.limits.wait_us)
 
-    def note(self, in_flight: Taken, result: AttemptResult) -> None:
+    def note(self, in_flight: QueuedAttempt, result: AttemptResult) -> None:
         """Record the result of an attempt that failed or whose target has a guard."""
         name, request = in_flight.target.name, in_flight.request
-        if not self._is_on or not reaches_others(request.job.spec.protocol):
+        if not self._is_on or not uses_shared_server(request.job.spec.protocol):
             return
         guard = self._guards.get(name)
-        error = fault_of(result, guard.limits.slow_us if guard else 0)
+        error = target_error_of(result, guard.limits.slow_us if guard else 0)
         if guard is None and error:
-            guard = self._new(name)
+            guard = self._create_guard(name)
         if guard is not None:
             guard.ended(request, error)
 

@@ -17,9 +17,9 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId
-from engine.dispatch.guards.guard import ALL, Aside, Guards, Shown
-from engine.dispatch.guards.limits import LimitBook
-from engine.dispatch.reached import reached_by
+from engine.dispatch.guards.guard import ALL, DeferredAttempt, Guards, TargetStatus
+from engine.dispatch.guards.limits import TargetLimitTable
+from engine.dispatch.reached import job_target_name
 from engine.model.circuit import Circuit, State
 from engine.model.execution import Execution, Trigger
 from engine.model.job import MissedRunPolicy
@@ -35,11 +35,11 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
-PACE_S: Final = 0.25
+POLL_INTERVAL_S: Final = 0.25
 BATCH_MAX: Final = 1_000
 
 
-def waits_until(view: View, aside: Aside, now: Instant) -> Instant:
+def wait_deadline(view: View, aside: DeferredAttempt, now: Instant) -> Instant:
     """Return the time until which a deferred run may wait for its target.
 
     A scheduled run waits for its job's catch-up window, if there is one. Otherwise the target's own
@@ -59,7 +59,7 @@ def waits_until(view: View, aside: Aside, now: Instant) -> Instant:
     return max(until, now)
 
 
-class TargetKeeper:
+class TargetCoordinator:
     """Synchronizes target guards with the Raft log, and restarts runs that wait for targets.
 
     Args:
@@ -83,18 +83,18 @@ class TargetKeeper:
         self._guards = guards
         self._epoch = epoch
         self._level = level
-        self._forget()
+        self._reset()
 
-    def _forget(self) -> None:
-        self._told: tuple[list[Circuit], int] | None = None
-        self._book = LimitBook()
-        self._seen: Mapping[str, Shown] | None = None
+    def _reset(self) -> None:
+        self._applied: tuple[list[Circuit], int] | None = None
+        self._book = TargetLimitTable()
+        self._seen: Mapping[str, TargetStatus] | None = None
         self._may_wait = True
         """Whether any run might currently be waiting for a target."""
 
     async def run(self) -> None:
         """Run until cancelled. A round that fails is retried in the next one."""
-        self._forget()
+        self._reset()
         while True:
             epoch = self._epoch()
             if epoch and self._level() >= PutOffAttempts.LEVEL:
@@ -104,12 +104,12 @@ class TargetKeeper:
                     log.warning(
                         "failed to record the state of targets, will retry", error=str(error)
                     )
-            await asyncio.sleep(PACE_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def look(self, epoch: int) -> None:
         """Run one round of synchronizing guards with the log, as leader of `epoch`."""
         view = self._store.view
-        self._tell(view)
+        self._update_guards(view)
         if self._guards.aside:
             await self._put_off(epoch)
         statuses = self._guards.shown
@@ -117,20 +117,20 @@ class TargetKeeper:
             return
         circuits = view.circuits()
         if statuses or circuits:
-            await self._record(epoch, statuses, circuits)
+            await self._record_breakers(epoch, statuses, circuits)
         if self._may_wait:
-            await self._begin(epoch, statuses)
+            await self._resume_waiting_runs(epoch, statuses)
         self._seen = statuses
 
-    def _tell(self, view: View) -> None:
+    def _update_guards(self, view: View) -> None:
         """Pass any changed breaker states and target limits to the guards."""
         current = view.circuits(), view.resource_changes
-        if current == self._told:
+        if current == self._applied:
             return
-        if self._told is None or current[1] != self._told[1]:
+        if self._applied is None or current[1] != self._applied[1]:
             described = view.resources("target")
-            self._book = LimitBook(described) if described or self._book else self._book
-        self._told = current
+            self._book = TargetLimitTable(described) if described or self._book else self._book
+        self._applied = current
         self._guards.heed(current[0], self._book, self._failed_jobs() if current[0] else ())
 
     def _failed_jobs(self) -> list[tuple[str, JobId]]:
@@ -149,7 +149,7 @@ class TargetKeeper:
                 begun_us=deferred.request.execution.attempt_started_us,
                 target=deferred.target,
                 waited=deferred.waited,
-                until_us=waits_until(view, deferred, now),
+                until_us=wait_deadline(view, deferred, now),
             )
             for key, deferred in batch
         )
@@ -159,8 +159,8 @@ class TargetKeeper:
             for key, _ in batch:
                 self._guards.aside.pop(key, None)
 
-    async def _record(
-        self, epoch: int, statuses: Mapping[str, Shown], circuits: Sequence[Circuit]
+    async def _record_breakers(
+        self, epoch: int, statuses: Mapping[str, TargetStatus], circuits: Sequence[Circuit]
     ) -> None:
         """Record changes of circuit breaker state in the Raft log, for the next leader."""
         recorded, now = {circuit.target: circuit for circuit in circuits}, self._store.now_us()
@@ -181,7 +181,7 @@ class TargetKeeper:
             if (
                 circuit.until_us <= now
                 if circuit.by
-                else name not in statuses or _is_well(statuses[name])
+                else name not in statuses or _is_closed(statuses[name])
             )
         )
         if opened or closed:
@@ -193,7 +193,7 @@ class TargetKeeper:
             command = RecordTargets(epoch=epoch, opened=opened, closed=closed)
             await self._store.propose(command, actor=self._node)
 
-    async def _begin(self, epoch: int, statuses: Mapping[str, Shown]) -> None:
+    async def _resume_waiting_runs(self, epoch: int, statuses: Mapping[str, TargetStatus]) -> None:
         """Start the runs that their targets accept, oldest first, and give up on overdue ones."""
         now = self._store.now_us()
         waiting = [run for run in self._store.view.open_executions() if run.awaits]
@@ -201,12 +201,14 @@ class TargetKeeper:
         late = tuple(run.id for run in waiting if run.due_us <= now)[:BATCH_MAX]
         if late:
             await self._store.propose(GiveUpRuns(epoch=epoch, executions=late), actor=self._node)
-        able = self._able([run for run in waiting if run.due_us > now], statuses)
+        able = self._startable_runs([run for run in waiting if run.due_us > now], statuses)
         if able:
             begins = tuple(Begin(run.id, run.attempt) for run in able[:BATCH_MAX])
             await self._store.propose(StartExecutions(epoch=epoch, begins=begins), actor=self._node)
 
-    def _able(self, waiting: Sequence[Execution], statuses: Mapping[str, Shown]) -> list[Execution]:
+    def _startable_runs(
+        self, waiting: Sequence[Execution], statuses: Mapping[str, TargetStatus]
+    ) -> list[Execution]:
         """Return the waiting runs whose targets have capacity or whose jobs changed target.
 
         The probes of a half-open breaker go to the jobs with the fewest failures. A job that the
@@ -227,7 +229,7 @@ class TargetKeeper:
             elif target and _is_exempt(execution, target, exempt[execution.awaits]):
                 exempt[execution.awaits].add(execution.job_id)
                 able.append(execution)
-            elif execution.change is None and self._calls_another(execution):
+            elif execution.change is None and self._target_changed(execution):
                 able.append(execution)
         return able
 
@@ -236,16 +238,16 @@ class TargetKeeper:
         last = self._store.view.last_run(run.job_id)
         return run.failures + (last.failures if last else 0)
 
-    def _calls_another(self, run: Execution) -> bool:
+    def _target_changed(self, run: Execution) -> bool:
         view = self._store.view
         job = view.job(run.job_id)
         if job is not None:
             with contained("run", run.id):
-                return reached_by(view.asked(job, run.job_version).spec) != run.awaits
+                return job_target_name(view.asked(job, run.job_version).spec) != run.awaits
         return False
 
 
-def _is_exempt(run: Execution, target: Shown, begun: set[JobId]) -> bool:
+def _is_exempt(run: Execution, target: TargetStatus, begun: set[JobId]) -> bool:
     """Return whether a run may bypass an open breaker, after those of the jobs in `begun`."""
     return (
         not run.failures
@@ -255,5 +257,5 @@ def _is_exempt(run: Execution, target: Shown, begun: set[JobId]) -> bool:
     )
 
 
-def _is_well(status: Shown) -> bool:
+def _is_closed(status: TargetStatus) -> bool:
     return status.state is State.CLOSED

@@ -13,7 +13,7 @@ from engine.model.kinds.target import TargetSpec
 from engine.model.resource import Resource
 
 
-class Limits(NamedTuple):
+class TargetLimits(NamedTuple):
     """A `TargetSpec` parsed into numbers. Percentages are converted to fractions of 1."""
 
     rate: Rate | None
@@ -26,9 +26,9 @@ class Limits(NamedTuple):
     wait_us: int
 
 
-def limits_of(spec: TargetSpec) -> Limits:
+def limits_of(spec: TargetSpec) -> TargetLimits:
     """Parse a target's configured settings into numeric limits."""
-    return Limits(
+    return TargetLimits(
         rate=parse_rate(spec.rate),
         concurrency=spec.concurrency,
         has_breaker=spec.breaker,
@@ -43,16 +43,16 @@ def limits_of(spec: TargetSpec) -> Limits:
 DEFAULT: Final = limits_of(TargetSpec(address="*"))
 
 
-def _rule(address: str) -> re.Pattern[str]:
+def _address_pattern(address: str) -> re.Pattern[str]:
     """Compile an address pattern. Without a port, it matches all ports of the host.
 
-    >>> [bool(_rule("*.Example").fullmatch(one)) for one in ("a.example:80", "example:80")]
+    >>> [bool(_address_pattern("*.Example").fullmatch(one)) for one in ("a.example:80", "example:80")]
     [True, False]
     """
     return re.compile(re.escape(address).replace(r"\*", ".*") + r"(:\d+)?", re.IGNORECASE)
 
 
-class LimitBook:
+class TargetLimitTable:
     """The configured limits of all targets, matched by address with the longest first."""
 
     def __init__(self, described: Iterable[Resource] = ()):
@@ -61,16 +61,16 @@ class LimitBook:
             with contained("target", target.key):
                 specs.append(TargetSpec.model_validate(target.body))
         self._rules = [
-            (_rule(spec.address), limits_of(spec))
+            (_address_pattern(spec.address), limits_of(spec))
             for spec in sorted(specs, key=lambda spec: len(spec.address), reverse=True)
         ]
 
     def __bool__(self) -> bool:
         return bool(self._rules)
 
-    def find(self, name: str) -> Limits | None:
+    def find(self, name: str) -> TargetLimits | None:
         """Return the limits configured for a target, or None if there are none.
 
-        >>> LimitBook().find("api:80")
+        >>> TargetLimitTable().find("api:80")
         """
         return next((limits for rule, limits in self._rules if rule.fullmatch(name)), None)

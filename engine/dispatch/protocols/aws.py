@@ -15,7 +15,7 @@ from engine.dispatch.api import ApiCarrier
 from engine.dispatch.aws import REQUEST_ID, AwsClient, check_key
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import Refusal, Reply
-from engine.dispatch.vaults.calls import Answer
+from engine.dispatch.vaults.calls import StoreResponse
 from engine.model.connection import Connection
 from engine.model.targets.aws import Arn, arn_of
 from engine.model.targets.aws import Aws as Options
@@ -37,7 +37,7 @@ class _Call(NamedTuple):
     body: bytes
 
 
-class _Sent(NamedTuple):
+class _OutgoingMessage(NamedTuple):
     """A message to send to AWS, with its destination and the run that sends it."""
 
     arn: Arn
@@ -60,7 +60,7 @@ def _json(version: str, action: str, body: Mapping[str, Any]) -> _Call:
     return _Call("/", headers, _encode(body))
 
 
-def _queue(sent: _Sent) -> _Call:
+def _sqs_call(sent: _OutgoingMessage) -> _Call:
     arn = sent.arn
     body = {
         "QueueUrl": f"https://sqs.{arn.region}.amazonaws.com/{arn.account}/{arn.name}",
@@ -74,7 +74,7 @@ def _queue(sent: _Sent) -> _Call:
     return _json("1.0", "AmazonSQS.SendMessage", body)
 
 
-def _topic(sent: _Sent) -> _Call:
+def _sns_call(sent: _OutgoingMessage) -> _Call:
     form = {"Action": "Publish", "Version": "2010-03-31", "TopicArn": sent.whole}
     form |= {"Message": sent.message, **sent.once}
     for number, (name, value) in enumerate(sent.attributes.items(), 1):
@@ -84,43 +84,43 @@ def _topic(sent: _Sent) -> _Call:
     return _Call("/", {"content-type": _FORM}, urlencode(form).encode())
 
 
-def _bus(sent: _Sent) -> _Call:
+def _eventbridge_call(sent: _OutgoingMessage) -> _Call:
     entry = {"EventBusName": sent.whole, "Detail": sent.message, **sent.parameters}
     return _json("1.1", "AWSEvents.PutEvents", {"Entries": [entry]})
 
 
-def _stream(sent: _Sent) -> _Call:
+def _kinesis_call(sent: _OutgoingMessage) -> _Call:
     data = b64encode(sent.message.encode()).decode()
     body = {"StreamName": sent.arn.name, "Data": data, **sent.parameters}
     return _json("1.1", "Kinesis_20131202.PutRecord", body)
 
 
-def _delivery(sent: _Sent) -> _Call:
+def _firehose_call(sent: _OutgoingMessage) -> _Call:
     data = b64encode(sent.message.encode()).decode()
     body = {"DeliveryStreamName": sent.arn.name, "Record": {"Data": data}}
     return _json("1.1", "Firehose_20150804.PutRecord", body)
 
 
-def _function(sent: _Sent) -> _Call:
+def _lambda_call(sent: _OutgoingMessage) -> _Call:
     headers = {"content-type": "application/json", "x-amz-invocation-type": "Event"}
     path = f"/2015-03-31/functions/{quote(sent.whole, safe='')}/invocations"
     return _Call(path, headers, sent.message.encode())
 
 
-def _machine(sent: _Sent) -> _Call:
+def _step_functions_call(sent: _OutgoingMessage) -> _Call:
     # A Standard state machine starts each name only once; an Express one starts every request.
     body = {"stateMachineArn": sent.whole, "input": sent.message, "name": sent.run}
     return _json("1.0", "AWSStepFunctions.StartExecution", body)
 
 
 CALLS: Final = {
-    "sqs": _queue,
-    "sns": _topic,
-    "events": _bus,
-    "kinesis": _stream,
-    "firehose": _delivery,
-    "lambda": _function,
-    "states": _machine,
+    "sqs": _sqs_call,
+    "sns": _sns_call,
+    "events": _eventbridge_call,
+    "kinesis": _kinesis_call,
+    "firehose": _firehose_call,
+    "lambda": _lambda_call,
+    "states": _step_functions_call,
 }
 """The function that builds the API request for each supported AWS service."""
 
@@ -140,7 +140,7 @@ class MessageClient(AwsClient):
         job_attributes = {name: value for name, value in options.headers.items() if value}
         named = job_attributes | {IDENTITY: headers[IDENTITY]}
         message = message_of(options, arn, request)
-        sent = _Sent(arn, options.arn, message, options.parameters, named, execution.id)
+        sent = _OutgoingMessage(arn, options.arn, message, options.parameters, named, execution.id)
         call = CALLS[arn.service](sent)
         scope = f"{arn.region}/{arn.service}"
         try:
@@ -197,7 +197,7 @@ def message_of(options: Options, arn: Arn, request: Request) -> str:
     return text
 
 
-def _reply(response: Answer) -> Reply:
+def _reply(response: StoreResponse) -> Reply:
     """Convert an AWS response into the attempt's reply.
 
     Raises:

@@ -13,12 +13,12 @@ from engine.dispatch.api import ApiCarrier
 from engine.dispatch.aws import REQUEST_ID, AwsClient, check_key
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import Refusal, Reply
-from engine.dispatch.vaults.calls import Answer
+from engine.dispatch.vaults.calls import StoreResponse
 from engine.model.connection import Connection
 from engine.model.targets.aws_lambda import Lambda as Options
 
-SHOWN: Final = 500
-TOLD: Final = {"request_id": REQUEST_ID, "version": "x-amz-executed-version"}
+ERROR_CHARS_MAX: Final = 500
+TRACE_HEADERS: Final = {"request_id": REQUEST_ID, "version": "x-amz-executed-version"}
 """The AWS response headers that are recorded in the trace, by their name there."""
 _ARN: Final = re.compile(r"arn:[\w-]+:lambda:([a-z0-9-]+):")
 _encode = msgspec.json.Encoder().encode
@@ -55,19 +55,19 @@ class LambdaDispatcher(ApiCarrier[Options]):
         return LambdaClient(self.api(server), self.clock)
 
 
-def _reply(response: Answer) -> Reply:
+def _reply(response: StoreResponse) -> Reply:
     """Convert a Lambda invocation's response into the attempt's reply.
 
     Raises:
         Refusal: the function ended with an error.
     """
     headers, payload = response.headers, response.body
-    detail = {name: headers[header] for name, header in TOLD.items() if header in headers}
+    detail = {name: headers[header] for name, header in TRACE_HEADERS.items() if header in headers}
     if log := headers.get("x-amz-log-result"):
         detail["log"] = b64decode(log).decode(errors="replace")
     reply = Reply(response.content, response.status, detail)
     if "x-amz-function-error" in headers:
         error = [str(payload[name]) for name in ("errorType", "errorMessage") if payload.get(name)]
-        reason = ": ".join(["the function failed", *error])[:SHOWN]
+        reason = ": ".join(["the function failed", *error])[:ERROR_CHARS_MAX]
         raise Refusal(reason, reply)
     return reply

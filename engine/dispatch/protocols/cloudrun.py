@@ -18,39 +18,39 @@ from engine.core.errors import ChronosError
 from engine.dispatch.api import NOT_CONNECTED, Api, ApiCarrier
 from engine.dispatch.commands.order import order_of
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
-from engine.dispatch.followed import Work, follow
+from engine.dispatch.followed import RemoteWork, run_remote_work
 from engine.dispatch.grants import NoToken
-from engine.dispatch.notes import asked_wait_us, notes_of
+from engine.dispatch.notes import parse_response_metadata, retry_after_wait_us
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.recording import LASTING
+from engine.dispatch.recording import PERMANENT_STATUS_CODES
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tokens import Tokens
+from engine.dispatch.tokens import TokenCache
 from engine.model.connection import Connection
 from engine.model.job import Guarantee
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from engine.model.targets.cloudrun import CloudRun as Options
 
-ANSWER_S: Final = 30.0
-ASK_S, ASK_S_MAX = 1.0, 15.0
-LATE: Final = 0.1
+RESPONSE_TIMEOUT_S: Final = 30.0
+POLL_INTERVAL_S, POLL_INTERVAL_S_MAX = 1.0, 15.0
+POLL_INTERVAL_RATIO: Final = 0.1
 """The polling interval as a fraction of the time that an execution has been running."""
 PAGE: Final = 50
 REFUSED, BUSY = 401, 429
 GOOGLE: Final = "google"
-BY_ITSELF: Final = ("bearer", "password")
+STATIC_TOKEN_AUTH: Final = ("bearer", "password")
 """Authentication types in which the connection's password is itself the token."""
 RUN: Final = "CHRONOS_EXECUTION_ID"
 """The variable that links a Cloud Run execution to its run, as Cloud Run picks the name."""
 SUCCEEDED, FAILED = "CONDITION_SUCCEEDED", "CONDITION_FAILED"
-GIVEN_UP: Final = ("CANCELLING", "CANCELLED", "DELETED")
+CANCELLED_REASONS: Final = ("CANCELLING", "CANCELLED", "DELETED")
 """Reasons that mark an execution as stopped. CANCELLING may last a few seconds."""
 
 Json: TypeAlias = Mapping[str, Any]
 _encode = msgspec.json.Encoder().encode
 
 
-class InDoubt(ChronosError):
+class LeadershipInDoubt(ChronosError):
     """A request was not sent because another node may have become the leader."""
 
 
@@ -60,7 +60,7 @@ class CloudRunClient:
     def __init__(
         self,
         api: Api,
-        tokens: Tokens,
+        tokens: TokenCache,
         clock: Clock,
         may_send: MaySend,
         is_leaving: Callable[[], bool],
@@ -79,20 +79,23 @@ class CloudRunClient:
     async def send(self, options: Options, _headers: dict[str, str], request: Request) -> Reply:
         """Run a Cloud Run job and wait for its execution to end."""
         work = Execution(self, options, request)
-        return await follow(work, request.execution, self._is_leaving)
+        return await run_remote_work(work, request.execution, self._is_leaving)
 
-    async def ask(self, reach: Reach | None, method: str, path: str, body: Json | None) -> Json:
+    async def ask(
+        self, reach: EgressPolicy | None, method: str, path: str, body: Json | None
+    ) -> Json:
         """Call the Cloud Run API and return the decoded response.
 
         Raises:
             Refusal: the API rejected the request.
-            InDoubt: the request would change something, and this node may no longer be the leader.
+            LeadershipInDoubt: the request would change something, and this node may no longer be
+                the leader.
             Exception: any other error means that the API did not respond or is unavailable.
         """
         url, content = self._api.server.at(f"/v2/{path}"), b"" if body is None else _encode(body)
         token = await self._token(reach)
         if body is not None and not self._may_send():
-            raise InDoubt("leadership was in doubt: not sent")
+            raise LeadershipInDoubt("leadership was in doubt: not sent")
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         response = await self._api.call(method, url, headers, content)
         if response.status == REFUSED and self._api.server.auth == GOOGLE:
@@ -108,11 +111,13 @@ class CloudRunClient:
         raise Refusal(
             reason,
             Reply(response.content, status),
-            is_final=status in LASTING,
-            wait_us=asked_wait_us(notes_of(response.headers), self._clock.now_us()),
+            is_final=status in PERMANENT_STATUS_CODES,
+            wait_us=retry_after_wait_us(
+                parse_response_metadata(response.headers), self._clock.now_us()
+            ),
         )
 
-    async def _token(self, reach: Reach | None) -> str:
+    async def _token(self, reach: EgressPolicy | None) -> str:
         """Return the bearer token for the connection, fetching one if necessary.
 
         Raises:
@@ -139,14 +144,14 @@ class CloudRunClient:
         await self._api.close()
 
 
-class Execution(Work[str]):
+class Execution(RemoteWork[str]):
     """The Cloud Run execution of one attempt. Its handle is its full resource name."""
 
     def __init__(self, client: CloudRunClient, options: Options, request: Request):
         self._client = client
         self._options = options
         self._request = request
-        self._is_asked_for = False
+        self._start_requested = False
 
     async def _ask(self, method: str, path: str, body: Json | None = None) -> Json:
         return await self._client.ask(self._request.reach, method, path, body)
@@ -154,30 +159,30 @@ class Execution(Work[str]):
     async def find(self) -> str | None:
         """Return the name of this run's running or successful execution, or None."""
         marker = {"name": RUN, "value": self._request.execution.id}
-        async for execution in self._all(f"{self._options.job}/executions", "executions"):
+        async for execution in self._paginate(f"{self._options.job}/executions", "executions"):
             containers = execution.get("template", {}).get("containers", ())
             is_ours = any(marker in container.get("env", ()) for container in containers)
-            end = _ended(execution)
-            is_lost = end.get("state") == FAILED or end.get("executionReason") in GIVEN_UP
+            end = _completion_condition(execution)
+            is_lost = end.get("state") == FAILED or end.get("executionReason") in CANCELLED_REASONS
             if is_ours and not is_lost:
                 return str(execution["name"])
         return None
 
     async def start(self) -> str:
         """Start the execution. If an earlier request got no response, look for it first."""
-        if self._is_asked_for:
+        if self._start_requested:
             if (existing := await self.find()) is not None:
                 return existing
             if self._request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
                 raise Refusal(
                     "Cloud Run did not confirm whether the execution started", is_doubtful=True
                 )
-        self._is_asked_for = True
+        self._start_requested = True
         try:
             operation = await self._ask("POST", f"{self._options.job}:run", self._overrides())
         except NOT_CONNECTED as error:
             raise NotSent(f"not connected: {error}") from None
-        except (InDoubt, NoToken) as error:
+        except (LeadershipInDoubt, NoToken) as error:
             raise NotSent(str(error)) from None
         return str(operation["metadata"]["name"])
 
@@ -210,7 +215,7 @@ class Execution(Work[str]):
                     )
                     raise Refusal(reason, is_final=refusal.is_final, is_doubtful=True) from None
             else:
-                end = _ended(execution)
+                end = _completion_condition(execution)
                 message = str(end.get("message", ""))
                 detail = {
                     "execution": handle.rpartition("/")[2],
@@ -219,14 +224,21 @@ class Execution(Work[str]):
                 if end.get("state") == SUCCEEDED:
                     return Reply(message, detail=detail)
                 if end.get("state") == FAILED:
-                    reason = await self._fault(handle) or message or "the execution failed"
+                    reason = (
+                        await self._first_task_error(handle) or message or "the execution failed"
+                    )
                     raise Refusal(reason, Reply(message, detail=detail))
-            await asyncio.sleep(min(max(ASK_S, LATE * (loop.time() - began)), ASK_S_MAX))
+            await asyncio.sleep(
+                min(
+                    max(POLL_INTERVAL_S, POLL_INTERVAL_RATIO * (loop.time() - began)),
+                    POLL_INTERVAL_S_MAX,
+                )
+            )
 
-    async def _fault(self, handle: str) -> str:
+    async def _first_task_error(self, handle: str) -> str:
         """Describe the first failed task of an execution, or return "" if none gives a reason."""
         with suppress(Refusal):  # permission to run a job does not include listing its tasks
-            async for task in self._all(f"{handle}/tasks", "tasks"):
+            async for task in self._paginate(f"{handle}/tasks", "tasks"):
                 result = task.get("lastAttemptResult", {})
                 status, code = result.get("status", {}), result.get("exitCode")
                 if code or status.get("code"):
@@ -239,7 +251,7 @@ class Execution(Work[str]):
         """Cancel the Cloud Run execution."""
         await self._ask("POST", f"{handle}:cancel", {})
 
-    async def _all(self, path: str, field: str) -> AsyncIterator[Json]:
+    async def _paginate(self, path: str, field: str) -> AsyncIterator[Json]:
         """Yield the items from all pages of a Cloud Run list request."""
         token = ""
         while True:
@@ -264,7 +276,7 @@ class CloudRunDispatcher(ApiCarrier[Options]):
         settings: HttpSettings | None = None,
     ):
         super().__init__(reactor, limits, clock, may_send, settings)
-        self._tokens = Tokens(self._order, clock, self.ways.token)
+        self._tokens = TokenCache(self._order, clock, self.ways.token)
 
     def _order(self, action: Callable[[], None]) -> None:
         with suppress(RuntimeError):  # the node has stopped in the meantime
@@ -272,9 +284,9 @@ class CloudRunDispatcher(ApiCarrier[Options]):
 
     async def connect(self, server: Connection) -> CloudRunClient:
         """Create a Cloud Run client, which authenticates on its first call."""
-        if server.auth != GOOGLE and not (server.auth in BY_ITSELF and server.password):
+        if server.auth != GOOGLE and not (server.auth in STATIC_TOKEN_AUTH and server.password):
             raise ValueError("the connection has no Google credentials; set auth: google")
-        api = self.api(server, ANSWER_S)
+        api = self.api(server, RESPONSE_TIMEOUT_S)
         return CloudRunClient(
             api, self._tokens, self.clock, self._may_send, lambda: self.is_leaving
         )
@@ -285,7 +297,7 @@ class CloudRunDispatcher(ApiCarrier[Options]):
         await super().leave()
 
 
-def _ended(execution: Json) -> Json:
+def _completion_condition(execution: Json) -> Json:
     """Return an execution's `Completed` condition, or an empty mapping if it has none."""
     conditions = execution.get("conditions", ())
     return next((condition for condition in conditions if condition.get("type") == "Completed"), {})

@@ -19,19 +19,19 @@ from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.looped import Looped
 from engine.dispatch.prepared import BODY_SHOWN
-from engine.dispatch.reached import reached_by
+from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.step_outputs import with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.redaction import redacted_body
 from engine.model.step_output import unavailable
-from engine.model.steps import Step, steps_of
+from engine.model.steps import Step, attempt_trace_json
 from engine.model.targets.command import Command
 from engine.model.targets.line import Line
 
 OnLive: TypeAlias = Callable[[ExecutionId, int, str], None]
 """Callback that receives an attempt's output while it runs."""
-_NOTHING: Final = CommandSettings()
+_NO_COMMANDS: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
 
@@ -51,7 +51,7 @@ class CommandDispatcher(Looped):
         _limits: WorkerLimits,
         clock: Clock,
         _may_send: MaySend,
-        settings: CommandSettings = _NOTHING,
+        settings: CommandSettings = _NO_COMMANDS,
         on_live: OnLive = lambda _execution, _attempt, _text: None,
         *,
         leases: CommandLeases | None = None,
@@ -64,7 +64,7 @@ class CommandDispatcher(Looped):
 
     def target(self, request: Request) -> str:
         """Return the command's target name. Commands with the same labels share workers."""
-        return reached_by(request.job.spec)
+        return job_target_name(request.job.spec)
 
     async def carry(self, request: Request) -> AttemptResult:
         """Run an attempt's command and return its result."""
@@ -130,14 +130,14 @@ def error_of(ran: Ran, success_codes: Collection[int], timeout_us: int) -> str:
     if ran.error or not ran.began:
         return ran.error or "the command did not start"
     if ran.exit_status is None:
-        return f"terminated by {_name(ran.signal)}"
+        return f"terminated by {_signal_name(ran.signal)}"
     if ran.exit_status in success_codes:
         return ""
-    after = f", as after {name}" if (name := _name(ran.exit_status - 128)) else ""
+    after = f", as after {name}" if (name := _signal_name(ran.exit_status - 128)) else ""
     return f"exit status {ran.exit_status}{after}" + (f"; {ran.hint}" if ran.hint else "")
 
 
-def _name(number: int) -> str:
+def _signal_name(number: int) -> str:
     try:
         return signal.Signals(number).name
     except ValueError:
@@ -167,4 +167,4 @@ def _trace(request: Request, command: Line, ran: Ran, status: int, error: str, t
                 response_fields | {name: value for name, value in usage.items() if value},
             )
         )
-    return steps_of(request.execution, steps, took_us, error)
+    return attempt_trace_json(request.execution, steps, took_us, error)

@@ -26,11 +26,16 @@ from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.plain import PlainHttp
 from engine.dispatch.prepared import prepare_once, target_once
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.redirects import FOLLOWED_MAX, Redirected, joined, next_request
-from engine.dispatch.signing import signed
-from engine.dispatch.ways import Ways
+from engine.dispatch.redirects import (
+    REDIRECTS_MAX,
+    Redirected,
+    merge_redirected_results,
+    next_request,
+)
+from engine.dispatch.signing import sign_request
+from engine.dispatch.ways import CurlNetwork
 from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.hosts import withheld
+from engine.model.hosts import host_restriction_error
 from engine.model.job import Job
 
 
@@ -53,15 +58,15 @@ class HttpDispatcher:
         settings: HttpSettings | None = None,
     ):
         settings = settings or HttpSettings()
-        self._ways = ways = Ways(settings, clock)
+        self._ways = ways = CurlNetwork(settings, clock)
         self._may_send = may_send
         self._clock = clock
         self._plain = PlainHttp(reactor, limits, clock, settings)
         self._curl = CurlHttp(reactor, limits, clock, settings, ways)
-        self._logins = Logins(reactor, clock, ways.token, may_send, self._carry)
+        self._logins = Logins(reactor, clock, ways.token, may_send, self._transmit)
         # If a proxy is configured, libcurl decides which hosts go through it.
         self._proxied = bool(ways.proxies.http)
-        self._asking: dict[tuple[ExecutionId, int], Request] = {}
+        self._status_checks: dict[tuple[ExecutionId, int], Request] = {}
         """Attempts that are waiting for the result of a status check on their target."""
         self._hops: dict[tuple[ExecutionId, int], list[AttemptResult]] = {}
         """The results of the redirects that each attempt has followed so far."""
@@ -83,31 +88,31 @@ class HttpDispatcher:
         """
         if request.job.spec.webhook.cloudevent:
             request = webhook_event(request)
-        if not asking.asks_first(request):
+        if not asking.needs_status_check(request):
             self._send(request)
             return
-        self._send(asking.question(request))
-        self._asking[request.execution.id, request.execution.attempt] = request
+        self._send(asking.status_check_request(request))
+        self._status_checks[request.execution.id, request.execution.attempt] = request
 
     def _send(self, request: Request) -> None:
         if request.server is not None and self._logins.needs_token(request):
             self._logins.send(request)
         else:
-            self._carry(request)
+            self._transmit(request)
 
-    def _carry(self, request: Request) -> None:
+    def _transmit(self, request: Request) -> None:
         try:
             prepared = prepare_once(request.job)
         except ValueError as error:
             raise Unsendable(str(error)) from error
         if request.bounds:
-            named = [line[5:].decode().strip() for line in prepared.lines if _names_host(line)]
-            if reason := withheld(request.bounds, prepared.url, named):
+            named = [line[5:].decode().strip() for line in prepared.lines if _is_host_header(line)]
+            if reason := host_restriction_error(request.bounds, prepared.url, named):
                 raise Unsendable(reason, is_final=True)
         if request.reach is not None and (reason := request.reach.refusal_of(prepared.url)):
             raise Unsendable(reason, is_final=True)
         if prepared.webhook.signing_keys or request.server is not None:
-            request = signed(request, prepared, self._clock.now_us())
+            request = sign_request(request, prepared, self._clock.now_us())
         if prepared.place is None or self._proxied:
             self._curl.begin(request, prepared)
         else:
@@ -117,43 +122,47 @@ class HttpDispatcher:
         """Return the attempts that have ended since the last call."""
         results: list[AttemptResult | Ended] = [*self._plain.collect(), *self._curl.collect()]
         if self._hops or any(type(ended) is Redirected for ended in results):
-            results = [last for ended in results if (last := self._followed(ended)) is not None]
+            results = [
+                last for ended in results if (last := self._follow_redirect(ended)) is not None
+            ]
         if not self._logins.is_idle:
             results = [last for ended in results if (last := self._logins.take(ended)) is not None]
             results += self._logins.collect()
-        if not self._asking:
+        if not self._status_checks:
             return results
-        return [final for ended in results if (final := self._told(ended)) is not None]
+        return [
+            final for ended in results if (final := self._handle_status_check(ended)) is not None
+        ]
 
-    def _followed(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
+    def _follow_redirect(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
         """Follow a redirect and return None, or return the attempt's final result."""
         key = ended.execution_id, ended.attempt
         hops = self._hops.get(key, [])
-        if isinstance(ended, Redirected) and len(hops) < FOLLOWED_MAX and self._may_send():
+        if isinstance(ended, Redirected) and len(hops) < REDIRECTS_MAX and self._may_send():
             result = ended.make()
             if result.outcome is not AttemptOutcome.SUCCESS:
                 spent_us = result.finished_us - result.started_us
                 try:
-                    self._send(asking.remaining(next_request(ended), spent_us))
+                    self._send(asking.with_remaining_timeout(next_request(ended), spent_us))
                 except Unsendable as error:
                     if error.is_final:
                         # also cancel the attempt that this status check was for
-                        self._asking.pop(key, None)
+                        self._status_checks.pop(key, None)
                         reason = f"{result.error}: {error}"
                         ended = structs.replace(result, error=reason, retry_after_us=None)
                 else:
                     self._hops[key] = [*hops, result]
                     return None
         self._hops.pop(key, None)
-        return reduce(joined, [*hops, result_of(ended)]) if hops else ended
+        return reduce(merge_redirected_results, [*hops, result_of(ended)]) if hops else ended
 
-    def _told(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
+    def _handle_status_check(self, ended: AttemptResult | Ended) -> AttemptResult | Ended | None:
         """Return a result, or None if it is a status check after which the attempt is sent."""
-        original = self._asking.pop((ended.execution_id, ended.attempt), None)
+        original = self._status_checks.pop((ended.execution_id, ended.attempt), None)
         if original is None:
             return ended
         result = result_of(ended)
-        verdict = asking.answered(result)
+        verdict = asking.status_check_result(result)
         if verdict is not None:
             return verdict
         if not self._may_send():  # the next leader repeats the check and sends the attempt
@@ -166,7 +175,7 @@ class HttpDispatcher:
             )
         spent_us = result.finished_us - result.started_us
         try:
-            self._send(asking.remaining(original, spent_us))
+            self._send(asking.with_remaining_timeout(original, spent_us))
         except Unsendable as error:
             return structs.replace(
                 result,
@@ -179,7 +188,7 @@ class HttpDispatcher:
 
     def abort(self, request: Request) -> None:
         """Abort an attempt and close its connection."""
-        self._asking.pop((request.execution.id, request.execution.attempt), None)
+        self._status_checks.pop((request.execution.id, request.execution.attempt), None)
         self._hops.pop((request.execution.id, request.execution.attempt), None)
         self._logins.abort(request)
         if not self._plain.abort(request):
@@ -193,5 +202,5 @@ class HttpDispatcher:
         self._ways.close()
 
 
-def _names_host(line: bytes) -> bool:
+def _is_host_header(line: bytes) -> bool:
     return line[:5].lower() == b"host:"

@@ -17,22 +17,22 @@ from confluent_kafka import KafkaError, KafkaException, Message, Producer
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import authorities
+from engine.dispatch.tls import trusted_ca_pem
 from engine.model.connection import Connection
 from engine.model.targets.kafka import Kafka as Options
 from engine.model.targets.kafka import mechanism_of
 from engine.model.targets.server import BODY_MAX, hosts_of
 
-SOON_S: Final = 0.002
+BUSY_POLL_S: Final = 0.002
 """How often the producer is polled while a connection or delivery is pending."""
-IDLE_S: Final = 0.1
+IDLE_POLL_S: Final = 0.1
 """How often the producer is polled while it is idle."""
 GRACE_S: Final = 1.0
 """How long all brokers may be down before undelivered messages fail."""
 UNKNOWN_TOPIC_MS: Final = 5_000
 """How long to wait for an unknown topic, which brokers may create on the first write."""
 
-_WHEN: Final = re.compile(r" \(after \d+ms in state [^()]*\)")
+_STATE_DURATION: Final = re.compile(r" \(after \d+ms in state [^()]*\)")
 _IN_DOUBT: Final = frozenset(
     {
         KafkaError._ALL_BROKERS_DOWN,
@@ -65,10 +65,10 @@ class KafkaClient:
         self.is_open = True
         self._loop = asyncio.get_running_loop()
         self._reason = "no broker is responding"
-        self._gone_s = 0.0
+        self._disconnected_at_s = 0.0
         """The monotonic time when the last broker was lost, or 0 while one is connected."""
-        self._producer = Producer({**settings, "error_cb": self._hear})
-        self._asking = self._loop.call_later(SOON_S, self._ask)
+        self._producer = Producer({**settings, "error_cb": self._on_client_error})
+        self._poll_timer = self._loop.call_later(BUSY_POLL_S, self._ask)
 
     async def connected(self) -> None:
         """Wait until a broker accepts the connection.
@@ -78,7 +78,7 @@ class KafkaClient:
         """
         try:
             while not self._has_broker():  # noqa: ASYNC110  # the library has no event for this
-                await asyncio.sleep(SOON_S)
+                await asyncio.sleep(BUSY_POLL_S)
         except BaseException:
             await self.close()
             raise
@@ -88,7 +88,7 @@ class KafkaClient:
             self._producer.cluster_id(0)  # known once a broker has accepted the connection
         except KafkaException:  # no broker has accepted it yet
             self._producer.poll(0)
-            if self._gone_s:
+            if self._disconnected_at_s:
                 raise ConnectionError(self._reason) from None
             return False
         return True
@@ -97,14 +97,14 @@ class KafkaClient:
         """Produce a message and wait until the broker has stored it."""
         stored: asyncio.Future[Message] = self._loop.create_future()
         if not len(self._producer):
-            self._ask_in(SOON_S)
+            self._schedule_poll(BUSY_POLL_S)
         try:
             self._producer.produce(
                 options.topic,
                 options.body.encode() or None,
                 options.key.encode() or None,
                 -1 if options.partition is None else options.partition,
-                on_delivery=partial(self._settle, stored),
+                on_delivery=partial(self._on_delivery, stored),
                 headers=list(headers.items()),
             )
         except BufferError:
@@ -116,10 +116,10 @@ class KafkaClient:
 
     async def close(self) -> None:
         """Discard undelivered messages and disconnect from the brokers."""
-        self._asking.cancel()
-        await asyncio.to_thread(self._leave)
+        self._poll_timer.cancel()
+        await asyncio.to_thread(self._destroy_producer)
 
-    def _leave(self) -> None:
+    def _destroy_producer(self) -> None:
         self._producer.purge()
         # Dropping the last reference stops the library's threads. `close` would wait for messages.
         del self._producer
@@ -127,17 +127,17 @@ class KafkaClient:
     def _ask(self) -> None:
         """Poll the producer, which runs its delivery and error callbacks."""
         self._producer.poll(0)
-        if self._gone_s and time.monotonic() > self._gone_s + GRACE_S:
+        if self._disconnected_at_s and time.monotonic() > self._disconnected_at_s + GRACE_S:
             self._producer.purge(blocking=False)
-        self._ask_in(SOON_S if len(self._producer) else IDLE_S)
+        self._schedule_poll(BUSY_POLL_S if len(self._producer) else IDLE_POLL_S)
 
-    def _ask_in(self, wait_s: float) -> None:
-        self._asking.cancel()
-        self._asking = self._loop.call_later(wait_s, self._ask)
+    def _schedule_poll(self, wait_s: float) -> None:
+        self._poll_timer.cancel()
+        self._poll_timer = self._loop.call_later(wait_s, self._ask)
 
     # ---- called back by the library -------------------------------------------------------------
 
-    def _settle(
+    def _on_delivery(
         self, stored: asyncio.Future[Message], error: KafkaError | None, message: Message
     ) -> None:
         if stored.done():
@@ -145,26 +145,26 @@ class KafkaClient:
         if error is None:
             stored.set_result(message)
         elif error.code() in _IN_DOUBT:
-            stored.set_exception(ConnectionError(f"not stored: {self._why(error)}"))
+            stored.set_exception(ConnectionError(f"not stored: {self._failure_reason(error)}"))
         else:
             stored.set_exception(_refusal(error))
 
-    def _why(self, error: KafkaError) -> str:
+    def _failure_reason(self, error: KafkaError) -> str:
         is_lost = error.code() in (KafkaError._PURGE_QUEUE, KafkaError._PURGE_INFLIGHT)
         return self._reason if is_lost else error.str()
 
-    def _hear(self, error: KafkaError) -> None:
+    def _on_client_error(self, error: KafkaError) -> None:
         """Handle errors that concern the whole client, such as lost brokers."""
         if error.code() == KafkaError._ALL_BROKERS_DOWN or error.fatal():
             self.is_open = False
-            self._gone_s = self._gone_s or time.monotonic()
+            self._disconnected_at_s = self._disconnected_at_s or time.monotonic()
         if error.code() != KafkaError._ALL_BROKERS_DOWN:
-            self._reason = words(error)
+            self._reason = broker_error_text(error)
 
 
-def words(error: KafkaError) -> str:
+def broker_error_text(error: KafkaError) -> str:
     """Return librdkafka's error text without its timing details."""
-    return _WHEN.sub("", error.str())
+    return _STATE_DURATION.sub("", error.str())
 
 
 def _refusal(error: KafkaError) -> Refusal:
@@ -197,7 +197,7 @@ def settings_of(server: Connection, connect_us_max: int, ca_file: Path | None) -
         settings["sasl.mechanism"] = mechanism
         settings["sasl.username"], settings["sasl.password"] = server.username, server.password
     if is_secured:
-        settings["ssl.ca.pem"] = authorities(server, ca_file)
+        settings["ssl.ca.pem"] = trusted_ca_pem(server, ca_file)
     if server.certificate:
         settings["ssl.certificate.pem"] = server.certificate
         settings["ssl.key.pem"] = server.private_key

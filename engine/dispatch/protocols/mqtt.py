@@ -18,7 +18,7 @@ from paho.mqtt.packettypes import PacketTypes as Kind
 from paho.mqtt.properties import Properties, VariableByteIntegers
 from paho.mqtt.reasoncodes import ReasonCode
 
-from engine.dispatch.carrier import Carrier, first_of, spawn_connection_task
+from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connection_task
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.headers import with_content_type
 from engine.dispatch.replies import NotSent, Refusal, Reply
@@ -28,16 +28,16 @@ from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of
 
 VERSION: Final = 5
-OLD: Final = 1
+UNSUPPORTED_VERSION: Final = 1
 """The return code with which servers older than MQTT 5 reject the connection."""
 KEEP_ALIVE_S: Final = 60
 IDS: Final = range(1, 65_536)
 PACKET_MAX: Final = 64 * 1024
 """The maximum size of packets from the server, which only sends acknowledgements."""
 LOST: Final = "the connection was lost before the message was sent"
-REFUSED: Final = 0x80
+FIRST_ERROR_CODE: Final = 0x80
 """Reason codes from this value up indicate failure."""
-LASTING: Final = frozenset({0x87, 0x90, 0x99})
+PERMANENT_ERRORS: Final = frozenset({0x87, 0x90, 0x99})
 """Reason codes that are not retried: not authorized, invalid topic, invalid payload."""
 
 
@@ -60,7 +60,7 @@ class MqttClient:
         self._writer = writer
         self._allowed = allowed
         """The limits and capabilities that the server announced on connection."""
-        self._places = asyncio.Semaphore(getattr(allowed, "ReceiveMaximum", len(IDS)))
+        self._in_flight_slots = asyncio.Semaphore(getattr(allowed, "ReceiveMaximum", len(IDS)))
         self._ids = cycle(IDS)
         self._published: dict[int, asyncio.Future[Packet]] = {}
         """Unacknowledged messages by ID. An abandoned one stays until the server responds."""
@@ -69,7 +69,7 @@ class MqttClient:
         self._loop = asyncio.get_running_loop()
         self._tasks = [
             spawn_connection_task("broker-reader", self._read, self._fail, (ValueError,)),
-            spawn_connection_task("broker-keepalive", self._stay, self._fail, (NotSent,)),
+            spawn_connection_task("broker-keepalive", self._keep_alive, self._fail, (NotSent,)),
         ]
 
     @property
@@ -87,27 +87,28 @@ class MqttClient:
         if options.expiration_s is not None:
             properties.MessageExpiryInterval = options.expiration_s
         payload = properties.pack() + options.body.encode()
-        topic = _text(options.topic)
+        topic = _encode_string(options.topic)
         self._check(options, len(topic) + len(payload) + 7)
         first = Kind.PUBLISH << 4 | options.qos << 1 | options.retain
         if not options.qos:
             self._write(first, topic + payload)
             await self._ping()
             return Reply()
-        await self._places.acquire()
+        await self._in_flight_slots.acquire()
         if not self.is_open:
-            self._places.release()  # wake the next waiter, so that it fails too
+            self._in_flight_slots.release()  # wake the next waiter, so that it fails too
             raise NotSent(LOST)
         number = next(number for number in self._ids if number not in self._published)
         acknowledgement = self._published[number] = self._loop.create_future()
         self._write(first, topic + number.to_bytes(2, "big") + payload)
         packet = await acknowledgement
-        reason = _name(packet.kind, packet.reason)
-        if packet.reason >= REFUSED:
+        reason = _reason_name(packet.kind, packet.reason)
+        if packet.reason >= FIRST_ERROR_CODE:
             reason_text = getattr(packet.said, "ReasonString", "")
             detail = f"{reason}: {reason_text}" if reason_text else reason
             raise Refusal(
-                f"the server rejected the message: {detail}", is_final=packet.reason in LASTING
+                f"the server rejected the message: {detail}",
+                is_final=packet.reason in PERMANENT_ERRORS,
             )
         return Reply(detail={"reason": reason})
 
@@ -141,7 +142,7 @@ class MqttClient:
         self._pings.append(pong)
         await pong
 
-    async def _stay(self) -> None:
+    async def _keep_alive(self) -> None:
         """Send keep-alive pings, and close the connection if the server stops responding."""
         every_s = getattr(self._allowed, "ServerKeepAlive", KEEP_ALIVE_S) / 2
         try:
@@ -154,7 +155,7 @@ class MqttClient:
 
     async def _read(self) -> None:
         while True:
-            self._take(await _next(self._reader))
+            self._take(await _receive_packet(self._reader))
 
     async def _fail(self, error: Exception) -> None:
         is_lost = isinstance(error, asyncio.IncompleteReadError)
@@ -165,16 +166,16 @@ class MqttClient:
             pong = self._pings.popleft()
             if not pong.done():
                 pong.set_result(None)
-        elif packet.kind == Kind.PUBREC and packet.reason < REFUSED:
+        elif packet.kind == Kind.PUBREC and packet.reason < FIRST_ERROR_CODE:
             self._write(Kind.PUBREL << 4 | 2, packet.about.to_bytes(2, "big"))
         elif packet.kind in (Kind.PUBACK, Kind.PUBREC, Kind.PUBCOMP):
             if published := self._published.pop(packet.about, None):
-                self._places.release()
+                self._in_flight_slots.release()
                 if not published.done():
                     published.set_result(packet)
         elif packet.kind == Kind.DISCONNECT:
             raise ConnectionResetError(
-                f"the server ended the connection: {_name(packet.kind, packet.reason)}"
+                f"the server ended the connection: {_reason_name(packet.kind, packet.reason)}"
             )
 
     def _end(self, error: Exception) -> None:
@@ -185,7 +186,7 @@ class MqttClient:
             if not future.done():
                 future.set_exception(error)
         for _ in self._published:
-            self._places.release()
+            self._in_flight_slots.release()
         self._published.clear()
         self._pings.clear()
 
@@ -200,7 +201,7 @@ class MqttClient:
             await self._writer.wait_closed()
 
 
-def _text(text: str) -> bytes:
+def _encode_string(text: str) -> bytes:
     data = text.encode()
     return len(data).to_bytes(2, "big") + data
 
@@ -211,7 +212,7 @@ def _packet(first: int, payload: bytes) -> bytes:
 
 
 @lru_cache(maxsize=256)
-def _name(kind: int, reason: int) -> str:
+def _reason_name(kind: int, reason: int) -> str:
     """Return the standard name of an MQTT reason code."""
     try:
         return ReasonCode(kind, identifier=reason).getName()
@@ -219,7 +220,7 @@ def _name(kind: int, reason: int) -> str:
         return f"reason {reason}"
 
 
-async def _next(reader: asyncio.StreamReader) -> Packet:
+async def _receive_packet(reader: asyncio.StreamReader) -> Packet:
     """Read the next packet from an MQTT server.
 
     Raises:
@@ -261,17 +262,17 @@ async def _session(
     for bit, text in ((0x80, server.username), (0x40, server.password)):
         if text:
             flags |= bit
-            login += _text(text)
-    start = _text("MQTT") + bytes([VERSION, flags]) + KEEP_ALIVE_S.to_bytes(2, "big")
+            login += _encode_string(text)
+    start = _encode_string("MQTT") + bytes([VERSION, flags]) + KEEP_ALIVE_S.to_bytes(2, "big")
     # within the length that every server must accept
-    name = _text(f"chronos{secrets.token_hex(8)}")
+    name = _encode_string(f"chronos{secrets.token_hex(8)}")
     writer.write(_packet(Kind.CONNECT << 4, start + properties.pack() + name + login))
-    response = await _next(reader)
+    response = await _receive_packet(reader)
     if response.kind != Kind.CONNACK or response.reason:
         reason = (
             "it does not support MQTT 5"
-            if response.reason == OLD
-            else _name(response.kind, response.reason)
+            if response.reason == UNSUPPORTED_VERSION
+            else _reason_name(response.kind, response.reason)
         )
         raise ConnectionRefusedError(f"the server rejected the connection: {reason}")
     return MqttClient(reader, writer, response.said)
@@ -293,4 +294,4 @@ class MqttDispatcher(Carrier[Options]):
                 writer.close()
                 raise
 
-        return await first_of(hosts_of(server), reach, self.limits.connect_us_max)
+        return await connect_to_first_host(hosts_of(server), reach, self.limits.connect_us_max)

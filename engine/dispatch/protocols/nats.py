@@ -16,24 +16,24 @@ from nats.js.client import JetStreamContext
 from engine.core.supervisor import spawn
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
-from engine.dispatch.replies import NOTHING, NotSent, Refusal, Reply
+from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply
 from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
 from engine.model.targets.nats import Nats as Options
 from engine.model.targets.server import hosts_of
 
-FOREVER: Final = 86_400
+FLUSH_TIMEOUT_S: Final = 86_400
 """Flush timeout in seconds, effectively unlimited. `Carrier` enforces the job's own timeout."""
-LOOK_S: Final = 0.1
+CONNECTION_POLL_S: Final = 0.1
 """Interval in seconds at which a NATS client checks that it is still connected."""
-NOBODY: Final = "503"
+NO_RESPONDERS_STATUS: Final = "503"
 """Status that the NATS server returns when a request's subject has no subscribers."""
 _DENIED: Final = re.compile(
     r'permissions violation for (publish|subscription) to "([^"]*)"', re.IGNORECASE
 )
 
 
-class _Stored(msgspec.Struct):
+class _PublishAck(msgspec.Struct):
     """JetStream's response to a publish. `error` is set if the message was not stored."""
 
     stream: str = ""
@@ -42,7 +42,7 @@ class _Stored(msgspec.Struct):
     error: Mapping[str, Any] | None = None
 
 
-_stored = msgspec.json.Decoder(_Stored).decode
+_decode_publish_ack = msgspec.json.Decoder(_PublishAck).decode
 
 
 class NatsClient:
@@ -56,17 +56,17 @@ class NatsClient:
         self._client = Nats()
         self._inbox = ""
         self._count = 0
-        self._asked: dict[str, tuple[str, asyncio.Future[Msg]]] = {}
+        self._pending_requests: dict[str, tuple[str, asyncio.Future[Msg]]] = {}
         """Subject and future of each pending request, by the last token of its reply subject."""
         self._denied: dict[str, str] = {}
         """The server's error message for each subject that this client may not publish to.
 
         The library lowercases error messages, so the subjects are lower case too.
         """
-        self._deaf = ""
+        self._subscribe_error = ""
         """The server's error message if this client may not subscribe to responses."""
         self._lost: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._faults: list[Exception] = []
+        self._errors: list[Exception] = []
 
     async def connect(self, **how: Any) -> None:
         """Connect and log in to one of the NATS servers.
@@ -80,7 +80,7 @@ class NatsClient:
                 allow_reconnect=False,
                 max_reconnect_attempts=1,
                 reconnect_time_wait=0,
-                error_cb=self._hear,
+                error_cb=self._on_error,
                 **how,
             )
         except BaseException as error:
@@ -88,9 +88,9 @@ class NatsClient:
             if not isinstance(error, Error):
                 raise
             # "No servers available" is not informative, so raise the last server's error instead.
-            if not isinstance(error, NoServersError) or not self._faults:
-                raise ConnectionError(_words(error)) from None
-            raise self._faults[-1] from None
+            if not isinstance(error, NoServersError) or not self._errors:
+                raise ConnectionError(_error_text(error)) from None
+            raise self._errors[-1] from None
         self._watching = spawn("broker-watcher", self._watch, may_return=True)
         self._inbox = self._client.new_inbox()
         await self._client.subscribe(f"{self._inbox}.*", cb=self._take)
@@ -98,7 +98,7 @@ class NatsClient:
     @property
     def is_open(self) -> bool:
         """Whether the client is connected to its NATS server."""
-        return self._client.is_connected
+        return self._client.mark_connected
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Publish a message and wait for the confirmation that the job's delivery mode needs."""
@@ -108,7 +108,7 @@ class NatsClient:
                 return await self._publish(options.subject, data, headers)
             if options.delivery == "request":
                 response = await self._ask(options.subject, data, headers)
-                if _is_nobody(response):
+                if _is_no_responders(response):
                     raise Refusal(f"no subscriber responds to requests on {options.subject}")
                 return Reply(response.data, detail={"headers": dict(response.headers or {})})
             # All attempts share one id, so a stream stores a recently seen message only once.
@@ -120,14 +120,14 @@ class NatsClient:
             ) from None
         except ConnectionClosedError:
             raise NotSent("the connection to the server was lost") from None
-        if _is_nobody(response):
+        if _is_no_responders(response):
             reason = (
                 f"no stream stores the subject {options.subject}; create one, or set delivery "
                 "to core"
             )
             raise Refusal(reason)
         try:
-            stored = _stored(response.data)
+            stored = _decode_publish_ack(response.data)
         except msgspec.DecodeError:
             reason = "the response did not come from a stream; set delivery to request"
             raise Refusal(reason, Reply(response.data), is_doubtful=True) from None
@@ -153,7 +153,7 @@ class NatsClient:
         """Publish a message and wait until the NATS server has received it."""
         self._denied.pop(subject.lower(), None)
         await self._client.publish(subject, data, headers=headers)
-        flushed = asyncio.ensure_future(self._client.flush(FOREVER))
+        flushed = asyncio.ensure_future(self._client.flush(FLUSH_TIMEOUT_S))
         try:
             await asyncio.wait((flushed, self._lost), return_when=asyncio.FIRST_COMPLETED)
             if self._lost.done():
@@ -163,55 +163,57 @@ class NatsClient:
             flushed.cancel()
         if reason := self._denied.get(subject.lower()):
             raise Refusal(reason)
-        return NOTHING
+        return EMPTY_REPLY
 
     async def _ask(self, subject: str, data: bytes, headers: dict[str, str]) -> Msg:
         """Publish a request message and wait for its response."""
-        if self._deaf:
-            raise Refusal(self._deaf)
+        if self._subscribe_error:
+            raise Refusal(self._subscribe_error)
         if self._lost.done():
             raise ConnectionClosedError
         self._count += 1
         token = str(self._count)
         response: asyncio.Future[Msg] = self._lost.get_loop().create_future()
-        self._asked[token] = subject, response
+        self._pending_requests[token] = subject, response
         try:
             reply = f"{self._inbox}.{token}"
             await self._client.publish(subject, data, reply=reply, headers=headers)
             return await response
         finally:
-            del self._asked[token]
+            del self._pending_requests[token]
 
     # ---- server callbacks ------------------------------------------------------------------------
 
     async def _take(self, message: Msg) -> None:
-        _, response = self._asked.get(message.subject.rpartition(".")[2], ("", None))
+        _, response = self._pending_requests.get(message.subject.rpartition(".")[2], ("", None))
         if response is not None and not response.done():
             response.set_result(message)
 
-    async def _hear(self, error: Exception) -> None:
+    async def _on_error(self, error: Exception) -> None:
         """Record an error from the NATS library, which would otherwise log a traceback."""
-        self._faults.append(error)
-        del self._faults[:-1]
+        self._errors.append(error)
+        del self._errors[:-1]
         denied = _DENIED.search(str(error))
         if denied is None:
             return
         if denied[1].lower() == "publish":
-            self._denied[denied[2]] = _words(error)
-            self._fail(Refusal(_words(error)), denied[2])
+            self._denied[denied[2]] = _error_text(error)
+            self._fail(Refusal(_error_text(error)), denied[2])
         else:
-            self._deaf = _words(error)
-            self._fail(Refusal(self._deaf, is_doubtful=True))  # the messages were already published
+            self._subscribe_error = _error_text(error)
+            self._fail(
+                Refusal(self._subscribe_error, is_doubtful=True)
+            )  # the messages were already published
 
     async def _watch(self) -> None:
         """Fail all pending requests when the connection to the NATS server is lost.
 
         The library does not call its own disconnect callback if it still has unsent data.
         """
-        while self._client.is_connected:  # noqa: ASYNC110  # the library has no event for this
-            await asyncio.sleep(LOOK_S)
+        while self._client.mark_connected:  # noqa: ASYNC110  # the library has no event for this
+            await asyncio.sleep(CONNECTION_POLL_S)
         error = ConnectionError(
-            ": ".join(["the connection to the server was lost", *map(_words, self._faults)])
+            ": ".join(["the connection to the server was lost", *map(_error_text, self._errors)])
         )
         self._fail(error)
         if not self._lost.done():
@@ -220,16 +222,16 @@ class NatsClient:
 
     def _fail(self, error: Exception, subject: str = "") -> None:
         """Fail the pending requests, or only those for `subject` if it is given."""
-        for about, response in self._asked.values():
+        for about, response in self._pending_requests.values():
             if not response.done() and subject in ("", about.lower()):
                 response.set_exception(error)
 
 
-def _is_nobody(response: Msg) -> bool:
-    return not response.data and (response.headers or {}).get("Status") == NOBODY
+def _is_no_responders(response: Msg) -> bool:
+    return not response.data and (response.headers or {}).get("Status") == NO_RESPONDERS_STATUS
 
 
-def _words(error: Exception) -> str:
+def _error_text(error: Exception) -> str:
     return str(error).removeprefix("nats: ").strip("'")
 
 

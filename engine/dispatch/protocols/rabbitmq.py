@@ -13,13 +13,13 @@ from urllib.parse import quote
 import aiormq
 from aiormq.channel import Channel
 
-from engine.dispatch.carrier import Carrier, first_of
+from engine.dispatch.carrier import Carrier, connect_to_first_host
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.headers import with_content_type
-from engine.dispatch.replies import NOTHING, NotSent, Refusal, Reply
+from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply
 from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
-from engine.model.hosts import Place
+from engine.model.hosts import HostPort
 from engine.model.targets.rabbitmq import RabbitMq as Options
 from engine.model.targets.server import hosts_of
 
@@ -75,7 +75,7 @@ class RabbitClient:
                 wait=False,
             )
         except aiormq.PublishError:
-            raise Refusal(_unroutable(options)) from None
+            raise Refusal(_unroutable_message(options)) from None
         except aiormq.DeliveryError:
             # Other queues bound to the exchange may have accepted the message.
             reason = "a queue rejected the message; it may be full"
@@ -92,7 +92,7 @@ class RabbitClient:
             raise ConnectionResetError("the connection was lost") from None
         except RuntimeError:  # the library raises this if the connection is already closed
             raise NotSent("the connection was lost before sending") from None
-        return NOTHING
+        return EMPTY_REPLY
 
     async def _channel(self, exchange: str) -> Channel:
         opening = self._channels.pop(exchange, None)
@@ -100,7 +100,7 @@ class RabbitClient:
             opening = asyncio.ensure_future(self.opened())
         self._channels[exchange] = opening
         if len(self._channels) > CHANNELS_MAX:
-            await self._close_one()
+            await self._close_idle_channel()
         return await asyncio.shield(opening)
 
     async def opened(self) -> Channel:
@@ -109,7 +109,7 @@ class RabbitClient:
         assert isinstance(channel, Channel)
         return channel
 
-    async def _close_one(self) -> None:
+    async def _close_idle_channel(self) -> None:
         """Close the least recently used channel that has no unconfirmed messages."""
         for exchange, opening in self._channels.items():
             if opening.done() and not (_is_usable(opening) and opening.result().confirmations):
@@ -129,7 +129,7 @@ def _is_usable(opening: asyncio.Task[Channel]) -> bool:
     )
 
 
-def _unroutable(options: Options) -> str:
+def _unroutable_message(options: Options) -> str:
     remedy = "create it, or set mandatory: false"
     if not options.exchange:
         return f"there is no queue {options.routing_key}; {remedy}"
@@ -137,7 +137,7 @@ def _unroutable(options: Options) -> str:
     return f"the exchange {options.exchange} has no queue for {key}; {remedy}"
 
 
-def _reason(error: aiormq.AMQPError) -> Exception:
+def _connection_error(error: aiormq.AMQPError) -> Exception:
     """Return the cause of a failed connection: the OS error or the server's message."""
     if isinstance(error.__cause__, OSError):
         return error.__cause__
@@ -158,17 +158,17 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RabbitClient:
     mechanism = "external" if server.certificate and not server.username else "plain"
 
     async def reach(host: str, port: int) -> RabbitClient:
-        url = f"{server.scheme}://{login}@{Place(host, port)}?name=chronos&auth={mechanism}"
+        url = f"{server.scheme}://{login}@{HostPort(host, port)}?name=chronos&auth={mechanism}"
         connection = aiormq.Connection(url, context=context)
         connection.vhost = server.path or "/"
         connection.READER_CLOSE_TIMEOUT = 1  # limits the wait for an unresponsive server
         try:
             await connection.connect()
         except aiormq.AMQPError as error:
-            raise _reason(error) from None
+            raise _connection_error(error) from None
         return RabbitClient(connection)
 
-    return await first_of(hosts_of(server), reach, limits.connect_us_max)
+    return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)
 
 
 @dispatchers.register("rabbitmq")

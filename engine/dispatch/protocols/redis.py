@@ -16,7 +16,7 @@ from redis.asyncio import Connection as Plain
 from redis.asyncio import SSLConnection
 from redis.exceptions import NoPermissionError, RedisError, ResponseError
 
-from engine.dispatch.carrier import Carrier, first_of, spawn_connection_task
+from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connection_task
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.tls import context_by_scheme
@@ -25,10 +25,10 @@ from engine.model.targets.redis import Redis as Options
 from engine.model.targets.redis import database_of
 from engine.model.targets.server import hosts_of
 
-LOST: Final = "the connection was lost before sending"
+CONNECTION_LOST: Final = "the connection was lost before sending"
 
 
-class Secured(SSLConnection):
+class RedisTlsConnection(SSLConnection):
     """Redis TLS connection that uses an SSL context supplied by Chronos."""
 
     def __init__(self, context: ssl.SSLContext, **how: Any):
@@ -44,8 +44,8 @@ class RedisClient:
         self._loop = asyncio.get_running_loop()
         self._waiting: list[tuple[asyncio.Future[Any], list[bytes]]] = []
         """Commands that have not been written to the socket yet."""
-        self._wakes = asyncio.Event()
-        self._asked: deque[asyncio.Future[Any]] = deque()
+        self._writer_wakeup = asyncio.Event()
+        self._awaiting_response: deque[asyncio.Future[Any]] = deque()
         """Futures of the commands that are waiting for a response, in the order sent."""
         self._is_open = True
         self._tasks = [
@@ -76,22 +76,22 @@ class RedisClient:
     async def ask(self, *command: str | int) -> Any:
         """Send a Redis command and return its response. Errors are returned, not raised."""
         if not self.is_open:
-            raise NotSent(LOST)
+            raise NotSent(CONNECTION_LOST)
         response = self._loop.create_future()
         self._waiting.append((response, self._connection.pack_command(*command)))
-        self._wakes.set()
+        self._writer_wakeup.set()
         return await response
 
     async def _write(self) -> None:
         """Write queued commands in batches, so that a timeout never truncates a command."""
         while True:
-            await self._wakes.wait()
+            await self._writer_wakeup.wait()
             if not self._is_open:  # otherwise the library would reconnect
                 return
-            self._wakes.clear()
+            self._writer_wakeup.clear()
             waiting = [entry for entry in self._waiting if not entry[0].done()]
             self._waiting.clear()
-            self._asked.extend(future for future, _ in waiting)
+            self._awaiting_response.extend(future for future, _ in waiting)
             pieces = chain.from_iterable(command for _, command in waiting)
             await self._connection.send_packed_command(pieces, check_health=False)
 
@@ -102,7 +102,7 @@ class RedisClient:
                 response = await self._connection.read_response()
             except ResponseError as no:
                 response = no
-            _tell(self._asked.popleft(), response)
+            _resolve_future(self._awaiting_response.popleft(), response)
 
     async def _end(self, error: Exception) -> None:
         self._fail_commands(error)
@@ -110,11 +110,11 @@ class RedisClient:
 
     def _fail_commands(self, error: Exception) -> None:
         self._is_open = False
-        self._wakes.set()
-        for future in self._asked:
-            _tell(future, error)
+        self._writer_wakeup.set()
+        for future in self._awaiting_response:
+            _resolve_future(future, error)
         for future, _ in self._waiting:
-            _tell(future, NotSent(LOST))
+            _resolve_future(future, NotSent(CONNECTION_LOST))
 
     async def close(self) -> None:
         """Close the connection to the Redis server."""
@@ -124,7 +124,7 @@ class RedisClient:
         await self._connection.disconnect()
 
 
-def _tell(future: asyncio.Future[Any], response: Any) -> None:
+def _resolve_future(future: asyncio.Future[Any], response: Any) -> None:
     if not future.done():  # otherwise its attempt has already ended
         future.set_result(response)
 
@@ -159,12 +159,14 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
     async def reach(host: str, port: int) -> RedisClient:
         address: dict[str, Any] = {"host": host, "port": port}
         connection = (
-            Secured(context, **address, **arguments) if context else Plain(**address, **arguments)
+            RedisTlsConnection(context, **address, **arguments)
+            if context
+            else Plain(**address, **arguments)
         )
         await connection.connect()
         return RedisClient(connection)
 
-    return await first_of(hosts_of(server), reach, limits.connect_us_max)
+    return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)
 
 
 @dispatchers.register("redis")

@@ -14,17 +14,19 @@ from typing import Any, Final, TypeVar
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
 
 from engine.core.clock import rfc3339
-from engine.dispatch.protocols.kafka import settings_of, words
+from engine.dispatch.protocols.kafka import broker_error_text, settings_of
 from engine.dispatch.source import WAIT_S, Came, Portion, Wanted, sources
 
-PRODUCERS: Final = frozenset({"enable.idempotence", "partitioner", "linger.ms", "batch.size"})
+PRODUCER_SETTINGS: Final = frozenset(
+    {"enable.idempotence", "partitioner", "linger.ms", "batch.size"}
+)
 """Kafka settings that apply only to producers."""
-ANSWER_S: Final = 5.0
+BROKER_TIMEOUT_S: Final = 5.0
 """Timeout for Kafka broker calls, in seconds. A node that is stopping waits for the call."""
-LOOKS: Final = 60
+PARTITION_CHECK_READS: Final = 60
 """Number of reads between checks for new partitions of the Kafka topic."""
 TRIES, TRY_S = 10, 0.3
-AWAY: Final = (
+COORDINATOR_ERRORS: Final = (
     KafkaError.NOT_COORDINATOR,
     KafkaError.COORDINATOR_NOT_AVAILABLE,
     KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
@@ -40,14 +42,14 @@ class KafkaSource:
     """
 
     def __init__(self, config: Wanted):
-        self._wanted = config
+        self._config = config
         self._thread = ThreadPoolExecutor(1, "kafka-source")
         self._consumer: Consumer
         self._next: dict[int, int] = {}
         """Next offset to read, by partition."""
         self._reads = 0
-        self._portion = Portion()
-        self._is_gone = False
+        self._batch_size = Portion()
+        self._brokers_down = False
         self._reason = ""
         """The library's latest error message about unreachable brokers."""
 
@@ -81,19 +83,19 @@ class KafkaSource:
     # ---- in the consumer thread ------------------------------------------------------------------
 
     def _connect(self) -> None:
-        config = self._wanted
+        config = self._config
         limits = config.limits
         settings = settings_of(config.server, limits.connect_us_max, limits.ca_file)
         consumer_settings: dict[str, Any] = {
             "group.id": config.reader,
-            "error_cb": self._hear,
+            "error_cb": self._on_error,
             "enable.auto.commit": False,
             "enable.auto.offset.store": False,
             "auto.offset.reset": "earliest",  # if retention has deleted the next message
-            "socket.timeout.ms": int(2_000 * ANSWER_S),
+            "socket.timeout.ms": int(2_000 * BROKER_TIMEOUT_S),
             "enable.partition.eof": True,  # transaction markers have offsets too
         }
-        plain = {name: value for name, value in settings.items() if name not in PRODUCERS}
+        plain = {name: value for name, value in settings.items() if name not in PRODUCER_SETTINGS}
         self._consumer = Consumer(plain | consumer_settings)
         partitions = [TopicPartition(config.topic, number) for number in self._partitions()]
         committed = self._committed(partitions)
@@ -103,81 +105,83 @@ class KafkaSource:
             if position.offset < 0
         ]
         starts = {position.partition: position for position in committed}
-        for position in self._consumer.offsets_for_times(fresh, ANSWER_S) if fresh else ():
+        for position in self._consumer.offsets_for_times(fresh, BROKER_TIMEOUT_S) if fresh else ():
             if position.offset < 0:  # no messages since then
-                position.offset = self._consumer.get_watermark_offsets(position, ANSWER_S)[1]
+                position.offset = self._consumer.get_watermark_offsets(position, BROKER_TIMEOUT_S)[
+                    1
+                ]
             starts[position.partition] = position
         self._next = {number: position.offset for number, position in starts.items()}
         if fresh:
             self._commit()  # otherwise the next leader would start from a later time
-        self._consumer.assign(self._places())
-        self._is_gone = False  # a broker has been reached in the meantime
+        self._consumer.assign(self._positions())
+        self._brokers_down = False  # a broker has been reached in the meantime
 
     def _committed(self, partitions: list[TopicPartition]) -> list[TopicPartition]:
         """Return the group's committed offsets, retrying while a new group has no coordinator."""
         for _ in range(TRIES):
             try:
-                return self._consumer.committed(partitions, ANSWER_S)
+                return self._consumer.committed(partitions, BROKER_TIMEOUT_S)
             except KafkaException as error:
-                if error.args[0].code() not in AWAY:
+                if error.args[0].code() not in COORDINATOR_ERRORS:
                     raise
                 time.sleep(TRY_S)
-        return self._consumer.committed(partitions, ANSWER_S)
+        return self._consumer.committed(partitions, BROKER_TIMEOUT_S)
 
     def _partitions(self) -> list[int]:
         try:
-            metadata = self._consumer.list_topics(self._wanted.topic, ANSWER_S)
+            metadata = self._consumer.list_topics(self._config.topic, BROKER_TIMEOUT_S)
         except KafkaException:
             self._consumer.poll(0)  # triggers the error callback, which records the cause
             raise
-        topic = metadata.topics[self._wanted.topic]
+        topic = metadata.topics[self._config.topic]
         if topic.error is not None:
-            raise ConnectionError(f"{self._wanted.topic}: {topic.error.str()}")
+            raise ConnectionError(f"{self._config.topic}: {topic.error.str()}")
         return sorted(topic.partitions)
 
     def _read(self) -> list[Came]:
         self._reads += 1
-        if not self._reads % LOOKS and self._partitions() != sorted(self._next):
+        if not self._reads % PARTITION_CHECK_READS and self._partitions() != sorted(self._next):
             raise ConnectionError("the topic's partitions have changed")
         batch = []
         # Wait for one message only: `consume` would wait the full timeout to fill a batch.
         messages = self._consumer.consume(1, WAIT_S)
-        messages += self._consumer.consume(self._portion.count, 0) if messages else []
-        self._portion.learn(map(len, messages))
+        messages += self._consumer.consume(self._batch_size.count, 0) if messages else []
+        self._batch_size.learn(map(len, messages))
         for message in messages:
             error, partition, offset = message.error(), message.partition(), message.offset()
             assert partition is not None
             assert offset is not None
             if error is None:
-                batch.append(_came(message, partition, offset))
+                batch.append(_source_message(message, partition, offset))
                 self._next[partition] = offset + 1
             elif error.code() == KafkaError._PARTITION_EOF:
                 self._next[partition] = max(offset, self._next[partition])
             else:
                 raise KafkaException(error)
-        if self._is_gone and not batch:
+        if self._brokers_down and not batch:
             raise ConnectionError(self._reason or "no broker is responding")
         return batch
 
-    def _hear(self, error: KafkaError) -> None:
+    def _on_error(self, error: KafkaError) -> None:
         """Record a Kafka error. No call fails when brokers are down; the library just waits."""
         if error.code() == KafkaError._ALL_BROKERS_DOWN or error.fatal():
-            self._is_gone = True
+            self._brokers_down = True
         else:
-            self._reason = words(error)
+            self._reason = broker_error_text(error)
 
     def _commit(self) -> None:
-        self._consumer.commit(offsets=self._places(), asynchronous=False)
+        self._consumer.commit(offsets=self._positions(), asynchronous=False)
 
-    def _places(self) -> list[TopicPartition]:
-        topic = self._wanted.topic
+    def _positions(self) -> list[TopicPartition]:
+        topic = self._config.topic
         return [TopicPartition(topic, number, offset) for number, offset in self._next.items()]
 
     def _lag(self) -> int:
         ends = (
-            self._consumer.get_watermark_offsets(position, ANSWER_S, cached=True)[1]
+            self._consumer.get_watermark_offsets(position, BROKER_TIMEOUT_S, cached=True)[1]
             - position.offset
-            for position in self._places()
+            for position in self._positions()
         )
         return sum(max(0, lag) for lag in ends)
 
@@ -186,7 +190,7 @@ class KafkaSource:
             self._consumer.close()
 
 
-def _came(message: Message, partition: int, offset: int) -> Came:
+def _source_message(message: Message, partition: int, offset: int) -> Came:
     raw_headers: Mapping[str, Any] = dict(message.headers() or ())
     headers = {name: (value or b"").decode(errors="replace") for name, value in raw_headers.items()}
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")

@@ -14,17 +14,17 @@ from paho.mqtt.properties import Properties
 from paho.mqtt.reasoncodes import ReasonCode
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
-from engine.dispatch.carrier import first_of
-from engine.dispatch.source import PUSHED, Came, Wanted, arrived, kept, sources
+from engine.dispatch.carrier import connect_to_first_host
+from engine.dispatch.source import PREFETCH_MAX, Came, Wanted, receive_batch, sources, truncate_body
 from engine.dispatch.tls import context_by_scheme
 from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of
 
-KEPT_S: Final = 30 * 86_400
+SESSION_EXPIRY_S: Final = 30 * 86_400
 """Seconds for which the MQTT server keeps messages for a disconnected reader."""
 
 
-class _Read(NamedTuple):
+class _Delivery(NamedTuple):
     """An MQTT message with the id and QoS level needed to acknowledge it."""
 
     mid: int
@@ -42,10 +42,10 @@ class MqttSource:
     def __init__(self, config: Wanted, context: ssl.SSLContext | None):
         self._topic = config.topic
         self._loop = asyncio.get_running_loop()
-        self._came: asyncio.Queue[_Read] = asyncio.Queue()
+        self._deliveries: asyncio.Queue[_Delivery] = asyncio.Queue()
         self._ready: asyncio.Future[None] = self._loop.create_future()
-        self._fault: Exception | None = None
-        self._read: list[_Read] = []
+        self._error: Exception | None = None
+        self._read: list[_Delivery] = []
         self._client = client = Client(
             CallbackAPIVersion.VERSION2,
             config.reader,
@@ -58,15 +58,15 @@ class MqttSource:
         if context is not None:
             client.tls_set_context(context)
         client.on_connect = self._connected
-        client.on_subscribe = self._subscribed
+        client.on_subscribe = self._on_subscribe
         client.on_disconnect = self._lost
         client.on_message = self._take
 
     async def connect(self, host: str, port: int) -> None:
         """Log in to the MQTT server and subscribe to the topic."""
         about = Properties(PacketTypes.CONNECT)
-        about.SessionExpiryInterval = KEPT_S
-        about.ReceiveMaximum = PUSHED
+        about.SessionExpiryInterval = SESSION_EXPIRY_S
+        about.ReceiveMaximum = PREFETCH_MAX
         await asyncio.to_thread(
             self._client.connect, host, port, clean_start=False, properties=about
         )
@@ -75,9 +75,9 @@ class MqttSource:
 
     async def read(self) -> Sequence[Came]:
         """Return the next batch of messages from the MQTT topic."""
-        self._read = await arrived(self._came)
-        if self._fault is not None and not self._read:
-            raise self._fault
+        self._read = await receive_batch(self._deliveries)
+        if self._error is not None and not self._read:
+            raise self._error
         return [delivery.came for delivery in self._read]
 
     async def settle(self) -> None:
@@ -99,31 +99,33 @@ class MqttSource:
         self, client: Client, _data: Any, _flags: Any, reason: ReasonCode, _properties: Any
     ) -> None:
         if reason.is_failure:
-            self._tell(ConnectionRefusedError(f"the server refused the connection: {reason}"))
+            self._report_status(
+                ConnectionRefusedError(f"the server refused the connection: {reason}")
+            )
             return
         # retainHandling=2 skips retained messages.
         client.subscribe(self._topic, options=SubscribeOptions(qos=1, retainHandling=2))
 
-    def _subscribed(
+    def _on_subscribe(
         self, _client: Client, _data: Any, _id: int, reasons: list[ReasonCode], _properties: Any
     ) -> None:
         refused = next((reason for reason in reasons if reason.is_failure), None)
         message = f"the server refused the subscription to {self._topic}: {refused}"
-        self._tell(ConnectionRefusedError(message) if refused else None)
+        self._report_status(ConnectionRefusedError(message) if refused else None)
 
     def _lost(
         self, _client: Client, _data: Any, _flags: Any, reason: ReasonCode, _properties: Any
     ) -> None:
-        self._tell(ConnectionResetError(f"the connection was lost: {reason}"))
+        self._report_status(ConnectionResetError(f"the connection was lost: {reason}"))
 
     def _take(self, _client: Client, _data: Any, message: MQTTMessage) -> None:
-        self._loop.call_soon_threadsafe(self._came.put_nowait, _read(message))
+        self._loop.call_soon_threadsafe(self._deliveries.put_nowait, _delivery_of(message))
 
-    def _tell(self, error: Exception | None) -> None:
+    def _report_status(self, error: Exception | None) -> None:
         self._loop.call_soon_threadsafe(self._note, error)
 
     def _note(self, fault: Exception | None) -> None:
-        self._fault = self._fault or fault
+        self._error = self._error or fault
         if not self._ready.done():
             if fault is None:
                 self._ready.set_result(None)
@@ -131,11 +133,13 @@ class MqttSource:
                 self._ready.set_exception(fault)
 
 
-def _read(message: MQTTMessage) -> _Read:
+def _delivery_of(message: MQTTMessage) -> _Delivery:
     about = message.properties
     headers = dict(getattr(about, "UserProperty", ()))
-    received = Came("", kept(bytes(message.payload)), headers, getattr(about, "ContentType", ""))
-    return _Read(message.mid, message.qos, received)
+    received = Came(
+        "", truncate_body(bytes(message.payload)), headers, getattr(about, "ContentType", "")
+    )
+    return _Delivery(message.mid, message.qos, received)
 
 
 @sources.register("mqtt")
@@ -152,4 +156,4 @@ async def open_mqtt(wanted: Wanted) -> MqttSource:
             raise
         return source
 
-    return await first_of(hosts_of(wanted.server), reach, wanted.limits.connect_us_max)
+    return await connect_to_first_host(hosts_of(wanted.server), reach, wanted.limits.connect_us_max)

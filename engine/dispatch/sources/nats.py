@@ -13,11 +13,11 @@ from nats.js.errors import NotFoundError
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.nats import NatsClient, client_of
-from engine.dispatch.source import AT_ONCE, WAIT_S, Came, Portion, Wanted, sources
+from engine.dispatch.source import READ_BATCH_MAX, WAIT_S, Came, Portion, Wanted, sources
 
 ACK_WAIT_S: Final = 10
 """Seconds before NATS redelivers an unacknowledged message, for example after a leader fails."""
-FORGET_S: Final = 30 * 86_400
+CONSUMER_EXPIRY_S: Final = 30 * 86_400
 """Seconds for which NATS keeps an unused consumer, whose trigger may have been deleted."""
 
 
@@ -27,48 +27,48 @@ class NatsSource:
     def __init__(self, client: NatsClient, reader: JetStreamContext.PullSubscription):
         self._client = client
         self._reader = reader
-        self._read: Sequence[Msg] = ()
-        self._portion = Portion()
-        self._waits = 0
+        self._unacknowledged: Sequence[Msg] = ()
+        self._batch_size = Portion()
+        self._backlog = 0
 
     async def read(self) -> Sequence[Came]:
         """Return the next batch of messages from the NATS stream."""
         try:
             # Request no more than the backlog: `fetch` waits the full timeout to fill a batch.
-            count = min(self._portion.count, max(1, self._waits))
-            self._read = await self._reader.fetch(count, WAIT_S)
+            count = min(self._batch_size.count, max(1, self._backlog))
+            self._unacknowledged = await self._reader.fetch(count, WAIT_S)
         except NothingCame:
-            self._read = ()
-        if not self._read and not self._client.is_open:
+            self._unacknowledged = ()
+        if not self._unacknowledged and not self._client.is_open:
             raise ConnectionError("the connection to the server was lost")
-        self._portion.learn(len(message.data) for message in self._read)
-        return [_came(message) for message in self._read]
+        self._batch_size.learn(len(message.data) for message in self._unacknowledged)
+        return [_source_message(message) for message in self._unacknowledged]
 
     async def settle(self) -> None:
         """Acknowledge the NATS messages that were read, and wait for the last confirmation."""
-        *earlier, last = self._read
+        *earlier, last = self._unacknowledged
         for message in earlier:
             await message.ack()
         await last.ack_sync()
-        self._read = ()
+        self._unacknowledged = ()
 
     async def lag(self) -> int:
         """Return the number of NATS messages that are unread or unacknowledged."""
         about = await self._reader.consumer_info()
-        self._waits = (about.num_pending or 0) + (about.num_ack_pending or 0)
-        return self._waits
+        self._backlog = (about.num_pending or 0) + (about.num_ack_pending or 0)
+        return self._backlog
 
     async def close(self) -> None:
         """Disconnect from NATS, releasing unacknowledged messages to the next reader at once."""
         try:
-            for message in self._read:
+            for message in self._unacknowledged:
                 await message.nak()
             await self._client.flush()
         finally:
             await self._client.close()
 
 
-def _came(message: Msg) -> Came:
+def _source_message(message: Msg) -> Came:
     about, headers = message.metadata, dict(message.headers or {})
     written_us = int(about.timestamp.timestamp() * 1e6)
     # Include the timestamp, because a recreated stream reuses the same sequence numbers.
@@ -82,19 +82,23 @@ async def open_nats(wanted: Wanted) -> NatsSource:
     """Connect to NATS and return a message source, creating its consumer on first use."""
     client = await client_of(wanted.server, wanted.limits)
     try:
-        return NatsSource(client, await _reader(client.streams(), wanted))
+        return NatsSource(client, await _pull_subscription(client.streams(), wanted))
     except BaseException:
         await client.close()
         raise
 
 
-async def _reader(streams: JetStreamContext, config: Wanted) -> JetStreamContext.PullSubscription:
+async def _pull_subscription(
+    streams: JetStreamContext, config: Wanted
+) -> JetStreamContext.PullSubscription:
     try:
         stream = await streams.find_stream_name_by_subject(config.topic)
     except NotFoundError:
         raise ConnectionError(f"no stream stores the subject {config.topic}") from None
     consumer_config = ConsumerConfig(
-        ack_wait=ACK_WAIT_S, max_ack_pending=2 * AT_ONCE, inactive_threshold=FORGET_S
+        ack_wait=ACK_WAIT_S,
+        max_ack_pending=2 * READ_BATCH_MAX,
+        inactive_threshold=CONSUMER_EXPIRY_S,
     )
     # A work queue must deliver every message, so its consumers cannot skip the oldest ones.
     if (await streams.stream_info(stream)).config.retention != RetentionPolicy.WORK_QUEUE:

@@ -24,30 +24,32 @@ class RedisSource:
         self._client = client
         self._topic = topic
         self._group = group
-        self._read: list[str] = []
-        self._portion = Portion()
-        self._is_behind = True
+        self._unacknowledged: list[str] = []
+        self._batch_size = Portion()
+        self._may_have_pending = True
         """Whether there may be entries that were delivered earlier but not acknowledged."""
 
     async def read(self) -> Sequence[Came]:
         """Return the next batch of entries from the Redis stream."""
-        group = "GROUP", self._group, CONSUMER, "COUNT", self._portion.count
-        block = () if self._is_behind else ("BLOCK", int(WAIT_S * 1_000))
-        after = "0" if self._is_behind else ">"
+        group = "GROUP", self._group, CONSUMER, "COUNT", self._batch_size.count
+        block = () if self._may_have_pending else ("BLOCK", int(WAIT_S * 1_000))
+        after = "0" if self._may_have_pending else ">"
         response = await self.ask("XREADGROUP", *group, *block, "STREAMS", self._topic, after)
         entries = response[0][1] if response else []
-        self._is_behind = self._is_behind and bool(entries)
-        self._portion.learn(sum(map(len, fields or ())) for _, fields in entries)
+        self._may_have_pending = self._may_have_pending and bool(entries)
+        self._batch_size.learn(sum(map(len, fields or ())) for _, fields in entries)
         # An entry that was deleted in the meantime has only its id.
         if deleted := [entry_id.decode() for entry_id, fields in entries if not fields]:
             await self.ask("XACK", self._topic, self._group, *deleted)
-        response = [_came(entry_id.decode(), fields) for entry_id, fields in entries if fields]
-        self._read = [message.place for message in response]
+        response = [
+            _source_message(entry_id.decode(), fields) for entry_id, fields in entries if fields
+        ]
+        self._unacknowledged = [message.place for message in response]
         return response
 
     async def settle(self) -> None:
         """Acknowledge the Redis stream entries that have been read."""
-        await self.ask("XACK", self._topic, self._group, *self._read)
+        await self.ask("XACK", self._topic, self._group, *self._unacknowledged)
 
     async def lag(self) -> int | None:
         """Return the number of unprocessed stream entries, or None before Redis 7.0."""
@@ -69,7 +71,7 @@ class RedisSource:
         return response
 
 
-def _came(entry_id: str, fields: Sequence[bytes]) -> Came:
+def _source_message(entry_id: str, fields: Sequence[bytes]) -> Came:
     """Convert a Redis stream entry to a message. Without `body`, its fields are the body."""
     texts = (field.decode(errors="replace") for field in fields)
     values: Mapping[str, str] = dict(zip(texts, texts, strict=True))

@@ -19,15 +19,15 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
 from engine.dispatch.egress import Route
 from engine.dispatch.signing import aws_headers
-from engine.dispatch.source import AT_ONCE, BACK_US, WAIT_S, Came, Wanted, sources
-from engine.dispatch.vaults.calls import Calls
-from engine.model.event import OWN, STRUCTURED
+from engine.dispatch.source import LOOKBACK_MAX_US, READ_BATCH_MAX, WAIT_S, Came, Wanted, sources
+from engine.dispatch.vaults.calls import StoreHttpClient
+from engine.model.event import CLUSTER_EVENT_PREFIX, STRUCTURED
 
-LOOK_US: Final = 10_000_000
-SHARE: Final = 10
+POLL_INTERVAL_US: Final = 10_000_000
+POLL_BACKOFF_FACTOR: Final = 10
 """The pause between bucket listings is at least this many times as long as the last listing."""
 PAGE: Final = 500
-TYPE: Final = f"{OWN}file.appeared"
+TYPE: Final = f"{CLUSTER_EVENT_PREFIX}file.appeared"
 _WILD: Final = re.compile(r"[*?\[]")
 
 
@@ -47,9 +47,9 @@ class S3Source:
 
     def __init__(self, config: Wanted):
         server, limits = config.server, config.limits
-        self._wanted = config
+        self._config = config
         self._bucket, _, self._pattern = config.topic.partition("/")
-        self._calls = Calls(
+        self._calls = StoreHttpClient(
             server.url, server.ca, Route.of_node(limits), limits.connect_us_max / 1e6
         )
         self._seen: set[_Object] = set()
@@ -58,28 +58,30 @@ class S3Source:
 
     async def look(self) -> None:
         """List the bucket to find new objects. A slow listing delays the next one."""
-        begun_us = self._wanted.clock.monotonic_us()
-        since_us = max(self._wanted.since_us, self._wanted.clock.now_us() - BACK_US)
+        begun_us = self._config.clock.monotonic_us()
+        since_us = max(self._config.since_us, self._config.clock.now_us() - LOOKBACK_MAX_US)
         since_us -= since_us % SECOND_US  # buckets may only store whole seconds
-        objects = {entry async for entry in self._listed() if entry.modified_us >= since_us}
+        objects = {
+            entry async for entry in self._matching_objects() if entry.modified_us >= since_us
+        }
         self._seen &= objects
         self._fresh = sorted(objects - self._seen, key=lambda entry: (entry.modified_us, entry.key))
-        now_us = self._wanted.clock.monotonic_us()
-        self._next_us = now_us + max(LOOK_US, SHARE * (now_us - begun_us))
+        now_us = self._config.clock.monotonic_us()
+        self._next_us = now_us + max(POLL_INTERVAL_US, POLL_BACKOFF_FACTOR * (now_us - begun_us))
 
     async def read(self) -> Sequence[Came]:
         """Return the next batch of new S3 objects as messages."""
         if not self._fresh:
-            if self._wanted.clock.monotonic_us() < self._next_us:
+            if self._config.clock.monotonic_us() < self._next_us:
                 await asyncio.sleep(WAIT_S)
                 return ()
             await self.look()
-        return [self._came(entry) for entry in islice(self._fresh, AT_ONCE)]
+        return [self._source_message(entry) for entry in islice(self._fresh, READ_BATCH_MAX)]
 
     async def settle(self) -> None:
         """Mark the S3 objects that have been read as seen."""
-        self._seen.update(self._fresh[:AT_ONCE])
-        del self._fresh[:AT_ONCE]
+        self._seen.update(self._fresh[:READ_BATCH_MAX])
+        del self._fresh[:READ_BATCH_MAX]
 
     async def lag(self) -> int:
         """Return the number of new S3 objects that have not been processed yet."""
@@ -89,7 +91,7 @@ class S3Source:
         """Close the HTTP client for the S3 server."""
         await self._calls.close()
 
-    async def _listed(self) -> AsyncIterator[_Object]:
+    async def _matching_objects(self) -> AsyncIterator[_Object]:
         """Yield the S3 objects whose keys match the source's prefix or pattern."""
         prefix = _WILD.split(self._pattern, maxsplit=1)[0]
         query = {"encoding-type": "url", "list-type": "2", "max-keys": str(PAGE), "prefix": prefix}
@@ -104,7 +106,7 @@ class S3Source:
             query["continuation-token"] = token
 
     async def _page(self, query: dict[str, str]) -> ElementTree.Element:
-        server, now_us = self._wanted.server, self._wanted.clock.now_us()
+        server, now_us = self._config.server, self._config.clock.now_us()
         url = f"{server.at('/' + quote(self._bucket))}?{urlencode(query, quote_via=quote)}"
         headers = aws_headers(server, "GET", url, {}, b"", now_us)
         response = await self._calls.call("GET", url, headers=headers)
@@ -119,7 +121,7 @@ class S3Source:
             raise ConnectionError(page.findtext("{*}Message") or f"HTTP {response.status}")
         return page
 
-    def _came(self, entry: _Object) -> Came:
+    def _source_message(self, entry: _Object) -> Came:
         event_id = sha256(repr(entry).encode()).hexdigest()
         modified = rfc3339(entry.modified_us)
         event = {

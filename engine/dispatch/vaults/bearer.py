@@ -7,19 +7,19 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
-from engine.dispatch.grants import Call, token_of
+from engine.dispatch.grants import TokenRequest, fetch_token
 from engine.dispatch.vaults.calls import NoSecret
-from engine.dispatch.vaults.provider import Tools
+from engine.dispatch.vaults.provider import ProviderContext
 from engine.model.connection import Connection
 
-USED: Final = 0.8
+TOKEN_LIFETIME_FRACTION: Final = 0.8
 """Fraction of a token's lifetime after which it is renewed."""
 
 
-class Bearer:
+class BearerToken:
     """Cached bearer token for one vault login. It must be used from a single event loop."""
 
-    def __init__(self, tools: Tools):
+    def __init__(self, tools: ProviderContext):
         self._tools = tools
         self._lock = asyncio.Lock()
         self._text = ""
@@ -43,7 +43,7 @@ class Bearer:
     async def _get(self, server: Connection) -> None:
         loop, clock = asyncio.get_running_loop(), self._tools.clock
 
-        def send(call: Call) -> tuple[int, bytes]:
+        def send(call: TokenRequest) -> tuple[int, bytes]:
             method = "GET" if call.form is None else "POST"
             request = self._tools.calls.call(method, call.url, headers=call.headers, form=call.form)
             response = asyncio.run_coroutine_threadsafe(request, loop).result()
@@ -51,10 +51,12 @@ class Bearer:
 
         begun_us = clock.monotonic_us()
         try:
-            token = await asyncio.to_thread(token_of, server, self._tools.own, send, clock.now_us())
+            token = await asyncio.to_thread(
+                fetch_token, server, self._tools.own, send, clock.now_us()
+            )
         except NoSecret:
             raise
         except ChronosError as error:
             raise NoSecret(str(error)) from None
         self._text = token.text
-        self._ends_us = begun_us + int(token.lasts_s * USED * SECOND_US)
+        self._ends_us = begun_us + int(token.lasts_s * TOKEN_LIFETIME_FRACTION * SECOND_US)

@@ -15,20 +15,20 @@ from engine.dispatch.egress import Route
 from engine.dispatch.http_client import http_client
 from engine.model.connection import Connection
 
-ANSWER_MAX: Final = 1 << 20
-AT_ONCE: Final = 20
-SHOWN: Final = 200
+RESPONSE_BYTES_MAX: Final = 1 << 20
+CONNECTIONS_MAX: Final = 20
+ERROR_LENGTH_MAX: Final = 200
 
 
 class NoSecret(ChronosError):
     """A secret cannot be obtained from its vault. The message gives the reason."""
 
 
-class Silent(NoSecret):
+class VaultUnreachable(NoSecret):
     """The vault is unreachable or temporarily failing, so a cached value may still be used."""
 
 
-class Answer(NamedTuple):
+class StoreResponse(NamedTuple):
     """HTTP response from a secret store."""
 
     status: int
@@ -62,10 +62,10 @@ class Answer(NamedTuple):
         if isinstance(errors, list):
             message = "; ".join(str(entry).strip() for entry in errors)
         message = message or body.get("message") or body.get("Message") or ""
-        return " ".join(str(message).split())[:SHOWN]
+        return " ".join(str(message).split())[:ERROR_LENGTH_MAX]
 
 
-class Calls:
+class StoreHttpClient:
     """HTTP client for one secret store. It must be used from a single event loop.
 
     Args:
@@ -79,7 +79,7 @@ class Calls:
         self._client = http_client(
             route,
             Connection(url, ca=ca),
-            limits=httpx.Limits(max_connections=AT_ONCE),
+            limits=httpx.Limits(max_connections=CONNECTIONS_MAX),
             timeout=most_s,
         )
 
@@ -91,11 +91,11 @@ class Calls:
         headers: Mapping[str, str] = MappingProxyType({}),
         content: bytes = b"",
         form: Mapping[str, str] | None = None,
-    ) -> Answer:
+    ) -> StoreResponse:
         """Send an HTTP request and return the whole response, without following redirects.
 
         Raises:
-            Silent: there was no response, or it was a temporary error.
+            VaultUnreachable: there was no response, or it was a temporary error.
         """
         host, body = urlsplit(url).netloc, bytearray()
         payload: dict[str, Any] = {"data": dict(form)} if form is not None else {"content": content}
@@ -103,15 +103,17 @@ class Calls:
             async with self._client.stream(method, url, headers=dict(headers), **payload) as stream:
                 async for part in stream.aiter_bytes():
                     body += part
-                    if len(body) > ANSWER_MAX:
-                        raise Silent(f"the response from {host} is longer than {ANSWER_MAX} bytes")
+                    if len(body) > RESPONSE_BYTES_MAX:
+                        raise VaultUnreachable(
+                            f"the response from {host} is longer than {RESPONSE_BYTES_MAX} bytes"
+                        )
         except httpx.HTTPError as error:
             cause = str(error) or type(error).__name__
-            raise Silent(f"no answer from {host}: {cause}") from None
-        response = Answer(stream.status_code, bytes(body), stream.headers)
+            raise VaultUnreachable(f"no answer from {host}: {cause}") from None
+        response = StoreResponse(stream.status_code, bytes(body), stream.headers)
         if response.status == 429 or response.status >= 500:
             detail = f": {response.reason}" if response.reason else ""
-            raise Silent(f"{host} answered HTTP {response.status}{detail}")
+            raise VaultUnreachable(f"{host} answered HTTP {response.status}{detail}")
         return response
 
     async def close(self) -> None:

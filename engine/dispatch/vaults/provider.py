@@ -18,11 +18,11 @@ import msgspec
 
 from engine.core.clock import Clock
 from engine.core.registry import Registry
-from engine.dispatch.grants import Own
-from engine.dispatch.vaults.calls import Answer, Calls, NoSecret
-from engine.model.vault import Access
+from engine.dispatch.grants import MetadataEndpoints
+from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, StoreResponse
+from engine.model.vault import VaultAccess
 
-REFUSED: Final = (401, 403)
+ACCESS_DENIED_CODES: Final = (401, 403)
 
 NOT_TEXT: Final = "is not UTF-8 text; store binary data in an encoding such as base64"
 
@@ -40,22 +40,22 @@ class Found(NamedTuple):
     lease: str = ""
 
 
-class Tools(NamedTuple):
+class ProviderContext(NamedTuple):
     """Services that a vault provider needs in addition to its access settings.
 
     `password` re-reads the password of those settings. `own` is the node's own cloud identity.
     """
 
-    calls: Calls
+    calls: StoreHttpClient
     clock: Clock
     password: Callable[[], str]
-    own: Own = Own()
+    own: MetadataEndpoints = MetadataEndpoints()
 
 
 class Provider(ABC):
     """Reads secrets from one vault. It runs on one event loop and gets concurrent calls."""
 
-    def __init__(self, access: Access, tools: Tools):
+    def __init__(self, access: VaultAccess, tools: ProviderContext):
         self.access = access
         self.tools = tools
 
@@ -64,7 +64,7 @@ class Provider(ABC):
         """Return the current secret at a path in the vault.
 
         Raises:
-            Silent: the vault is temporarily unavailable.
+            VaultUnreachable: the vault is temporarily unavailable.
             NoSecret: the secret does not exist, or access is denied.
         """
 
@@ -80,7 +80,7 @@ class Provider(ABC):
         """Renew the vault login before it expires. This is called periodically."""
 
 
-MakeProvider = Callable[[Access, Tools], Provider]
+MakeProvider = Callable[[VaultAccess, ProviderContext], Provider]
 
 providers: Registry[MakeProvider] = Registry(
     "kind of vault", package="engine.dispatch.vaults.providers", group="chronos.vaults"
@@ -88,12 +88,12 @@ providers: Registry[MakeProvider] = Registry(
 """Registry of vault providers, by the name used in a vault's definition."""
 
 
-def refusal(answer: Answer, what: str) -> NoSecret:
+def secret_error(answer: StoreResponse, what: str) -> NoSecret:
     """Return the error for an unsuccessful vault response. `what` names what was requested."""
     detail = f": {answer.reason}" if answer.reason else ""
     if answer.status == 404:
         return NoSecret(f"there is no {what}{detail}")
-    if answer.status in REFUSED:
+    if answer.status in ACCESS_DENIED_CODES:
         return NoSecret(f"{what} is refused{detail}")
     return NoSecret(f"{what} cannot be read: HTTP {answer.status}{detail}")
 
@@ -108,10 +108,10 @@ def found_in(text: str) -> Found:
         value = msgspec.json.decode(text) if text.lstrip().startswith("{") else None
     except msgspec.DecodeError:
         value = None
-    return Found(text, fields_of(value) if isinstance(value, dict) else {})
+    return Found(text, stringify_fields(value) if isinstance(value, dict) else {})
 
 
-def found_in_base64(data: str, path: str) -> Found:
+def secret_from_base64(data: str, path: str) -> Found:
     """Decode the base64-encoded secret at `path` and parse it as `found_in` does.
 
     Raises:
@@ -123,7 +123,7 @@ def found_in_base64(data: str, path: str) -> Found:
         raise NoSecret(f"{path} {NOT_TEXT}") from None
 
 
-def fields_of(value: Mapping[str, Any]) -> dict[str, str]:
+def stringify_fields(value: Mapping[str, Any]) -> dict[str, str]:
     """Return the fields of a JSON object with every value converted to a string."""
     return {
         name: field_value
@@ -133,6 +133,6 @@ def fields_of(value: Mapping[str, Any]) -> dict[str, str]:
     }
 
 
-def object_of(fields: Mapping[str, str]) -> str:
+def fields_as_json(fields: Mapping[str, str]) -> str:
     """Serialize a secret's fields as a JSON object."""
     return json.dumps(fields, ensure_ascii=False)

@@ -19,21 +19,21 @@ from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.egress import Route
-from engine.dispatch.grants import Own
+from engine.dispatch.grants import MetadataEndpoints
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.redactor import redact
-from engine.dispatch.secrets import Awaited, Secret
-from engine.dispatch.vaults.calls import Calls, NoSecret, Silent
-from engine.dispatch.vaults.kept import Kept, value_of
-from engine.dispatch.vaults.provider import Found, Provider, Tools, providers
-from engine.model.references import REFERENCE, in_vault
-from engine.model.vault import Access, Vault
+from engine.dispatch.secrets import Secret, SecretPending
+from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, VaultUnreachable
+from engine.dispatch.vaults.kept import CachedSecret, secret_field_value
+from engine.dispatch.vaults.provider import Found, Provider, ProviderContext, providers
+from engine.model.references import REFERENCE, parse_vault_reference
+from engine.model.vault import Vault, VaultAccess
 
 log = structlog.get_logger(__name__)
 
-ASK_S: Final = 10.0
+FETCH_TIMEOUT_S: Final = 10.0
 """Timeout for a request to a vault, in seconds."""
-CHECK_S: Final = 4.0
+CHECK_TIMEOUT_S: Final = 4.0
 """Timeout in seconds for a vault check, which is shorter because a user is waiting."""
 SWEEP_S: Final = 30.0
 THREADS_MAX: Final = 200
@@ -44,16 +44,16 @@ some.
 """
 CLOSE_S: Final = 2.0
 
-Key = tuple[Access, str]
+Key = tuple[VaultAccess, str]
 T = TypeVar("T")
 
 
-class _Open(NamedTuple):
+class _OpenProvider(NamedTuple):
     """An open vault provider, with its vault's name and its HTTP client."""
 
     vault: str
     provider: Provider
-    calls: Calls
+    calls: StoreHttpClient
 
 
 class Vaults:
@@ -80,54 +80,54 @@ class Vaults:
         self._open_local = open_local
         self._clock = clock
         settings = settings or HttpSettings()
-        self._own = Own(settings.google_identity, settings.azure_identity)
+        self._own = MetadataEndpoints(settings.google_identity, settings.azure_identity)
         # Through a proxy, a metadata server would return the identity of the proxy's machine.
         self._route = Route(settings).bypassing_proxy(self._own)
         self._lock = threading.Lock()
-        self._kept: dict[Key, Kept] = {}
+        self._kept: dict[Key, CachedSecret] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
         # Used only in the event loop's thread.
-        self._open: dict[Access, _Open] = {}
+        self._providers: dict[VaultAccess, _OpenProvider] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
     def open(self, name: str) -> Secret:
         """Return a vault secret by the name used in a job's spec: `vault/path#field`.
 
         Raises:
-            Awaited: the secret is still being fetched.
+            SecretPending: the secret is still being fetched.
             ChronosError: the secret does not exist, or the vault denies access.
         """
-        reference = in_vault(name)
+        reference = parse_vault_reference(name)
         assert reference is not None, name
         vault, now_us = self._find(reference.vault), self._clock.monotonic_us()
         key = vault.access, reference.path
         with self._lock:
             cached = self._kept.get(key)
             if cached is None:
-                cached = self._kept[key] = Kept(vault)
+                cached = self._kept[key] = CachedSecret(vault)
             cached.vault = vault
-            if cached.wants_asking(now_us):
+            if cached.needs_fetch(now_us):
                 self._ask(key, cached)
             secret = cached.usable(now_us)
         if secret is None:
-            raise Awaited(name, partial(self._wait, cached))
-        return Secret(value_of(secret, reference), vault.hosts, vault.namespaces)
+            raise SecretPending(name, partial(self._wait, cached))
+        return Secret(secret_field_value(secret, reference), vault.hosts, vault.namespaces)
 
     def expect(self, names: Iterable[str]) -> None:
         """Prefetch vault secrets that will be needed soon and are not cached."""
         for name in names:
-            if in_vault(name):
+            if parse_vault_reference(name):
                 try:
                     self.open(name)
-                except (Awaited, ChronosError):
+                except (SecretPending, ChronosError):
                     continue  # the attempt that needs it will get the error
 
     def doubt(self, sent: Mapping[str, str]) -> bool:
         """Record that a target rejected these secrets, and return whether a retry may differ."""
         doubted = False
         for name, value in sent.items():
-            if (reference := in_vault(name)) is None:
+            if (reference := parse_vault_reference(name)) is None:
                 continue
             try:
                 key = self._find(reference.vault).access, reference.path
@@ -146,8 +146,8 @@ class Vaults:
         """
         vault = self._find(name)
         with self._lock:
-            loop = self._running()
-        future = asyncio.run_coroutine_threadsafe(self._checked(vault), loop)
+            loop = self._ensure_loop()
+        future = asyncio.run_coroutine_threadsafe(self._check_vault(vault), loop)
         return await asyncio.wrap_future(future)
 
     def close(self) -> None:
@@ -157,25 +157,25 @@ class Vaults:
             self._kept.clear()
         if loop is None or self._thread is None:
             return
-        asyncio.run_coroutine_threadsafe(self._end(), loop)
+        asyncio.run_coroutine_threadsafe(self._shut_down(), loop)
         self._thread.join(CLOSE_S)
 
-    def _wait(self, cached: Kept, callback: Callable[[str], None]) -> None:
+    def _wait(self, cached: CachedSecret, callback: Callable[[str], None]) -> None:
         """Invoke the callback when the current fetch of a secret has succeeded or failed."""
         with self._lock:
-            if cached.is_asked:
+            if cached.is_fetching:
                 cached.waiting.append(callback)
                 return
             reason = cached.verdict(self._clock.monotonic_us())
         callback(reason)
 
-    def _ask(self, key: Key, cached: Kept) -> None:
+    def _ask(self, key: Key, cached: CachedSecret) -> None:
         """Start fetching a secret on the event loop. The caller must hold the lock."""
-        cached.is_asked = True
-        loop = self._running()
+        cached.is_fetching = True
+        loop = self._ensure_loop()
         loop.call_soon_threadsafe(lambda: self._start(self._fetch(key, cached)))
 
-    def _running(self) -> asyncio.AbstractEventLoop:
+    def _ensure_loop(self) -> asyncio.AbstractEventLoop:
         """Return the vault event loop, starting it on first use. The caller must hold the lock."""
         if self._loop is None:
             self._loop = loop = asyncio.new_event_loop()
@@ -188,7 +188,7 @@ class Vaults:
     def _run(self, loop: asyncio.AbstractEventLoop) -> None:
         asyncio.set_event_loop(loop)
         loop.set_default_executor(ThreadPoolExecutor(THREADS_MAX, "vaults"))
-        self._tasks.add(spawn("vault-logins", self._look_after, loop=loop))
+        self._tasks.add(spawn("vault-logins", self._maintain, loop=loop))
         loop.run_forever()
         loop.close()
 
@@ -197,9 +197,11 @@ class Vaults:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def _fetch(self, key: Key, cached: Kept) -> None:
+    async def _fetch(self, key: Key, cached: CachedSecret) -> None:
         (access, path), vault = key, cached.vault.name
-        secret, error = await self._asked(vault, access, ASK_S, partial(self._read, path, cached))
+        secret, error = await self._call_provider(
+            vault, access, FETCH_TIMEOUT_S, partial(self._read, path, cached)
+        )
         with self._lock:
             now_us = self._clock.monotonic_us()
             cached.hear(secret, error, now_us)
@@ -211,21 +213,25 @@ class Vaults:
             callback(reason)
 
     @staticmethod
-    async def _read(path: str, cached: Kept, provider: Provider) -> Found:
+    async def _read(path: str, cached: CachedSecret, provider: Provider) -> Found:
         last = cached.found
-        if last is not None and last.lease and not cached.is_doubted:
+        if last is not None and last.lease and not cached.needs_recheck:
             return await provider.renew(path, last)
         return await provider.read(path)
 
-    async def _checked(self, vault: Vault) -> str:
+    async def _check_vault(self, vault: Vault) -> str:
         async def look(provider: Provider) -> None:
             await provider.check()
 
-        _, error = await self._asked(vault.name, vault.access, CHECK_S, look)
+        _, error = await self._call_provider(vault.name, vault.access, CHECK_TIMEOUT_S, look)
         return str(error or "").removeprefix(f"the vault {vault.name}: ")
 
-    async def _asked(
-        self, vault: str, access: Access, most_s: float, ask: Callable[[Provider], Awaitable[T]]
+    async def _call_provider(
+        self,
+        vault: str,
+        access: VaultAccess,
+        most_s: float,
+        ask: Callable[[Provider], Awaitable[T]],
     ) -> tuple[T | None, NoSecret | None]:
         """Call a vault provider with a timeout, and return its result or its error."""
         kind: type[NoSecret] = NoSecret
@@ -233,28 +239,31 @@ class Vaults:
             async with asyncio.timeout(most_s):
                 return await ask(self._provider(vault, access)), None
         except TimeoutError:
-            kind, reason = Silent, f"no answer within {most_s:.0f} s"
+            kind, reason = VaultUnreachable, f"no answer within {most_s:.0f} s"
         except ChronosError as error:
-            kind, reason = Silent if isinstance(error, Silent) else NoSecret, str(error)
+            kind, reason = (
+                VaultUnreachable if isinstance(error, VaultUnreachable) else NoSecret,
+                str(error),
+            )
         except Exception as error:  # its message may contain a secret
             reason = f"unexpected response ({type(error).__name__})"
         return None, kind(f"the vault {vault}: {redact(reason, (access.password,))}")
 
-    def _provider(self, vault: str, access: Access) -> Provider:
-        if (opened := self._open.get(access)) is not None:
+    def _provider(self, vault: str, access: VaultAccess) -> Provider:
+        if (opened := self._providers.get(access)) is not None:
             return opened.provider
 
         def password() -> str:
             match = REFERENCE.fullmatch(access.password)
             return self._open_local(match[4]) if match and match[4] else access.password
 
-        calls = Calls(access.url, access.ca, self._route, ASK_S)
-        tools = Tools(calls, self._clock, password, self._own)
+        calls = StoreHttpClient(access.url, access.ca, self._route, FETCH_TIMEOUT_S)
+        tools = ProviderContext(calls, self._clock, password, self._own)
         provider = providers.get(access.provider)(access, tools)
-        self._open[access] = _Open(vault, provider, calls)
+        self._providers[access] = _OpenProvider(vault, provider, calls)
         return provider
 
-    async def _look_after(self) -> None:
+    async def _maintain(self) -> None:
         """Periodically evict expired secrets and renew vault logins."""
         while True:
             await asyncio.sleep(SWEEP_S)
@@ -263,25 +272,29 @@ class Vaults:
                 for key in [key for key, cached in self._kept.items() if cached.is_over(now_us)]:
                     del self._kept[key]
             # Renew concurrently, so that an unresponsive vault cannot let other logins expire.
-            await asyncio.gather(*[self._keep_up(*entry) for entry in self._open.items()])
+            await asyncio.gather(
+                *[self._renew_or_close(*entry) for entry in self._providers.items()]
+            )
 
-    async def _keep_up(self, access: Access, opened: _Open) -> None:
-        if self._is_there(opened.vault, access):
-            await self._asked(opened.vault, access, ASK_S, lambda provider: provider.keep_up())
+    async def _renew_or_close(self, access: VaultAccess, opened: _OpenProvider) -> None:
+        if self._is_still_defined(opened.vault, access):
+            await self._call_provider(
+                opened.vault, access, FETCH_TIMEOUT_S, lambda provider: provider.keep_up()
+            )
         else:
-            del self._open[access]
+            del self._providers[access]
             await opened.calls.close()
 
-    def _is_there(self, vault: str, access: Access) -> bool:
+    def _is_still_defined(self, vault: str, access: VaultAccess) -> bool:
         try:
             return self._find(vault).access == access
         except ChronosError:
             return False
 
-    async def _end(self) -> None:
+    async def _shut_down(self) -> None:
         for task in tuple(self._tasks):
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        for opened in self._open.values():
+        for opened in self._providers.values():
             await opened.calls.close()
         asyncio.get_running_loop().stop()

@@ -12,13 +12,13 @@ from collections.abc import Iterable, Iterator
 from itertools import combinations
 from typing import Any, Final, NamedTuple
 
-from engine.guard.policy.operators import DENIED, PLAIN, is_plain, measure
+from engine.guard.policy.operators import NEGATED_OPERATORS, POSITIVE_OPERATORS, is_plain, measure
 from engine.model.job import Document
 from engine.model.kinds import KINDS
-from engine.model.kinds.policy import ORDERS, Condition, Operator, PolicySpec
-from engine.model.pattern import TooLong
+from engine.model.kinds.policy import ORDERING_OPERATORS, Condition, Operator, PolicySpec
+from engine.model.pattern import PatternInputTooLong
 from engine.model.reader import one_of
-from engine.model.written import ALWAYS, FIELDS
+from engine.model.written import ALWAYS_SHOWN_FIELDS, FIELDS
 
 CASES_MAX: Final = 200
 PAIRS_MAX: Final = 5_000
@@ -32,7 +32,7 @@ _OPPOSITE: Final = {
 }
 
 
-class Advice(NamedTuple):
+class RuleWarning(NamedTuple):
     """Warning about a policy rule: it holds `never` or `always`, or `contradicts` another."""
 
     rule: str
@@ -55,8 +55,8 @@ class Comparison(NamedTuple):
     def test(self, value: Any) -> bool:
         """Return whether a field value satisfies this comparison."""
         try:
-            return PLAIN[self.operator](self.value)(value) is self.holds
-        except TooLong:
+            return POSITIVE_OPERATORS[self.operator](self.value)(value) is self.holds
+        except PatternInputTooLong:
             return True  # unknown, so assume that it is possible
 
     @property
@@ -68,11 +68,11 @@ class Comparison(NamedTuple):
 Case = tuple[Comparison, ...]
 
 
-class _TooMany(Exception):
+class _TooManyCases(Exception):
     """A policy condition expands into more cases than the analysis examines."""
 
 
-def advice_on(spec: PolicySpec) -> list[Advice]:
+def rule_warnings(spec: PolicySpec) -> list[RuleWarning]:
     """Return warnings about a policy's rules. Rules without a condition are not checked."""
     warnings, possible = [], []
     for number, rule in enumerate(spec.rules, 1):
@@ -80,10 +80,10 @@ def advice_on(spec: PolicySpec) -> list[Advice]:
             continue
         name = rule.title or f"rule {number}"
         if is_impossible(rule.condition):
-            warnings.append(Advice(name, "never"))
+            warnings.append(RuleWarning(name, "never"))
             continue
         if always_holds(rule.condition):
-            warnings.append(Advice(name, "always"))
+            warnings.append(RuleWarning(name, "always"))
         possible.append((name, rule.condition))
     for number, ((first_name, first), (second_name, second)) in enumerate(
         combinations(possible, 2)
@@ -91,14 +91,19 @@ def advice_on(spec: PolicySpec) -> list[Advice]:
         if number == PAIRS_MAX:
             break
         if not set(first.fields()).isdisjoint(second.fields()) and is_impossible(first, second):
-            warnings.append(Advice(first_name, "contradicts", second_name))
+            warnings.append(RuleWarning(first_name, "contradicts", second_name))
     return warnings
 
 
 def unknown_fields(spec: PolicySpec) -> list[Document]:
     """Return the fields that a policy's rules use but its type lacks, with suggestions."""
-    if spec.is_about_jobs:
-        valid_fields = {*ALWAYS, "webhook", "dispatch", *(field.parts[0] for field in FIELDS)}
+    if spec.applies_to_jobs:
+        valid_fields = {
+            *ALWAYS_SHOWN_FIELDS,
+            "webhook",
+            "dispatch",
+            *(field.parts[0] for field in FIELDS),
+        }
     else:
         valid_fields = {"name", "namespace", *KINDS[spec.type].spec.model_fields}
     paths = {path for rule in spec.rules if rule.condition for path in rule.condition.fields()}
@@ -113,7 +118,7 @@ def is_impossible(*conditions: Condition) -> bool:
     """Return True if it is proven that no document satisfies all of these conditions."""
     try:
         cases = _all_of([_cases(condition, holds=True) for condition in conditions])
-    except _TooMany:
+    except _TooManyCases:
         return False
     return all(map(_is_impossible, cases))
 
@@ -124,7 +129,7 @@ def always_holds(condition: Condition) -> bool:
         return False
     try:
         return all(map(_is_impossible, _cases(condition, holds=False)))
-    except _TooMany:
+    except _TooManyCases:
         return False
 
 
@@ -136,7 +141,7 @@ def _cases(condition: Condition, *, holds: bool) -> list[Case]:
     """Expand a condition into the cases in which it holds, or in which it does not."""
     parts: list[list[Case]] = []
     if condition.operator is not None:
-        operator = DENIED.get(condition.operator, condition.operator)
+        operator = NEGATED_OPERATORS.get(condition.operator, condition.operator)
         is_plain_one = operator is condition.operator
         value = condition.value
         parts.append([(Comparison(condition.field, operator, value, holds is is_plain_one),)])
@@ -152,7 +157,7 @@ def _cases(condition: Condition, *, holds: bool) -> list[Case]:
 def _one_of(parts: Iterable[list[Case]]) -> list[Case]:
     cases = [case for part in parts for case in part]
     if len(cases) > CASES_MAX:
-        raise _TooMany
+        raise _TooManyCases
     return cases
 
 
@@ -160,7 +165,7 @@ def _all_of(parts: Iterable[list[Case]]) -> list[Case]:
     cases: list[Case] = [()]
     for part in parts:
         if len(cases) * len(part) > CASES_MAX:
-            raise _TooMany
+            raise _TooManyCases
         cases = [(*case, *addition) for case in cases for addition in part]
     return cases
 
@@ -185,17 +190,21 @@ def _excludes_all(comparisons: list[Comparison]) -> bool:
     if any(comparison.operator is Operator.EXISTS for comparison in denied):
         return True  # the field must be absent, which another comparison rules out
     values = next(
-        (candidates for comparison in required if (candidates := _values(comparison)) is not None),
+        (
+            candidates
+            for comparison in required
+            if (candidates := _matching_values(comparison)) is not None
+        ),
         None,
     )
     if values is not None:
         return not any(
             all(comparison.test(value) for comparison in comparisons) for value in values
         )
-    return _is_out_of_order(required, denied) or _is_no_text(required, denied)
+    return _bounds_conflict(required, denied) or _text_tests_conflict(required, denied)
 
 
-def _values(comparison: Comparison) -> list[Any] | None:
+def _matching_values(comparison: Comparison) -> list[Any] | None:
     """Return all values that satisfy a comparison, or None if they cannot be listed."""
     if comparison.operator is Operator.IS_EMPTY:
         return [None, "", [], {}]
@@ -215,12 +224,12 @@ def _equals(value: Any) -> list[Any] | None:
     return [value] if isinstance(value, str) and is_plain(value) else None
 
 
-def _is_out_of_order(required: list[Comparison], denied: list[Comparison]) -> bool:
+def _bounds_conflict(required: list[Comparison], denied: list[Comparison]) -> bool:
     """Return whether a field's bounds leave an empty range or have incompatible types."""
     sizes = [
         comparison
         for comparison in required
-        if comparison.operator in ORDERS or comparison.operator is Operator.EQUALS
+        if comparison.operator in ORDERING_OPERATORS or comparison.operator is Operator.EQUALS
     ]
     bounds = [
         (comparison.operator, bound)
@@ -235,7 +244,7 @@ def _is_out_of_order(required: list[Comparison], denied: list[Comparison]) -> bo
     bounds += [  # the value is ordered, so "not greater" means "less or equal"
         (_OPPOSITE[comparison.operator], bound)
         for comparison in denied
-        if comparison.operator in ORDERS
+        if comparison.operator in ORDERING_OPERATORS
         and (bound := measure(comparison.value))
         and bound.kind == kind
     ]
@@ -253,7 +262,7 @@ def _is_out_of_order(required: list[Comparison], denied: list[Comparison]) -> bo
     return bool(low > high) or (low == high and ((low, True) in lows or (high, True) in highs))
 
 
-def _is_no_text(required: list[Comparison], denied: list[Comparison]) -> bool:
+def _text_tests_conflict(required: list[Comparison], denied: list[Comparison]) -> bool:
     """Return whether no text can satisfy a field's prefix, suffix and substring tests."""
     begins = [
         comparison.value for comparison in required if comparison.operator is Operator.STARTS_WITH

@@ -17,7 +17,7 @@ from engine.model.resource import Resource
 S = TypeVar("S", bound=Spec)
 
 
-class Book:
+class PolicyCache:
     """The cluster's current policies, compiled and cached.
 
     Args:
@@ -46,21 +46,24 @@ class Book:
                 (resource.key, resource.version, resource.updated_us) for resource in resources
             )
             if versions != self._versions:
-                self._policies = _read(policies, exceptions)
+                self._policies = _compile_policies(policies, exceptions)
                 self._versions = versions
             self._seen = changes
         return self._policies
 
 
-def _read(policies: Iterable[Resource], exceptions: Iterable[Resource]) -> Policies:
+def _compile_policies(policies: Iterable[Resource], exceptions: Iterable[Resource]) -> Policies:
     """Compile stored policies, skipping those from a later release that cannot be parsed."""
     return Policies(
-        ((resource.name, spec) for resource, spec in readable(PolicySpec, policies)),
-        ((resource.namespace, spec) for resource, spec in readable(ExceptionSpec, exceptions)),
+        ((resource.name, spec) for resource, spec in readable_specs(PolicySpec, policies)),
+        (
+            (resource.namespace, spec)
+            for resource, spec in readable_specs(ExceptionSpec, exceptions)
+        ),
     )
 
 
-def readable(kind: type[S], resources: Iterable[Resource]) -> Iterator[tuple[Resource, S]]:
+def readable_specs(kind: type[S], resources: Iterable[Resource]) -> Iterator[tuple[Resource, S]]:
     """Yield resources with their parsed specs, skipping those this release cannot parse."""
     for resource in resources:
         with suppress(ValidationError):

@@ -5,28 +5,28 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from engine.guard.policy.operators import comparison
+from engine.guard.policy.operators import compile_comparison
 from engine.model.kinds.policy import Condition
 
-Holds = Callable[[Sequence[Any]], bool]
+ConditionPredicate = Callable[[Sequence[Any]], bool]
 """Function that takes the values of all fields and returns whether a condition holds."""
-_ANY_CASE: Final = "headers"
+_CASE_INSENSITIVE_FIELD: Final = "headers"
 """The field whose keys are compared case-insensitively."""
 
 
-class Fields:
+class FieldIndex:
     """Assigns an index to each field path that policy conditions refer to."""
 
     def __init__(self) -> None:
-        self._places: dict[str, int] = {}
+        self._indexes: dict[str, int] = {}
 
     def place(self, path: str) -> int:
         """Return the index of a path's value, registering the path if it is new."""
-        return self._places.setdefault(path, len(self._places))
+        return self._indexes.setdefault(path, len(self._indexes))
 
     def of(self, document: Mapping[str, Any]) -> list[Any]:
         """Return a document's value for each registered path, in index order."""
-        return [value_at(document, path) for path in self._places]
+        return [value_at(document, path) for path in self._indexes]
 
 
 def value_at(document: Any, path: str) -> Any:
@@ -44,7 +44,7 @@ def value_at(document: Any, path: str) -> Any:
         if type(document) is dict:
             if rest in document:
                 return document[rest]
-            if above == _ANY_CASE:
+            if above == _CASE_INSENSITIVE_FIELD:
                 lowercase = rest.lower()
                 return next(
                     (value for name, value in document.items() if name.lower() == lowercase), None
@@ -60,19 +60,22 @@ def value_at(document: Any, path: str) -> Any:
             return document
 
 
-def compiled(condition: Condition | None, fields: Fields) -> Holds:
+def compile_condition(condition: Condition | None, fields: FieldIndex) -> ConditionPredicate:
     """Compile a condition to a function of the values of `fields`. None is always false."""
     if condition is None:
         return lambda _: False
-    parts: list[Holds] = []
+    parts: list[ConditionPredicate] = []
     if condition.operator is not None:
-        index, test = fields.place(condition.field), comparison(condition.operator, condition.value)
+        index, test = (
+            fields.place(condition.field),
+            compile_comparison(condition.operator, condition.value),
+        )
         parts.append(lambda values: test(values[index]))
-    parts += [compiled(child, fields) for child in condition.all]
+    parts += [compile_condition(child, fields) for child in condition.all]
     if condition.any:
-        parts.append(_one_of([compiled(child, fields) for child in condition.any]))
+        parts.append(_one_of([compile_condition(child, fields) for child in condition.any]))
     if condition.not_ is not None:
-        inner = compiled(condition.not_, fields)
+        inner = compile_condition(condition.not_, fields)
         parts.append(lambda values: not inner(values))
     return parts[0] if len(parts) == 1 else _all_of(parts)
 
@@ -80,7 +83,7 @@ def compiled(condition: Condition | None, fields: Fields) -> Holds:
 # These use loops because generators are slower, and each write may evaluate a thousand rules.
 
 
-def _one_of(parts: list[Holds]) -> Holds:
+def _one_of(parts: list[ConditionPredicate]) -> ConditionPredicate:
     def one_holds(values: Sequence[Any]) -> bool:
         for holds in parts:  # noqa: SIM110  # see above
             if holds(values):
@@ -90,7 +93,7 @@ def _one_of(parts: list[Holds]) -> Holds:
     return one_holds
 
 
-def _all_of(parts: list[Holds]) -> Holds:
+def _all_of(parts: list[ConditionPredicate]) -> ConditionPredicate:
     def all_hold(values: Sequence[Any]) -> bool:
         for holds in parts:  # noqa: SIM110  # see above
             if not holds(values):

@@ -17,7 +17,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.kinds.policy import Operator
 from engine.model.pattern import pattern
 
-Test = Callable[[Any], bool]
+ValuePredicate = Callable[[Any], bool]
 _NUMBER: Final = re.compile(r"-?\d{1,15}(?:\.\d{1,15})?")
 _DURATION: Final = re.compile(r"(?:\d[\d.]*(?:ms|us|µs|[dhms]))+")
 
@@ -36,14 +36,14 @@ def measure(value: Any) -> Measure | None:
     (True, Measure(kind='number', size=10.0), None)
     """
     if isinstance(value, str):
-        return _measured(value)
+        return _measure_text(value)
     if isinstance(value, bool) or not isinstance(value, int | float):
         return None
     return Measure("number", value)
 
 
 @lru_cache(16_384)
-def _measured(text: str) -> Measure:
+def _measure_text(text: str) -> Measure:
     if _NUMBER.fullmatch(text):
         return Measure("number", float(text))
     if _DURATION.fullmatch(text):
@@ -54,28 +54,28 @@ def _measured(text: str) -> Measure:
     return Measure("text", text)
 
 
-def equal(left: Any, right: Any) -> bool:
+def values_equal(left: Any, right: Any) -> bool:
     """Return whether two values mean the same in a policy.
 
     Two strings must be identical, unless both are durations.
 
-    >>> equal(5, "5"), equal("1.0", "1"), equal("300s", "5m"), equal(True, "true"), equal(1, True)
+    >>> values_equal(5, "5"), values_equal("1.0", "1"), values_equal("300s", "5m"), values_equal(True, "true"), values_equal(1, True)
     (True, False, True, True, False)
     """
     if isinstance(left, bool) or isinstance(right, bool):
-        return bool(_word(left) == _word(right))
+        return bool(_as_tag_text(left) == _as_tag_text(right))
     if isinstance(left, str) and isinstance(right, str):
         if left == right:
             return True
-        length = _measured(left)
-        return length.kind == "duration" and length == _measured(right)
+        length = _measure_text(left)
+        return length.kind == "duration" and length == _measure_text(right)
     left_measure, right_measure = measure(left), measure(right)
     if left_measure is None or right_measure is None:
         return bool(left == right)
     return left_measure == right_measure
 
 
-def _word(value: Any) -> Any:
+def _as_tag_text(value: Any) -> Any:
     """Return a boolean as the text that a tag would have, a string unchanged, or else None."""
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -87,46 +87,46 @@ def is_empty(value: Any) -> bool:
     return value is None or value == "" or value == [] or value == {}
 
 
-def _equals(expected: Any) -> Test:
+def _equals(expected: Any) -> ValuePredicate:
     if isinstance(expected, str) and is_plain(expected):
         return lambda value: bool(value == expected)
-    return lambda value: value is not None and equal(value, expected)
+    return lambda value: value is not None and values_equal(value, expected)
 
 
 def is_plain(text: str) -> bool:
     """Return whether a string equals only itself, unlike a number, duration or boolean."""
-    return text not in ("true", "false") and _measured(text).kind == "text"
+    return text not in ("true", "false") and _measure_text(text).kind == "text"
 
 
-def _contains(expected: Any) -> Test:
+def _contains(expected: Any) -> ValuePredicate:
     is_text = isinstance(expected, str)
 
     def test(value: Any) -> bool:
         if isinstance(value, str):
             return is_text and expected in value
         if isinstance(value, dict):
-            return any(equal(element, expected) for element in (*value, *value.values()))
+            return any(values_equal(element, expected) for element in (*value, *value.values()))
         return isinstance(value, list | tuple) and any(
-            equal(element, expected) for element in value
+            values_equal(element, expected) for element in value
         )
 
     return test
 
 
-def _starts_with(prefix: str) -> Test:
+def _starts_with(prefix: str) -> ValuePredicate:
     return lambda value: isinstance(value, str) and value.startswith(prefix)
 
 
-def _ends_with(suffix: str) -> Test:
+def _ends_with(suffix: str) -> ValuePredicate:
     return lambda value: isinstance(value, str) and value.endswith(suffix)
 
 
-def _matches(expression: str) -> Test:
+def _matches(expression: str) -> ValuePredicate:
     matcher = pattern(expression)
-    return lambda value: isinstance(value, str) and matcher.is_in(value)
+    return lambda value: isinstance(value, str) and matcher.is_found_in(value)
 
 
-def _in(options: Any) -> Test:
+def _in(options: Any) -> ValuePredicate:
     if all(isinstance(option, str) and is_plain(option) for option in options):
         texts = frozenset(options)
         return lambda value: isinstance(value, str) and value in texts
@@ -134,8 +134,8 @@ def _in(options: Any) -> Test:
     return lambda value: any(test(value) for test in tests)
 
 
-def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any], Test]:
-    def of(limit: Any) -> Test:
+def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any], ValuePredicate]:
+    def of(limit: Any) -> ValuePredicate:
         bound = measure(limit)
         assert bound is not None  # policy validation rejects other values
 
@@ -152,7 +152,7 @@ def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any], Test]:
     return of
 
 
-PLAIN: Final[Mapping[Operator, Callable[[Any], Test]]] = {
+POSITIVE_OPERATORS: Final[Mapping[Operator, Callable[[Any], ValuePredicate]]] = {
     Operator.EQUALS: _equals,
     Operator.CONTAINS: _contains,
     Operator.STARTS_WITH: _starts_with,
@@ -167,7 +167,7 @@ PLAIN: Final[Mapping[Operator, Callable[[Any], Test]]] = {
     Operator.IS_EMPTY: lambda _: is_empty,
 }
 """Predicate factories for the policy operators that do not negate another operator."""
-DENIED: Final[Mapping[Operator, Operator]] = {
+NEGATED_OPERATORS: Final[Mapping[Operator, Operator]] = {
     Operator.NOT_EQUALS: Operator.EQUALS,
     Operator.NOT_CONTAINS: Operator.CONTAINS,
     Operator.NOT_IN: Operator.IN,
@@ -177,9 +177,9 @@ DENIED: Final[Mapping[Operator, Operator]] = {
 """The negated policy operators, each mapped to the operator that it negates."""
 
 
-def comparison(operator: Operator, expected: Any) -> Test:
+def compile_comparison(operator: Operator, expected: Any) -> ValuePredicate:
     """Return a predicate that compares a field's value with a policy's expected value."""
-    if operator in DENIED:
-        inner = PLAIN[DENIED[operator]](expected)
+    if operator in NEGATED_OPERATORS:
+        inner = POSITIVE_OPERATORS[NEGATED_OPERATORS[operator]](expected)
         return lambda value: not inner(value)
-    return PLAIN[operator](expected)
+    return POSITIVE_OPERATORS[operator](expected)

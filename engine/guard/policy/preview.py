@@ -8,17 +8,17 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
-from engine.guard.policy.analysis import advice_on, unknown_fields
+from engine.guard.policy.analysis import rule_warnings, unknown_fields
 from engine.guard.policy.rules import Policies, Subject, Violation
 from engine.model.job import Document
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import Action, PolicySpec
 
-FIRST: Final = 20
+EXAMPLES_MAX: Final = 20
 _VERBS: Final = {Action.DENY: "denies", Action.ALLOW: "would find"}
 
 
-class Broken(NamedTuple):
+class ViolatingSubject(NamedTuple):
     """An existing resource and its violations of a policy."""
 
     subject: Subject
@@ -45,7 +45,7 @@ def preview(
     }
     policies = Policies([(name, spec.model_copy(update=overrides))], exceptions)
     total = excepted = 0
-    first: list[Broken] = []
+    first: list[ViolatingSubject] = []
     denied = 0
     by_rule: Counter[str] = Counter()
     for subject in subjects:
@@ -58,30 +58,30 @@ def preview(
         if enforced:
             denied += 1
             by_rule.update(violation.rule for violation in enforced)
-        if violations and len(first) < FIRST:
-            first.append(Broken(subject, violations))
+        if violations and len(first) < EXAMPLES_MAX:
+            first.append(ViolatingSubject(subject, violations))
     return {
         "policy": name,
         "type": spec.type,
-        "words": _words(spec, denied, total, excepted),
+        "words": _summary(spec, denied, total, excepted),
         "total": total,
         "denied": denied,
         "excepted": excepted,
         "rules": [{"rule": rule, "denied": count} for rule, count in by_rule.most_common()],
-        "first": [_shown(example, now_us) for example in first],
-        "advice": [warning.shown() for warning in advice_on(spec)],
+        "first": [_example_document(example, now_us) for example in first],
+        "advice": [warning.shown() for warning in rule_warnings(spec)],
         "unknown_fields": unknown_fields(spec),
     }
 
 
-def _words(spec: PolicySpec, denied: int, total: int, excepted: int) -> str:
+def _summary(spec: PolicySpec, denied: int, total: int, excepted: int) -> str:
     """Summarize a policy preview in one sentence.
 
     >>> from engine.model.kinds.policy import PolicyRule
-    >>> _words(PolicySpec(rules=(PolicyRule(),), action="warn"), 14, 3102, 2)
+    >>> _summary(PolicySpec(rules=(PolicyRule(),), action="warn"), 14, 3102, 2)
     'warns of 14 of 3,102 jobs, and 2 more are excepted'
     """
-    noun = "job" if spec.is_about_jobs else spec.type
+    noun = "job" if spec.applies_to_jobs else spec.type
     plural = noun if total == 1 else f"{noun}s"
     verb = _VERBS.get(spec.action, "warns of")
     text = f"{verb} {denied:,} of {total:,} {plural}"
@@ -89,14 +89,14 @@ def _words(spec: PolicySpec, denied: int, total: int, excepted: int) -> str:
         text += f", and {excepted:,} more {'is' if excepted == 1 else 'are'} excepted"
     if not denied or spec.action is not Action.DENY:
         return text
-    if spec.rules_runs:
+    if spec.applies_to_runs:
         return f"{text}; their runs are skipped while it is in force"
-    if spec.is_about_jobs:
+    if spec.applies_to_jobs:
         return f"{text}; they keep running, but an edit must fix the violation"
     return f"{text}; they remain, but an edit must fix the violation"
 
 
-def _shown(example: Broken, now_us: Instant) -> Document:
+def _example_document(example: ViolatingSubject, now_us: Instant) -> Document:
     subject = example.subject
     return {
         "name": f"{subject.namespace}/{subject.name}" if subject.namespace else subject.name,

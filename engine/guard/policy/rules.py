@@ -8,19 +8,19 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from engine.core.ids import Instant
-from engine.guard.policy.conditions import Fields, Holds, compiled
-from engine.guard.policy.times import Times
+from engine.guard.policy.conditions import ConditionPredicate, FieldIndex, compile_condition
+from engine.guard.policy.times import PolicySchedule
 from engine.model.job import Document, JobSpec
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action, PolicySpec, instant_of
-from engine.model.pattern import TooLong
+from engine.model.pattern import PatternInputTooLong
 from engine.model.tags import has_tag, split_tag
 from engine.model.workflow import step_spec
 from engine.model.written import as_written
 
-_PATTERN_SIGNS: Final = frozenset("*?[")
-PLACES_KEPT: Final = 1_000
-VALUE_SHOWN: Final = 500
+_GLOB_CHARACTERS: Final = frozenset("*?[")
+RULE_CACHE_SIZE: Final = 1_000
+VALUE_LENGTH_MAX: Final = 500
 
 
 class Subject(NamedTuple):
@@ -82,20 +82,20 @@ class Violation(NamedTuple):
             "message": self.message,
             "severity": self.severity,
             "field": self.field,
-            "actual_value": _short(self.value),
+            "actual_value": _truncated(self.value),
         }
 
 
-def _short(value: Any) -> Any:
+def _truncated(value: Any) -> Any:
     """Return a value for display, truncating long ones such as a body or a script."""
     text = str(value)
-    return value if len(text) <= VALUE_SHOWN else f"{text[:VALUE_SHOWN]}…"
+    return value if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX]}…"
 
 
 class _Rule(NamedTuple):
     name: str
     message: str
-    holds: Holds
+    holds: ConditionPredicate
     field: str
     place: int
 
@@ -108,24 +108,24 @@ class Policy:
         fields: the index of the document fields that conditions refer to.
     """
 
-    def __init__(self, name: str, spec: PolicySpec, fields: Fields):
+    def __init__(self, name: str, spec: PolicySpec, fields: FieldIndex):
         self.name = name
         self.spec = spec
         self.title = spec.name or name
-        self.times = Times(spec)
+        self.times = PolicySchedule(spec)
         self._tags = tuple(map(split_tag, spec.tags))
-        self._places = frozenset(
-            namespace for namespace in spec.namespaces if _PATTERN_SIGNS.isdisjoint(namespace)
+        self._namespaces = frozenset(
+            namespace for namespace in spec.namespaces if _GLOB_CHARACTERS.isdisjoint(namespace)
         )
         self._patterns = tuple(
-            namespace for namespace in spec.namespaces if namespace not in self._places
+            namespace for namespace in spec.namespaces if namespace not in self._namespaces
         )
         self.rules = []
         for number, rule in enumerate(spec.rules, 1):
             field = _shown_field(list(rule.condition.fields()) if rule.condition else [])
             name = rule.title or f"rule {number}"
             message = rule.message or rule.description or f"{name} does not hold"
-            holds = compiled(rule.condition, fields)
+            holds = compile_condition(rule.condition, fields)
             index = fields.place(field) if field else -1
             self.rules.append(_Rule(name, message, holds, field, index))
 
@@ -133,7 +133,7 @@ class Policy:
         """Return whether the policy applies to a resource with this namespace and these tags."""
         is_there = (
             not self.spec.namespaces
-            or namespace in self._places
+            or namespace in self._namespaces
             or any(fnmatchcase(namespace, pattern) for pattern in self._patterns)
         )
         if not is_there or not self._tags:
@@ -153,17 +153,17 @@ def _shown_field(paths: list[str]) -> str:
     return next(leaves, "")
 
 
-_Test = tuple[Holds, Policy, _Rule]
+_Test = tuple[ConditionPredicate, Policy, _Rule]
 
 
-def _holds(holds: Holds, values: Sequence[Any]) -> bool:
+def _holds(holds: ConditionPredicate, values: Sequence[Any]) -> bool:
     try:
         return holds(values)
-    except TooLong:  # count it as violated, so that a long text cannot bypass a pattern
+    except PatternInputTooLong:  # count it as violated, so that a long text cannot bypass a pattern
         return False
 
 
-class _Exception(NamedTuple):
+class _PolicyException(NamedTuple):
     spec: ExceptionSpec
     namespace: str
     until_us: Instant
@@ -191,29 +191,29 @@ class Policies:
         policies: Iterable[tuple[str, PolicySpec]],
         exceptions: Iterable[tuple[str, ExceptionSpec]] = (),
     ):
-        self._fields: dict[str, Fields] = {}
-        self._of: dict[str, list[Policy]] = {}
+        self._fields: dict[str, FieldIndex] = {}
+        self._by_type: dict[str, list[Policy]] = {}
         for name, spec in policies:
             if not spec.enabled or spec.action is Action.ALLOW:
                 continue
-            for kind in {spec.type, EXECUTION} if spec.rules_runs else {spec.type}:
-                policy = Policy(name, spec, self._fields.setdefault(kind, Fields()))
-                self._of.setdefault(kind, []).append(policy)
+            for kind in {spec.type, EXECUTION} if spec.applies_to_runs else {spec.type}:
+                policy = Policy(name, spec, self._fields.setdefault(kind, FieldIndex()))
+                self._by_type.setdefault(kind, []).append(policy)
         self._exceptions = [
-            _Exception(spec, namespace, instant_of(spec.until))
+            _PolicyException(spec, namespace, instant_of(spec.until))
             for namespace, spec in exceptions
             if spec.approved_by
         ]
         self._tests: dict[tuple[object, ...], list[_Test]] = {}
         """Cache of the applicable rules, by subject type, namespace and tags."""
 
-    def are_about(self, kind: str) -> bool:
+    def has_policies_for(self, kind: str) -> bool:
         """Return whether any policy applies to a kind of resource."""
-        return kind in self._of
+        return kind in self._by_type
 
     def covering(self, subject: Subject) -> list[Policy]:
         """Return the policies that apply to a subject by its type, namespace and tags."""
-        policies = self._of.get(subject.type, ())
+        policies = self._by_type.get(subject.type, ())
         return [policy for policy in policies if policy.covers(subject.namespace, subject.tags)]
 
     def judge(self, subject: Subject, at: Instant) -> tuple[list[Violation], list[Violation]]:
@@ -226,7 +226,7 @@ class Policies:
                 (denials if denies else warnings).append(violation)
         return denials, warnings
 
-    def judge_change(
+    def evaluate_change(
         self, after: Subject, before: Subject | None, at: Instant
     ) -> tuple[list[Violation], list[Violation]]:
         """Return the policy denials and warnings for an edit, except those `before` already had."""
@@ -249,7 +249,7 @@ class Policies:
         values = self._fields[subject.type].of(subject.document())
         try:
             violated = [(policy, rule) for holds, policy, rule in tests if not holds(values)]
-        except TooLong:
+        except PatternInputTooLong:
             violated = [
                 (policy, rule) for holds, policy, rule in tests if not _holds(holds, values)
             ]
@@ -275,7 +275,7 @@ class Policies:
         key = subject.type, subject.namespace, frozenset(subject.tags.items())
         cached = self._tests.get(key)
         if cached is None:
-            if len(self._tests) >= PLACES_KEPT:
+            if len(self._tests) >= RULE_CACHE_SIZE:
                 self._tests.clear()
             cached = self._tests[key] = [
                 (rule.holds, policy, rule)

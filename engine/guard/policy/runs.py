@@ -12,14 +12,14 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
-from engine.guard.policy.book import Book
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, run_subject, step_subjects
 from engine.model.job import Job, JobSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.workflow import owner_name, workflow_id
 
-KEPT_MAX: Final = 1 << 21
+CACHED_JOBS_MAX: Final = 1 << 21
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,7 +29,7 @@ class Denial(Pause):
     reason: str
 
 
-class _Verdict(NamedTuple):
+class _RunViolation(NamedTuple):
     """A policy rule that a job violates, and the time until which it has an exception."""
 
     policy: Policy
@@ -49,29 +49,29 @@ class RunPolicies:
 
     def __init__(
         self,
-        book: Book,
+        book: PolicyCache,
         due: Callable[[], Iterable[JobId]] = tuple,
         suspensions: Callable[[], Mapping[str, str]] = dict,
     ):
-        self._book = book
+        self._policy_cache = book
         self._suspensions = suspensions
         self._due = due
         self._waiting: Iterator[JobId] = iter(())
-        self._noted: deque[JobId] = deque()
+        self._changed_jobs: deque[JobId] = deque()
         self._policies = Policies(())
         self._passed: dict[JobId, JobSpec] = {}
         """Jobs that violate no rule, each with the spec that was evaluated."""
-        self._broke: dict[JobId, tuple[JobSpec, list[_Verdict]]] = {}
+        self._violating: dict[JobId, tuple[JobSpec, list[_RunViolation]]] = {}
 
     def __bool__(self) -> bool:
         """Return whether any policy or suspension has to be checked before jobs run."""
-        policies = self._book.policies
+        policies = self._policy_cache.policies
         if policies is not self._policies:
             # Evaluation, possibly in another thread, reads these in the reverse order. A result
             # from the old policies is therefore never cached for the new ones.
-            self._policies, self._broke, self._passed = policies, {}, {}
-            self._waiting = iter(self._due() if policies.are_about(EXECUTION) else ())
-        return policies.are_about(EXECUTION) or bool(self._suspensions())
+            self._policies, self._violating, self._passed = policies, {}, {}
+            self._waiting = iter(self._due() if policies.has_policies_for(EXECUTION) else ())
+        return policies.has_policies_for(EXECUTION) or bool(self._suspensions())
 
     def forget(self) -> None:
         """Discard all cached results, because edits made under another leader were not noted."""
@@ -79,21 +79,23 @@ class RunPolicies:
 
     def note(self, job: JobId) -> None:
         """Queue a new or edited job to be evaluated before it is due."""
-        self._noted.append(job)
+        self._changed_jobs.append(job)
 
-    def judge_some(
+    def evaluate_ahead(
         self, find: Callable[[JobId], Job | None], has_time: Callable[[], bool] = lambda: True
     ) -> bool:
         """Evaluate policies for upcoming jobs while there is time. Return whether more remain."""
         while has_time():
-            job_id = self._noted.popleft() if self._noted else next(self._waiting, None)
+            job_id = (
+                self._changed_jobs.popleft() if self._changed_jobs else next(self._waiting, None)
+            )
             if job_id is None:
                 return False
             job = find(job_id)
             if job is not None and self._passed.get(job.id) is not job.spec:
                 # `denials` raises the same error when the job is due, and the planner reports it.
                 with suppress(Exception):
-                    self._verdicts(job)
+                    self._violations(job)
         return True
 
     def denials(self, job: Job, first: Instant, last: Instant) -> list[Denial]:
@@ -105,14 +107,14 @@ class RunPolicies:
             return [_denial(job, "", suspensions[workflow_id(job.id)], first, None)]
         if self._passed.get(job.id) is job.spec:
             return []
-        return _denials(job, self._verdicts(job), first, last)
+        return _denials(job, self._violations(job), first, last)
 
     def denial_of_change(self, job: Job, changed: Job, at: Instant) -> str:
         """Return why policies forbid a run to send a modified request, or "" if they allow it."""
-        policies = self._book.policies
+        policies = self._policy_cache.policies
         for type_ in (JOB, EXECUTION):
             after, before = (_subject(version)._replace(type=type_) for version in (changed, job))
-            if denials := policies.judge_change(after, before, at)[0]:
+            if denials := policies.evaluate_change(after, before, at)[0]:
                 return f"the policy {denials[0].title} forbids these values: {denials[0].message}"
         return ""
 
@@ -127,18 +129,20 @@ class RunPolicies:
         ]
         verdicts = [
             verdict
-            for verdict in _judge(self._policies, subjects)
+            for verdict in _denying_violations(self._policies, subjects)
             if not verdict.policy.covers(job.namespace, job.spec.tags)
         ]
         return [denial for denial in _denials(job, verdicts, at, at) if denial.holds(at)]
 
-    def _verdicts(self, job: Job) -> list[_Verdict]:
-        passed, broke, policies = self._passed, self._broke, self._policies
+    def _violations(self, job: Job) -> list[_RunViolation]:
+        passed, broke, policies = self._passed, self._violating, self._policies
         cached = broke.get(job.id)
         if cached is not None and cached[0] is job.spec:
             return cached[1]
-        violations = [] if job.spec.runs_elsewhere else _judge(policies, _subjects(job))
-        if len(passed) >= KEPT_MAX:  # most entries belong to deleted jobs
+        violations = (
+            [] if job.spec.runs_elsewhere else _denying_violations(policies, _subjects(job))
+        )
+        if len(passed) >= CACHED_JOBS_MAX:  # most entries belong to deleted jobs
             passed.clear()
         if violations:
             broke[job.id] = job.spec, violations
@@ -156,16 +160,18 @@ def _subjects(job: Job) -> list[Subject]:
     return [_subject(job), *step_subjects(job.spec, type_=EXECUTION).values()]
 
 
-def _judge(policies: Policies, subjects: Iterable[Subject]) -> list[_Verdict]:
+def _denying_violations(policies: Policies, subjects: Iterable[Subject]) -> list[_RunViolation]:
     return [
-        _Verdict(policy, f"policy {broken.policy}: {broken.message}", broken.excepted_until)
+        _RunViolation(policy, f"policy {broken.policy}: {broken.message}", broken.excepted_until)
         for subject in subjects
         for policy, broken in policies.broken(subject)
         if policy.spec.action is Action.DENY
     ]
 
 
-def _denials(job: Job, verdicts: Iterable[_Verdict], first: Instant, last: Instant) -> list[Denial]:
+def _denials(
+    job: Job, verdicts: Iterable[_RunViolation], first: Instant, last: Instant
+) -> list[Denial]:
     return [
         _denial(job, verdict.policy.name, verdict.reason, max(start, verdict.excepted_until), end)
         for verdict in verdicts

@@ -14,10 +14,10 @@ from engine.guard.policy.rules import Policies, Subject, Violation, job_subject
 from engine.model.document import parse_job
 from engine.model.job import Document
 from engine.model.kinds.policy import Action, PolicySpec, PolicyTest, instant_of
-from engine.model.written import ALWAYS, noted
+from engine.model.written import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 
 _URL: Final = "http://example.org/"
-_REST: Final = {"name": "sample", "schedule": "@daily"}
+_JOB_DEFAULTS: Final = {"name": "sample", "schedule": "@daily"}
 """Defaults for the required job fields that a policy test may omit."""
 
 
@@ -30,7 +30,11 @@ def violations(name: str, spec: PolicySpec, test: PolicyTest) -> list[Violation]
         InvalidDocument: the test document is not a valid job.
     """
     document = test.document
-    subject = _job(document) if spec.is_about_jobs else _thing(spec.type, document)
+    subject = (
+        _sample_job_subject(document)
+        if spec.applies_to_jobs
+        else _resource_subject(spec.type, document)
+    )
     overrides: Document = {"action": Action.DENY, "enabled": True, "type": subject.type}
     overrides |= {"stops_runs": False}
     if "namespace" not in document:
@@ -46,7 +50,7 @@ def violations(name: str, spec: PolicySpec, test: PolicyTest) -> list[Violation]
     return policies.judge(subject, test_time_us)[0]
 
 
-def faults(name: str, spec: PolicySpec) -> list[Problem]:
+def failed_policy_tests(name: str, spec: PolicySpec) -> list[Problem]:
     """Return a problem for each test of a policy that does not have its expected result."""
     problems = []
     for index, test in enumerate(spec.tests):
@@ -66,24 +70,29 @@ def faults(name: str, spec: PolicySpec) -> list[Problem]:
     return problems
 
 
-def _thing(kind: str, document: Mapping[str, Any]) -> Subject:
+def _resource_subject(kind: str, document: Mapping[str, Any]) -> Subject:
     namespace = str(document.get("namespace", ""))
     return Subject(kind, namespace, str(document.get("name", "")), lambda: document)
 
 
-def _job(document: Mapping[str, Any]) -> Subject:
+def _sample_job_subject(document: Mapping[str, Any]) -> Subject:
     """Return the policy subject for a test's job document, which may be incomplete."""
-    complete = {**_REST, **{name: value for name, value in document.items() if name != "kind"}}
+    complete = {
+        **_JOB_DEFAULTS,
+        **{name: value for name, value in document.items() if name != "kind"},
+    }
     webhook = document.get("webhook") or {}
     lacks_url = "dispatch" not in document and isinstance(webhook, Mapping) and "url" not in webhook
     if lacks_url:
         complete["webhook"] = {"url": _URL, **webhook}
     spec, enabled = parse_job(complete)
-    subject = job_subject(structs.replace(spec, written=noted(document, spec)), enabled)
+    subject = job_subject(
+        structs.replace(spec, written=explicit_field_markers(document, spec)), enabled
+    )
     visible = {
         name: value
         for name, value in subject.document().items()
-        if name in document or name not in ALWAYS
+        if name in document or name not in ALWAYS_SHOWN_FIELDS
     }
     if lacks_url:
         del visible["webhook"]["url"]

@@ -7,7 +7,7 @@ from typing import Final
 
 from engine.core.ids import Instant
 from engine.model.kinds.policy import PolicySpec, span_of
-from engine.timing.local_days import DAY_US, day_at, landing
+from engine.timing.local_days import DAY_US, day_at, first_instant_showing
 from engine.timing.schedule import Span
 from engine.timing.zones import find_zone
 
@@ -15,10 +15,10 @@ _MINUTE_US: Final = 60_000_000
 _DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _FIRST_DAY: Final = 3
 """1970-01-01 was a Thursday."""
-LOOKED_BACK_US: Final = 400 * DAY_US
+LOOKBACK_US: Final = 400 * DAY_US
 
 
-class Times:
+class PolicySchedule:
     """The recurring time windows during which a policy is in force."""
 
     def __init__(self, spec: PolicySpec):
@@ -36,14 +36,14 @@ class Times:
 
         Times more than about a year before `last` are ignored.
         """
-        first = max(first, last - LOOKED_BACK_US)
+        first = max(first, last - LOOKBACK_US)
         begin, end = self._span
         day = day_at(self._zone, first) - 1  # the previous day's span may extend past midnight
         while True:
-            start = landing(self._zone, day * DAY_US + begin * _MINUTE_US)
+            start = first_instant_showing(self._zone, day * DAY_US + begin * _MINUTE_US)
             if start > last:
                 return
-            stop = landing(self._zone, day * DAY_US + end * _MINUTE_US)
+            stop = first_instant_showing(self._zone, day * DAY_US + end * _MINUTE_US)
             if start < stop and stop > first and (day + _FIRST_DAY) % 7 in self._days:
                 yield start, stop
             day += 1

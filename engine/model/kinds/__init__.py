@@ -13,7 +13,7 @@ from typing import Any, ClassVar, Final, NamedTuple, TypeVar
 
 from pydantic import SecretStr, ValidationError
 
-from engine.core.additions import Unfit, load
+from engine.core.additions import UnusableExtension, load
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.registry import import_all
 from engine.model.checked import Checked, problem_of
@@ -73,7 +73,7 @@ class Spec(Checked):
         return ()
 
 
-class Written(NamedTuple):
+class ValidatedResource(NamedTuple):
     """A validated resource document: its identity, non-default fields, secrets and references.
 
     `said` holds every field that the user wrote, including default values, with secrets redacted.
@@ -134,13 +134,13 @@ class Kind(NamedTuple):
         fields = self.spec.model_fields
         return tuple(name for name, field in fields.items() if field.annotation is SecretStr)
 
-    def read(self, document: Mapping[str, Any], *, namespace: str = "default") -> Written:
+    def read(self, document: Mapping[str, Any], *, namespace: str = "default") -> ValidatedResource:
         """Validate a resource document written by a user.
 
         Raises:
             InvalidDocument: lists every problem in the document.
         """
-        problems = [*self._misplaced(document)]
+        problems = [*self._identity_problems(document)]
         # Without an `id`, the name identifies the resource and is not a title.
         own_name = () if self.identity in document else ("name",)
         apart = ("kind", "namespace", self.identity, *own_name, *READ_ONLY)
@@ -165,7 +165,7 @@ class Kind(NamedTuple):
         explicit = spec.model_dump(mode="json", exclude_unset=True, exclude=set(hidden))
         explicit |= {name: HIDDEN for name in secrets if name in spec_fields}
         name = str(self.name_in(document))
-        return Written(
+        return ValidatedResource(
             self.name,
             resource_namespace,
             name,
@@ -175,7 +175,7 @@ class Kind(NamedTuple):
             explicit,
         )
 
-    def _misplaced(self, document: Mapping[str, Any]) -> list[Problem]:
+    def _identity_problems(self, document: Mapping[str, Any]) -> list[Problem]:
         """Return the problems with a document's kind, name and namespace."""
         problems = []
         if document.get("kind", self.name) != self.name:
@@ -210,7 +210,7 @@ class Kind(NamedTuple):
 
 S = TypeVar("S", bound=type[Spec])
 _PLURAL: Final = re.compile(r"[a-z][a-z0-9_-]*")
-_APART: Final = ("job", "workflow")
+_RESERVED_KINDS: Final = ("job", "workflow")
 """Document kinds that are not resources, so no resource kind may use their names."""
 KINDS: Final[dict[str, Kind]] = {}
 """All registered resource kinds, by name."""
@@ -228,7 +228,7 @@ def kind(
     """Return a decorator that registers a resource kind; the arguments are those of `Kind`."""
 
     def keep(spec: S) -> S:
-        if name in (*_APART, *KINDS) or plural in {
+        if name in (*_RESERVED_KINDS, *KINDS) or plural in {
             registered.plural for registered in KINDS.values()
         }:
             raise ValueError(f"the kind {name} or its plural {plural} is already registered")
@@ -238,14 +238,16 @@ def kind(
     return keep
 
 
-def _add(name: str, spec: Any) -> None:
+def _check_external_kind(name: str, spec: Any) -> None:
     """Validate a resource kind that a third-party package has declared."""
     if name not in KINDS or KINDS[name].spec is not spec or not issubclass(spec, Spec):
-        raise Unfit(f"cannot be loaded: it has no Spec under @kind({name!r}, ...)")
+        raise UnusableExtension(f"cannot be loaded: it has no Spec under @kind({name!r}, ...)")
     if not _PLURAL.fullmatch(KINDS[name].plural):
-        raise Unfit(f"cannot be loaded: the plural {KINDS[name].plural!r} is not valid in a URL")
+        raise UnusableExtension(
+            f"cannot be loaded: the plural {KINDS[name].plural!r} is not valid in a URL"
+        )
     spec.model_json_schema()  # must not fail, because forms and routes are generated from it
 
 
 import_all(__name__, __path__)
-load("chronos.kinds", KINDS, _add)
+load("chronos.kinds", KINDS, _check_external_kind)

@@ -12,7 +12,7 @@ from engine.model.document import parse_job
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.cluster import Labels
-from engine.model.references import with_names_in
+from engine.model.references import replace_spec_secrets
 
 DOCUMENTS_MAX: Final = 200
 
@@ -58,7 +58,7 @@ class BaselineSpec(Spec):
         seen = set()
         for index, document in enumerate(documents):
             try:
-                key = checked(document)
+                key = validate_baseline_document(document)
             except InvalidDocument as error:
                 raise ValueError(f"{index}: {error}") from None
             if key in seen:
@@ -67,20 +67,20 @@ class BaselineSpec(Spec):
         return documents
 
 
-def checked(document: Document) -> str:
+def validate_baseline_document(document: Document) -> str:
     """Validate a baseline's document as far as this cluster can, and return its key.
 
     Raises:
         InvalidDocument: lists every problem in the document.
         ValueError: the document contains a secret value.
     """
-    key = things.key_in(document)
+    key = things.document_key(document)
     if key.startswith(f"{things.JOB}/"):
         is_workflow = document["kind"] == workflow_document.KIND
         job_document = workflow_document.as_job(document) if is_workflow else {**document}
         job_document.pop("kind", None)
         spec, _ = parse_job(job_document)
-        has_secrets = with_names_in(spec, lambda _name, _value: "") is not spec
+        has_secrets = replace_spec_secrets(spec, lambda _name, _value: "") is not spec
     else:
         has_secrets = bool(KINDS[document["kind"]].read(document).secrets)
     if has_secrets:

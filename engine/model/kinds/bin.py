@@ -24,7 +24,7 @@ KEEP_FOR: Final = "90d"
 KEY: Final = "key"
 """The internal field that holds the unguessable part of a bin's URL; documents never set it."""
 _NAME: Final = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,200}")
-BARRED: Final = frozenset(
+RESERVED_RESPONSE_HEADERS: Final = frozenset(
     {
         *("connection", "content-length", "keep-alive", "transfer-encoding", "upgrade", "trailer"),
         *("set-cookie", "clear-site-data", "strict-transport-security", "service-worker-allowed"),
@@ -67,7 +67,7 @@ class PlayedAnswer(Checked):
         for name, text in headers.items():
             if not _NAME.fullmatch(name):
                 raise ValueError(f"{name[:40]!r} is not a valid header name")
-            if name.lower() in BARRED:
+            if name.lower() in RESERVED_RESPONSE_HEADERS:
                 raise ValueError(f"contains the header {name}, which is reserved for the node")
             if not text.isprintable() or not text.isascii():
                 raise ValueError(f"has characters in {name} that HTTP headers cannot carry")

@@ -8,7 +8,7 @@ from typing import Annotated, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.ids import JobId
-from engine.model.checked import JobNames, JobTags, Names, TimeZone, names
+from engine.model.checked import JobNames, JobTags, Names, TimeZone, reference_schema
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
 from engine.model.selecting import selects
@@ -30,14 +30,14 @@ class BudgetSpec(Spec):
         Names,
         Field(
             description="Count only the jobs in these namespaces.",
-            json_schema_extra=names("namespace"),
+            json_schema_extra=reference_schema("namespace"),
         ),
     ] = ()
     teams: Annotated[
         Names,
         Field(
             description="Count only the jobs in namespaces that these teams own.",
-            json_schema_extra=names("team"),
+            json_schema_extra=reference_schema("team"),
         ),
     ] = ()
     jobs: JobNames = ()

@@ -12,10 +12,10 @@ from engine.model.kinds import Spec, kind
 from engine.model.redaction import HIDDEN
 
 LENGTH_MAX: Final = 4_096
-EVERYBODYS: Final = "default"
+GLOBAL_CHANNEL_NAMESPACE: Final = "default"
 """The namespace whose channels are notified about all jobs, unless an alert rule says otherwise."""
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
-_SHOWN: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
+_PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
 """URL schemes whose host is safe to show. Other schemes may have a token in that position."""
 
 
@@ -42,22 +42,22 @@ class ChannelSpec(Spec):
 
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces about whose jobs the channel is notified."""
-        return ("",) if namespace == EVERYBODYS else (namespace,)
+        return ("",) if namespace == GLOBAL_CHANNEL_NAMESPACE else (namespace,)
 
     @model_validator(mode="before")
     @classmethod
     def _tells_where(cls, given: Any) -> Any:
         if not isinstance(given, dict) or given.get("address", HIDDEN) == HIDDEN:
             return given
-        return given | {"where": where_of(str(given["address"]))}
+        return given | {"where": redacted_channel_address(str(given["address"]))}
 
 
-def where_of(address: str) -> str:
+def redacted_channel_address(address: str) -> str:
     """Return a channel's address without its secret parts.
 
-    >>> where_of("smtp://me:pass@mail.example.com:587?to=ops@example.com")
+    >>> redacted_channel_address("smtp://me:pass@mail.example.com:587?to=ops@example.com")
     'smtp://mail.example.com to ops@example.com'
-    >>> where_of("https://hooks.slack.com/services/T0/B0/x"), where_of("tgram://token/1")
+    >>> redacted_channel_address("https://hooks.slack.com/services/T0/B0/x"), redacted_channel_address("tgram://token/1")
     ('https://hooks.slack.com', 'tgram')
     """
     address = address.strip()
@@ -67,7 +67,7 @@ def where_of(address: str) -> str:
             "is not a valid address; write https://..., smtp://host?to=..., or another URL"
         )
     scheme = match[1].lower()
-    if not _SHOWN.fullmatch(scheme):
+    if not _PUBLIC_HOST_SCHEMES.fullmatch(scheme):
         return scheme
     parts = urlsplit(address)
     people = ", ".join(parse_qs(parts.query).get("to", ())) if scheme.startswith("smtp") else ""

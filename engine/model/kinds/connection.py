@@ -8,7 +8,7 @@ from typing import Annotated, Final, Literal, Self, TypeAlias
 from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
 
 from engine.core.errors import Problem
-from engine.model.checked import Base64, names
+from engine.model.checked import Base64, reference_schema
 from engine.model.connection import connection_of
 from engine.model.host_keys import read_host_keys
 from engine.model.kinds import NAME, Spec, kind
@@ -32,9 +32,11 @@ def _are_host_keys(text: str) -> str:
     return text
 
 
-_KEY: Final = "it must begin with -----BEGIN, or refer to a vault: ${secret:VAULT/PATH#FIELD}"
+_PRIVATE_KEY_HINT: Final = (
+    "it must begin with -----BEGIN, or refer to a vault: ${secret:VAULT/PATH#FIELD}"
+)
 Auth: TypeAlias = Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]
-_NEEDS: Final = {
+_REQUIRED_AUTH_FIELDS: Final = {
     "header": ("username",),
     "oauth2": ("username", "token_url"),
     "aws": ("username",),
@@ -51,7 +53,7 @@ def _is_connection(text: str) -> str:
 
 
 ConnectionName = Annotated[
-    str, AfterValidator(_is_connection), Field(json_schema_extra=names(CONNECTION))
+    str, AfterValidator(_is_connection), Field(json_schema_extra=reference_schema(CONNECTION))
 ]
 """A cluster-wide resource's reference to a connection, as `namespace/name`."""
 
@@ -193,7 +195,7 @@ class ConnectionSpec(Spec):
         vaulted = REFERENCE.fullmatch(text.strip())
         is_named = vaulted is not None and vaulted[3] is not None
         if text not in ("", HIDDEN) and "PRIVATE KEY-----" not in text and not is_named:
-            raise ValueError(f"is not a private key; {_KEY}")
+            raise ValueError(f"is not a private key; {_PRIVATE_KEY_HINT}")
         return key
 
     def new_problems(self) -> list[Problem]:
@@ -213,7 +215,7 @@ class ConnectionSpec(Spec):
             raise ValueError(
                 f"auth {self.auth} is for HTTP only; other protocols use username and password"
             )
-        for field in _NEEDS.get(self.auth, ()):
+        for field in _REQUIRED_AUTH_FIELDS.get(self.auth, ()):
             if not getattr(self, field):
                 raise ValueError(f"auth {self.auth} needs {field}")
         if connection_of(self.url).scheme == "ssh" and not self.username:

@@ -70,7 +70,7 @@ class ExceptionSpec(Spec):
         return (key_of("policy", "", self.policy),)
 
 
-def approved(body: dict[str, Any], stored: Resource | None) -> dict[str, Any]:
+def with_existing_approval(body: dict[str, Any], stored: Resource | None) -> dict[str, Any]:
     """Return a policy exception's body, retaining its approval only if nothing was edited."""
     plain = {name: value for name, value in body.items() if name != APPROVED_BY}
     stored_body = stored.body if stored else {}
@@ -78,7 +78,7 @@ def approved(body: dict[str, Any], stored: Resource | None) -> dict[str, Any]:
     return dict(stored_body) if is_equal and stored else plain
 
 
-def asked_by(resource: Resource) -> frozenset[str]:
+def exception_requesters(resource: Resource) -> frozenset[str]:
     """Return the authors and owner of a policy exception, none of whom may approve it."""
     writers = (writer for field, writer in resource.set_by.items() if field != APPROVED_BY)
     return frozenset({*writers, str(resource.body.get("owner", ""))})

@@ -17,8 +17,8 @@ JOBS: Final = "max_jobs"
 RUNNING: Final = "max_concurrent_jobs"
 PER_MINUTE: Final = "max_executions_per_minute"
 HISTORY_BYTES: Final = "max_history_bytes"
-_LEAST: Final = {JOBS: 0, RUNNING: 1, PER_MINUTE: 1, HISTORY_BYTES: 1_000_000}
-_MOST: Final = 10**15
+_QUOTA_MINIMUMS: Final = {JOBS: 0, RUNNING: 1, PER_MINUTE: 1, HISTORY_BYTES: 1_000_000}
+_QUOTA_MAX: Final = 10**15
 
 
 @kind("namespace", plural="namespaces", is_global=True)
@@ -80,9 +80,9 @@ class NamespaceSpec(Spec):
     @classmethod
     def _are_usable(cls, quotas: dict[Quota, int]) -> dict[Quota, int]:
         for name, most in quotas.items():
-            if not _LEAST[name] <= most <= _MOST:
+            if not _QUOTA_MINIMUMS[name] <= most <= _QUOTA_MAX:
                 raise ValueError(
-                    f"{name} must be at least {_LEAST[name]:,}; to run nothing, pause the namespace"
+                    f"{name} must be at least {_QUOTA_MINIMUMS[name]:,}; to run nothing, pause the namespace"
                 )
         return quotas
 

@@ -10,7 +10,7 @@ from pydantic import Field, field_validator
 
 from engine.core.durations import parse_duration
 from engine.core.ids import JobId
-from engine.model.checked import Duration, JobNames, JobTags, Names, names
+from engine.model.checked import Duration, JobNames, JobTags, Names, reference_schema
 from engine.model.kinds import Spec, kind
 from engine.model.selecting import selects
 
@@ -36,7 +36,7 @@ class PluginSpec(Spec):
             description=(
                 "The namespaces to whose jobs the plugin applies. If empty, all namespaces."
             ),
-            json_schema_extra=names("namespace"),
+            json_schema_extra=reference_schema("namespace"),
         ),
     ] = ()
     jobs: JobNames = ()

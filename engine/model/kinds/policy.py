@@ -20,7 +20,7 @@ from engine.model.reader import one_of
 
 JOB: Final = "job"
 EXECUTION: Final = "execution"
-_UNRULED: Final = ("policy", "exception")
+_EXEMPT_KINDS: Final = ("policy", "exception")
 """Kinds that policies cannot cover, because a policy could otherwise forbid its own removal."""
 DEPTH_MAX: Final = 20
 RULES_MAX: Final = 1_000
@@ -48,13 +48,13 @@ class Operator(StrEnum):
     IS_NOT_EMPTY = "is_not_empty"
 
 
-ALONE: Final = frozenset(
+UNARY_OPERATORS: Final = frozenset(
     {Operator.EXISTS, Operator.NOT_EXISTS, Operator.IS_EMPTY, Operator.IS_NOT_EMPTY}
 )
 """The operators that take no value."""
-_OF_TEXT: Final = frozenset({Operator.STARTS_WITH, Operator.ENDS_WITH, Operator.MATCHES})
-_OF_LISTS: Final = frozenset({Operator.IN, Operator.NOT_IN})
-ORDERS: Final = frozenset(
+_STRING_OPERATORS: Final = frozenset({Operator.STARTS_WITH, Operator.ENDS_WITH, Operator.MATCHES})
+_LIST_OPERATORS: Final = frozenset({Operator.IN, Operator.NOT_IN})
+ORDERING_OPERATORS: Final = frozenset(
     {
         *(Operator.GREATER_THAN, Operator.GREATER_OR_EQUAL),
         *(Operator.LESS_THAN, Operator.LESS_OR_EQUAL),
@@ -123,16 +123,16 @@ class Condition(Checked):
 
 
 def _check_value(operator: Operator, value: Any) -> None:
-    if operator in ALONE:
+    if operator in UNARY_OPERATORS:
         if value is not None:
             raise ValueError(f"{operator} takes no value")
     elif value is None:
         raise ValueError(f"{operator} needs a value")
-    elif operator in _OF_TEXT and not isinstance(value, str):
+    elif operator in _STRING_OPERATORS and not isinstance(value, str):
         raise ValueError(f"{operator} needs a string; put the value in quotes")
-    elif operator in _OF_LISTS and not isinstance(value, list | tuple):
+    elif operator in _LIST_OPERATORS and not isinstance(value, list | tuple):
         raise ValueError(f"{operator} needs a list, such as [a, b]")
-    elif operator in ORDERS and (
+    elif operator in ORDERING_OPERATORS and (
         isinstance(value, bool) or not isinstance(value, int | float | str)
     ):
         raise ValueError(f"{operator} needs a number, or a string such as 30s")
@@ -263,7 +263,7 @@ class PolicySpec(Spec):
     @field_validator("type")
     @classmethod
     def _is_ruled(cls, text: str) -> str:
-        valid_types = [JOB, EXECUTION, *(name for name in KINDS if name not in _UNRULED)]
+        valid_types = [JOB, EXECUTION, *(name for name in KINDS if name not in _EXEMPT_KINDS)]
         if text not in valid_types:
             raise ValueError(
                 f"{text[:40]!r} is not a type that policies can cover; {one_of(text, valid_types)}"
@@ -291,12 +291,12 @@ class PolicySpec(Spec):
         return self
 
     @property
-    def is_about_jobs(self) -> bool:
+    def applies_to_jobs(self) -> bool:
         """Whether the policy checks job documents."""
         return self.type in (JOB, EXECUTION)
 
     @property
-    def rules_runs(self) -> bool:
+    def applies_to_runs(self) -> bool:
         """Whether the policy is evaluated before a job runs."""
         return self.type == EXECUTION or self.stops_runs
 

@@ -14,7 +14,7 @@ Dollars: TypeAlias = Annotated[float, Field(ge=0, le=9_000)] | None
 OWN_PRICES: Final = ("call", "cpu_hour", "gib_hour", "gb_out")
 """The custom price fields, which override a service's published prices."""
 DISCOUNT_MIN: Final = -1_000
-_OF_USE: Final = ("cpu_hour", "gib_hour")
+_USAGE_PRICES: Final = ("cpu_hour", "gib_hour")
 
 
 @kind("rate", plural="rates", is_global=True)
@@ -125,7 +125,7 @@ class RateSpec(Spec):
 
     @model_validator(mode="after")
     def _is_paid_once(self) -> Self:
-        of_use = [name for name in _OF_USE if getattr(self, name) is not None]
+        of_use = [name for name in _USAGE_PRICES if getattr(self, name) is not None]
         if self.machine_hour is not None and (self.service or of_use):
             raise ValueError(
                 "machine_hour already covers all usage; remove "

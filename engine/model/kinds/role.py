@@ -7,12 +7,16 @@ from typing import Annotated
 from pydantic import AfterValidator, Field, model_validator
 
 from engine.model.kinds import KINDS, Spec, kind
-from engine.model.permission import OWN, VERBS, covers
+from engine.model.permission import BUILT_IN_PERMISSIONS, VERBS, covers
 
 
 def permissions() -> frozenset[str]:
     """Return all permissions that a role can grant."""
-    built_in = {f"{subject}:{verb}" for subject, verbs in OWN.items() for verb in verbs.split()}
+    built_in = {
+        f"{subject}:{verb}"
+        for subject, verbs in BUILT_IN_PERMISSIONS.items()
+        for verb in verbs.split()
+    }
     return frozenset(
         built_in
         | {resource_kind.permission(verb) for resource_kind in KINDS.values() for verb in VERBS}

@@ -10,7 +10,7 @@ from pydantic import Field, field_validator
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, Names, TimeZone, names
+from engine.model.checked import Duration, Names, TimeZone, reference_schema
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.rule import channel_keys
 from engine.timing.local_days import wall_at
@@ -28,7 +28,7 @@ class RotaSpec(Spec):
         Field(
             min_length=1,
             description=("The notification channels, in the order in which they go on call."),
-            json_schema_extra=names("channel"),
+            json_schema_extra=reference_schema("channel"),
         ),
     ]
     turn: Annotated[Duration, Field(description="How long each channel stays on call.")] = "7d"

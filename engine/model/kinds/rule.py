@@ -10,7 +10,7 @@ from pydantic import Field, field_validator, model_validator
 from engine.core.clock import MINUTE_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, JobNames, JobTags, Names, TimeZone, names
+from engine.model.checked import Duration, JobNames, JobTags, Names, TimeZone, reference_schema
 from engine.model.incident import AlertKind
 from engine.model.job import Job
 from engine.model.kinds import NAME, Spec, kind
@@ -20,9 +20,11 @@ from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 
 _TIME: Final = re.compile(r"\s*([01]?\d|2[0-3]):([0-5]\d)\s*")
-_ASKED_FOR: Final = (AlertKind.FINDING, AlertKind.FORECAST)
+_OPT_IN_ALERTS: Final = (AlertKind.FINDING, AlertKind.FORECAST)
 """The alert types that are reported only if a rule lists them explicitly."""
-_USUAL: Final = tuple(alert_kind for alert_kind in AlertKind if alert_kind not in _ASKED_FOR)
+_DEFAULT_ALERTS: Final = tuple(
+    alert_kind for alert_kind in AlertKind if alert_kind not in _OPT_IN_ALERTS
+)
 
 
 @kind("rule", plural="rules")
@@ -39,7 +41,7 @@ class RuleSpec(Spec):
                 "experiment injected."
             )
         ),
-    ] = _USUAL
+    ] = _DEFAULT_ALERTS
     jobs: JobNames = ()
     tags: JobTags = ()
     after: Annotated[
@@ -93,7 +95,7 @@ class RuleSpec(Spec):
                 "The channels to notify, or on-call schedules as @NAME. If empty, the "
                 "channels in `default` and in the jobs' namespaces."
             ),
-            json_schema_extra=names("channel", "@rota"),
+            json_schema_extra=reference_schema("channel", "@rota"),
         ),
     ] = ()
     escalate_after: Annotated[
@@ -104,7 +106,7 @@ class RuleSpec(Spec):
         Names,
         Field(
             description="The channels to notify when an incident is escalated.",
-            json_schema_extra=names("channel", "@rota"),
+            json_schema_extra=reference_schema("channel", "@rota"),
         ),
     ] = ()
     remind_every: Annotated[

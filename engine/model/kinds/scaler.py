@@ -7,8 +7,8 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Duration, names
-from engine.model.connected import Connected
+from engine.model.checked import Duration, reference_schema
+from engine.model.connected import ConnectionMixin
 from engine.model.job import Job
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.redaction import redacted_url
@@ -24,7 +24,7 @@ Text = Annotated[str, Field(min_length=1, max_length=200)]
 
 
 @kind("scaler", plural="scalers")
-class ScalerSpec(Connected, Spec):
+class ScalerSpec(ConnectionMixin, Spec):
     """An autoscaler, which computes how many workers jobs need and scales them in time."""
 
     namespaces: Annotated[
@@ -124,7 +124,7 @@ class ScalerSpec(Connected, Spec):
                 "worker count. Without a connection or url, the count is only published for "
                 "KEDA and other clients to query."
             ),
-            json_schema_extra=names("connection"),
+            json_schema_extra=reference_schema("connection"),
         ),
     ] = ""
     workload: Annotated[

@@ -6,9 +6,9 @@ from typing import Annotated, Final, Self
 
 from pydantic import Field, SecretStr, ValidationInfo, field_validator, model_validator
 
-from engine.model.checked import Expression, names
-from engine.model.connected import Connected
-from engine.model.event import OWN, is_wanted
+from engine.model.checked import Expression, reference_schema
+from engine.model.connected import ConnectionMixin
+from engine.model.event import CLUSTER_EVENT_PREFIX, matches_event_type
 from engine.model.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.redaction import redacted_url
@@ -18,7 +18,7 @@ EVERYWHERE: Final = "*"
 
 
 @kind("subscription", plural="subscriptions")
-class SubscriptionSpec(Connected, Spec):
+class SubscriptionSpec(ConnectionMixin, Spec):
     """A subscription that delivers events to a program over HTTP or through a message broker."""
 
     event_types: Annotated[
@@ -88,7 +88,7 @@ class SubscriptionSpec(Connected, Spec):
                 "The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, "
                 "Redis, MQTT, or authenticated HTTP."
             ),
-            json_schema_extra=names("connection"),
+            json_schema_extra=reference_schema("connection"),
         ),
     ] = ""
     topic: Annotated[
@@ -152,7 +152,7 @@ class SubscriptionSpec(Connected, Spec):
 
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces about whose runs the subscription delivers events."""
-        if not any(event_type.startswith(OWN) for event_type in self.event_types):
+        if not any(event_type.startswith(CLUSTER_EVENT_PREFIX) for event_type in self.event_types):
             return ()
         return ("",) if EVERYWHERE in self.namespaces else self.namespaces or (namespace,)
 
@@ -162,7 +162,9 @@ class SubscriptionSpec(Connected, Spec):
         The cluster's own events have no namespace. External events must have been sent to the
         subscription's own namespace.
         """
-        if not is_wanted(type_, self.event_types):
+        if not matches_event_type(type_, self.event_types):
             return False
-        accepted_namespaces = (type_.startswith(OWN) and self.namespaces) or (own_namespace,)
+        accepted_namespaces = (type_.startswith(CLUSTER_EVENT_PREFIX) and self.namespaces) or (
+            own_namespace,
+        )
         return namespace in accepted_namespaces or EVERYWHERE in accepted_namespaces

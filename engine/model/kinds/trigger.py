@@ -15,15 +15,15 @@ from pydantic import (
 from engine.core.clock import MINUTE_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, Expression, TimeZone, names
-from engine.model.connected import Connected
-from engine.model.event import OWN
+from engine.model.checked import Duration, Expression, TimeZone, reference_schema
+from engine.model.connected import ConnectionMixin
+from engine.model.event import CLUSTER_EVENT_PREFIX
 from engine.model.event_batch import EVENTS_MAX, Intake
 from engine.model.expression import LENGTH_MAX
 from engine.model.hooks import SenderName
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.kinds.rule import is_within, span_of
-from engine.timing.local_days import DAY_US, landing, wall_at
+from engine.timing.local_days import DAY_US, first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 
 WAIT_US_MAX: Final = DAY_US
@@ -33,7 +33,7 @@ STEPS_MAX: Final = 10
 
 
 @kind("trigger", plural="triggers")
-class TriggerSpec(Connected, Spec):
+class TriggerSpec(ConnectionMixin, Spec):
     """A trigger that starts a job for each matching event, or for a batch or sequence of events."""
 
     job: Annotated[
@@ -44,7 +44,7 @@ class TriggerSpec(Connected, Spec):
                 "The job that the trigger starts. Its request can use event data, such as "
                 "`${{ event.data.id }}`."
             ),
-            json_schema_extra=names("job"),
+            json_schema_extra=reference_schema("job"),
         ),
     ]
     event_types: Annotated[
@@ -180,7 +180,7 @@ class TriggerSpec(Connected, Spec):
                 "The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, "
                 "MQTT or S3. The trigger then accepts no other events."
             ),
-            json_schema_extra=names("connection"),
+            json_schema_extra=reference_schema("connection"),
         ),
     ] = ""
     topic: Annotated[
@@ -298,7 +298,7 @@ class TriggerSpec(Connected, Spec):
             waits=bool(self.without),
         )
 
-    def opens(self, now: Instant) -> Instant:
+    def next_window_start(self, now: Instant) -> Instant:
         """Return when the trigger's `between` window next opens; 0 if it is open now."""
         if not self.between:
             return 0
@@ -307,13 +307,15 @@ class TriggerSpec(Connected, Spec):
         minute = wall // MINUTE_US
         if is_within(minute, span):
             return 0
-        return landing(zone, (day + (minute >= span[0])) * DAY_US + span[0] * MINUTE_US)
+        return first_instant_showing(
+            zone, (day + (minute >= span[0])) * DAY_US + span[0] * MINUTE_US
+        )
 
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the trigger's own namespace if it receives the cluster's own events."""
         return (
             (namespace,)
-            if any(event_type.startswith(OWN) for event_type in self.event_types)
+            if any(event_type.startswith(CLUSTER_EVENT_PREFIX) for event_type in self.event_types)
             else ()
         )
 

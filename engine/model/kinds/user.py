@@ -30,7 +30,7 @@ Namespaces = Annotated[
 _SHA_256: Final = re.compile(r"[0-9a-f]{64}")
 
 
-def _as_shown(text: str) -> str:
+def _normalize_certificate(text: str) -> str:
     """Normalize a SHA-256 from `openssl x509` to lower case without colons; keep names."""
     plain = text.replace(":", "").lower()
     return plain if _SHA_256.fullmatch(plain) else text
@@ -38,7 +38,7 @@ def _as_shown(text: str) -> str:
 
 Certificate = Annotated[
     str,
-    AfterValidator(_as_shown),
+    AfterValidator(_normalize_certificate),
     Field(
         max_length=500,
         description=(

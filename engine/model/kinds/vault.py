@@ -9,20 +9,20 @@ from urllib.parse import urlsplit
 import msgspec
 from pydantic import Field, SecretStr, field_validator, model_validator
 
-from engine.core.additions import names_in
+from engine.core.additions import extension_names
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
-from engine.model.checked import Duration, names
-from engine.model.hosts import place_of, read_host
+from engine.model.checked import Duration, reference_schema
+from engine.model.hosts import host_port_of, read_host
 from engine.model.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
 from engine.model.kinds.secret import HOSTS_MAX
 from engine.model.references import REFERENCE, looks_like_reference
-from engine.model.vault import Access, Vault
+from engine.model.vault import Vault, VaultAccess
 
 Auth: TypeAlias = Literal["token", "approle", "kubernetes"]
-NEEDS: Final[dict[str, tuple[str, ...]]] = {
+REQUIRED_PROVIDER_FIELDS: Final[dict[str, tuple[str, ...]]] = {
     "vault": ("url", "password"),
     "aws": ("region", "username", "password"),
     "google": ("project",),
@@ -33,7 +33,7 @@ NEEDS: Final[dict[str, tuple[str, ...]]] = {
 if TYPE_CHECKING:
     Provider: TypeAlias = str
 else:
-    Provider = Literal[(*NEEDS, *names_in("chronos.vaults"))]
+    Provider = Literal[(*REQUIRED_PROVIDER_FIELDS, *extension_names("chronos.vaults"))]
 REFRESH_US_MIN: Final = 10_000_000
 """The minimum refresh interval. A shorter one could expire during a single burst of jobs."""
 _URLS: Final = {
@@ -141,7 +141,7 @@ class VaultSpec(Spec):
             description=(
                 "The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."
             ),
-            json_schema_extra=names("namespace"),
+            json_schema_extra=reference_schema("namespace"),
         ),
     ] = ()
     hosts: Annotated[
@@ -177,7 +177,7 @@ class VaultSpec(Spec):
     def _is_an_address(cls, url: str) -> str:
         if not url:
             return url
-        if place_of(url) is None:
+        if host_port_of(url) is None:
             raise ValueError("is not a valid address; write https://host:port")
         parts = urlsplit(url)
         if "@" in parts.netloc or parts.query or parts.fragment:
@@ -212,7 +212,7 @@ class VaultSpec(Spec):
 
     @model_validator(mode="after")
     def _can_log_in(self) -> Self:
-        needed = NEEDS.get(self.provider, ())
+        needed = REQUIRED_PROVIDER_FIELDS.get(self.provider, ())
         if self.provider == "vault" and self.auth != "token":
             needed = (*needed, "username")
         for field in needed:
@@ -235,7 +235,7 @@ def _vault_of(name: str, body: bytes, password: str) -> Vault:
         for field, value in msgspec.json.decode(body).items()
     }
     spec = VaultSpec.model_construct(None, **fields)
-    access = Access(
+    access = VaultAccess(
         provider=spec.provider,
         url=spec.url or _URLS.get(spec.provider, "").format(region=spec.region),
         auth=spec.auth,

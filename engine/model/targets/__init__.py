@@ -16,15 +16,15 @@ from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 import msgspec
 from pydantic import ValidationError
 
-from engine.core.additions import Unfit, load
+from engine.core.additions import UnusableExtension, load
 from engine.core.errors import Problem
 from engine.core.registry import import_all
 from engine.model.checked import Checked, problem_of
 from engine.model.job import Document, Target
-from engine.model.references import REFERENCE, with_values
+from engine.model.references import REFERENCE, resolve_references
 from engine.model.texts import map_texts
 
-OPTIONS_KEPT: Final = 65_536
+OPTIONS_CACHE_SIZE: Final = 65_536
 
 
 class Options(Checked):
@@ -52,8 +52,10 @@ class Options(Checked):
             if self.expands_dollars(field):
                 from engine.model.dollar_expansion import escape_dollars, isolate  # rarely needed
 
-                return with_values(isolate(text, REFERENCE), namespace, values, escape_dollars)
-            return with_values(text, namespace, values)
+                return resolve_references(
+                    isolate(text, REFERENCE), namespace, values, escape_dollars
+                )
+            return resolve_references(text, namespace, values)
 
         return self.model_copy(
             update={
@@ -75,7 +77,7 @@ class Options(Checked):
 
 
 D = TypeVar("D", bound=type[Options])
-_APART: Final = ("http", "report")
+_RESERVED_PROTOCOLS: Final = ("http", "report")
 """The protocols that have their own fields in a job, and whose names are reserved."""
 PROTOCOLS: Final[dict[str, type[Options]]] = {}
 """The options class of every registered protocol, by name."""
@@ -85,7 +87,7 @@ def protocol(name: str) -> Callable[[D], D]:
     """Return a decorator that registers a protocol's options class under a name."""
 
     def keep(options: D) -> D:
-        if name in (*_APART, *PROTOCOLS):
+        if name in (*_RESERVED_PROTOCOLS, *PROTOCOLS):
             raise ValueError(f"the protocol {name} is already registered")
         PROTOCOLS[name] = options
         return options
@@ -93,24 +95,24 @@ def protocol(name: str) -> Callable[[D], D]:
     return keep
 
 
-class Words(NamedTuple):
+class ProtocolSummary(NamedTuple):
     """A protocol's display title and one-line description."""
 
     title: str
     about: str
 
 
-def words_of(name: str) -> Words:
+def protocol_summary(name: str) -> ProtocolSummary:
     """Read a protocol's title and description from its module docstring.
 
     The docstring's first line has the form `Title: what it does`.
 
-    >>> words_of("nats").title
+    >>> protocol_summary("nats").title
     'NATS'
     """
     first_line = str(sys.modules[PROTOCOLS[name].__module__].__doc__).partition("\n")[0]
     title, colon, about = first_line.partition(": ")
-    return Words(title, about) if colon else Words(name, first_line)
+    return ProtocolSummary(title, about) if colon else ProtocolSummary(name, first_line)
 
 
 def read_options(name: str, written: Any, path: str, problems: list[Problem]) -> Target | None:
@@ -149,18 +151,18 @@ def is_login(target: Target | None) -> bool:
         return True
 
 
-@lru_cache(OPTIONS_KEPT)
+@lru_cache(OPTIONS_CACHE_SIZE)
 def _options(name: str, text: bytes) -> Options:
     return PROTOCOLS[name].model_validate_json(text)
 
 
-def _add(name: str, options: Any) -> None:
+def _check_external_protocol(name: str, options: Any) -> None:
     """Validate a protocol that a third-party package has declared."""
     registered = PROTOCOLS.get(name)
     if registered is None or registered is not options or not issubclass(registered, Options):
-        raise Unfit(f"cannot be loaded: it has no Options under @protocol({name!r})")
+        raise UnusableExtension(f"cannot be loaded: it has no Options under @protocol({name!r})")
     registered.model_json_schema()  # must not fail, because forms are generated from it
 
 
 import_all(__name__, __path__)
-load("chronos.protocols", PROTOCOLS, _add)
+load("chronos.protocols", PROTOCOLS, _check_external_protocol)

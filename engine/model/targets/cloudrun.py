@@ -13,8 +13,8 @@ from engine.model.targets.line import holds_secret
 from engine.model.targets.server import WEB, Server
 
 TEXT_MAX: Final = 32_768
-MANY: Final = 100
-_SEEN: Final = (
+ENTRIES_MAX: Final = 100
+_EXPOSED_SECRET_MESSAGE: Final = (
     "holds a secret, which anyone who can view the execution could read; have the Cloud "
     "Run job read it from Secret Manager"
 )
@@ -42,7 +42,9 @@ class CloudRun(Server):
     ]
     args: Annotated[
         tuple[Annotated[str, Field(max_length=TEXT_MAX)], ...],
-        Field(max_length=MANY, description="Arguments that replace those of the Cloud Run job."),
+        Field(
+            max_length=ENTRIES_MAX, description="Arguments that replace those of the Cloud Run job."
+        ),
     ] = ()
     env: Annotated[
         dict[
@@ -50,7 +52,7 @@ class CloudRun(Server):
             Annotated[str, Field(coerce_numbers_to_str=True, max_length=TEXT_MAX)],
         ],
         Field(
-            max_length=MANY,
+            max_length=ENTRIES_MAX,
             description=(
                 "Environment variables added to the Cloud Run job's own and to those that "
                 "identify the run."
@@ -87,7 +89,9 @@ class CloudRun(Server):
         )
         for name, value in pairs:
             if REFERENCE.search(value) or holds_secret(name, value):
-                raise ValueError(f"{name!r} {_SEEN}" if name else _SEEN)
+                raise ValueError(
+                    f"{name!r} {_EXPOSED_SECRET_MESSAGE}" if name else _EXPOSED_SECRET_MESSAGE
+                )
         return written
 
     @property

@@ -13,7 +13,7 @@ from engine.model.targets import protocol
 from engine.model.targets.line import NAMES_MAX, Line, is_path
 
 _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
-MACHINE: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
+HOST_SYSTEM_PATHS: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
 """The directories with a host's devices and service sockets, which sandboxes may not mount."""
 
 Mode = Literal["host", "sandbox"]
@@ -110,7 +110,7 @@ class Command(Line):
         for path in paths:
             if not is_path(path) or ".." in path.split("/") or not path.strip("/"):
                 raise ValueError(f"{path[:60]!r} is not an absolute path of a file or directory")
-            if any(f"{path}/".startswith(f"{system_path}/") for system_path in MACHINE):
+            if any(f"{path}/".startswith(f"{system_path}/") for system_path in HOST_SYSTEM_PATHS):
                 raise ValueError(
                     f"{path[:60]!r} is one of the machine's system paths, which a sandbox may "
                     "not access"

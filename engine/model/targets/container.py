@@ -9,16 +9,16 @@ from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
 from pydantic import ConfigDict, Field, field_validator, model_validator
 
-from engine.model.checked import names
-from engine.model.redaction import refers
+from engine.model.checked import reference_schema
+from engine.model.redaction import is_secret_reference
 from engine.model.references import REFERENCE
 from engine.model.targets import protocol
 from engine.model.targets.line import (
     NAMES_MAX,
     TEXT_MAX,
-    Kept,
+    OutputLimit,
     SuccessCodes,
-    absolute,
+    check_absolute_path,
     checked_variables,
 )
 from engine.model.targets.server import Server
@@ -31,7 +31,7 @@ _IMAGE: Final = re.compile(
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*")
 """Variable names in containers, which include names no shell can set, like `discovery.type`."""
 _VOLUME: Final = re.compile(r"(/[^:]*|[A-Za-z0-9][A-Za-z0-9_.-]*):(/[^:]*)(?::(?:ro|rw|z|Z|,)+)?")
-_OF_SHELLS: Final = frozenset({"|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"})
+_SHELL_OPERATORS: Final = frozenset({"|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"})
 
 CommandLine: TypeAlias = (
     Annotated[str, Field(max_length=TEXT_MAX)] | Annotated[tuple[str, ...], Field(max_length=1_000)]
@@ -57,7 +57,7 @@ class Container(Server):
                 "The name of a connection to a container engine. Without a connection or "
                 "url, the engine on the leader node is used."
             ),
-            json_schema_extra=names("connection"),
+            json_schema_extra=reference_schema("connection"),
         ),
     ] = ""
     image: Annotated[
@@ -180,7 +180,7 @@ class Container(Server):
         ),
     ] = ""
     success_codes: SuccessCodes = (0,)
-    output: Kept = 16 * 1024
+    output: OutputLimit = 16 * 1024
 
     @model_validator(mode="after")
     def _names_one_server(self) -> Self:
@@ -219,7 +219,7 @@ class Container(Server):
                 )
             if "\x00" in word:
                 raise ValueError("contains a NUL character, which cannot be passed to a program")
-            if isinstance(line, str) and word in _OF_SHELLS:
+            if isinstance(line, str) and word in _SHELL_OPERATORS:
                 raise ValueError(
                     f"has the shell operator {word}, but no shell runs the command; write sh "
                     "-c '...'"
@@ -244,7 +244,7 @@ class Container(Server):
     @field_validator("directory")
     @classmethod
     def _is_absolute(cls, path: str) -> str:
-        return absolute(path)
+        return check_absolute_path(path)
 
     @field_validator("volumes")
     @classmethod
@@ -260,7 +260,7 @@ class Container(Server):
     @field_validator("registry_password")
     @classmethod
     def _is_kept_apart(cls, password: str) -> str:
-        if password and not refers(password):
+        if password and not is_secret_reference(password):
             raise ValueError("is a secret; store it separately, and write ${secret:NAME}")
         return password
 

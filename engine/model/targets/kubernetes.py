@@ -20,7 +20,7 @@ Json: TypeAlias = dict[str, Any]
 NAMES_MAX: Final = 100
 KINDS: Final = ("Job", "CronJob", "PodTemplate")
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
-_APART: Final = "write ${secret:NAME}, or valueFrom with a secretKeyRef in a manifest"
+_SECRET_HINT: Final = "write ${secret:NAME}, or valueFrom with a secretKeyRef in a manifest"
 _EXPANDED: Final = re.compile(
     r"(command|args|env)\..*|manifest\..*\.(containers|initContainers)\.\d+\."
     r"((command|args|\w+Probe\.exec\.command)\.\d+|env\.\d+\.value|volumeMounts\.\d+\.subPathExpr)",
@@ -139,7 +139,7 @@ class Kubernetes(Server):
     def _holds_no_secret(cls, env: dict[str, str]) -> dict[str, str]:
         for name, value in env.items():
             if holds_secret(name, value):
-                raise ValueError(f"{name[:60]!r} holds a secret; {_APART}")
+                raise ValueError(f"{name[:60]!r} holds a secret; {_SECRET_HINT}")
         return env
 
     @field_validator("manifest")
@@ -162,7 +162,7 @@ class Kubernetes(Server):
             raise ValueError("does not have a pod template with valid containers") from None
         for name, value in variables:
             if isinstance(value, str) and holds_secret(name, value):
-                raise ValueError(f"holds a secret as {name[:60]!r}; {_APART}")
+                raise ValueError(f"holds a secret as {name[:60]!r}; {_SECRET_HINT}")
         return manifest
 
     @model_validator(mode="after")
@@ -177,19 +177,19 @@ class Kubernetes(Server):
     def place(self) -> str:
         """The Kubernetes namespace, and the name or image of what runs there."""
         if not self.manifest:
-            return f"{self.space}/{self.cronjob or self.image}"
+            return f"{self.effective_namespace}/{self.cronjob or self.image}"
         image = next(containers_of(template_in(self.manifest))).get("image")
-        return f"{self.space}/{self._about('name') or image}"
+        return f"{self.effective_namespace}/{self._about('name') or image}"
 
     @property
-    def space(self) -> str:
+    def effective_namespace(self) -> str:
         """The Kubernetes namespace in which the Job runs."""
         return self.namespace or self._about("namespace") or "default"
 
     @property
     def has_valid_namespace(self) -> bool:
         """Whether the namespace is a valid name; a manifest can take it from a run-time value."""
-        return re.fullmatch(_NAME, self.space) is not None
+        return re.fullmatch(_NAME, self.effective_namespace) is not None
 
     def _about(self, name: str) -> str:
         """Return a string field of the manifest's metadata, or "" if it is absent."""

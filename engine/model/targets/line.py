@@ -8,7 +8,7 @@ from typing import Annotated, ClassVar, Final, TypeAlias
 from pydantic import Field, field_validator
 
 from engine.model.connection import connection_of
-from engine.model.redaction import is_sensitive, refers
+from engine.model.redaction import is_secret_reference, is_sensitive
 from engine.model.references import REFERENCE
 from engine.model.targets import Options
 
@@ -17,19 +17,19 @@ OUTPUT_MAX: Final = 64 * 1024
 """The most output that a run may store, since it is replicated through the cluster's log."""
 NAMES_MAX: Final = 100
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-_SEEN: Final = (
+_EXPOSED_SECRET_MESSAGE: Final = (
     "names a secret, which every user of that machine could read in the list of "
     "processes; pass it in env or input, or write ${! instead of ${ to leave the text to "
     "the shell"
 )
-_APART: Final = "store it separately, and write ${secret:NAME}"
-_FOLDERS: Final = ("PWD", "OLDPWD")
+_SECRET_HINT: Final = "store it separately, and write ${secret:NAME}"
+_DIRECTORY_VARIABLES: Final = ("PWD", "OLDPWD")
 
 SuccessCodes: TypeAlias = Annotated[
     tuple[Annotated[int, Field(ge=0, le=255)], ...],
     Field(min_length=1, max_length=256, description="Exit statuses that count as success."),
 ]
-Kept: TypeAlias = Annotated[
+OutputLimit: TypeAlias = Annotated[
     int,
     Field(
         ge=0,
@@ -80,19 +80,19 @@ class Line(Options):
         ),
     ] = "/bin/sh"
     success_codes: SuccessCodes = (0,)
-    output: Kept = 16 * 1024
+    output: OutputLimit = 16 * 1024
 
     @field_validator("run")
     @classmethod
     def _names_no_secret(cls, run: str) -> str:
         if REFERENCE.search(run):
-            raise ValueError(_SEEN)
-        return _text(run)
+            raise ValueError(_EXPOSED_SECRET_MESSAGE)
+        return _reject_nul(run)
 
     @field_validator("input")
     @classmethod
     def _is_text(cls, text: str) -> str:
-        return _text(text)
+        return _reject_nul(text)
 
     @field_validator("env")
     @classmethod
@@ -102,7 +102,7 @@ class Line(Options):
     @field_validator("directory")
     @classmethod
     def _is_absolute(cls, path: str) -> str:
-        return absolute(path)
+        return check_absolute_path(path)
 
     @property
     def is_login(self) -> bool:
@@ -110,7 +110,7 @@ class Line(Options):
         return True
 
 
-def absolute(path: str) -> str:
+def check_absolute_path(path: str) -> str:
     """Return a path unchanged if it is absolute or empty.
 
     Raises:
@@ -130,8 +130,8 @@ def checked_variables(env: dict[str, str], names: re.Pattern[str]) -> dict[str, 
     for name, value in env.items():
         if not names.fullmatch(name):
             raise ValueError(f"{name[:60]!r} is not a valid variable name")
-        if holds_secret(name, _text(value)):
-            raise ValueError(f"{name!r} holds a secret; {_APART}")
+        if holds_secret(name, _reject_nul(value)):
+            raise ValueError(f"{name!r} holds a secret; {_SECRET_HINT}")
     return env
 
 
@@ -147,9 +147,14 @@ def holds_secret(name: str, value: str) -> bool:
         password = connection_of(value).password
     except ValueError:  # not a URL
         password = ""
-    if password and not refers(password):
+    if password and not is_secret_reference(password):
         return True
-    return is_sensitive(name) and name not in _FOLDERS and bool(value) and not refers(value)
+    return (
+        is_sensitive(name)
+        and name not in _DIRECTORY_VARIABLES
+        and bool(value)
+        and not is_secret_reference(value)
+    )
 
 
 def is_path(path: str) -> bool:
@@ -157,7 +162,7 @@ def is_path(path: str) -> bool:
     return path.startswith("/") and "\x00" not in path
 
 
-def _text(text: str) -> str:
+def _reject_nul(text: str) -> str:
     if "\x00" in text:
         raise ValueError("contains a NUL character, which cannot be passed to a command")
     return text

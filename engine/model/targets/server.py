@@ -8,12 +8,12 @@ from typing import Annotated, ClassVar, Final, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
-from engine.model.checked import names
+from engine.model.checked import reference_schema
 from engine.model.cloudevent import CloudEvent
 from engine.model.connection import Connection, connection_of
-from engine.model.hosts import Place
-from engine.model.redaction import is_sensitive, refers
-from engine.model.references import REFERENCE, with_values, writer_of
+from engine.model.hosts import HostPort
+from engine.model.redaction import is_secret_reference, is_sensitive
+from engine.model.references import REFERENCE, body_escaper, resolve_references
 from engine.model.targets import PROTOCOLS, Options
 
 BODY_MAX: Final = 64 * 1024
@@ -23,7 +23,7 @@ HEADERS_BYTES_MAX: Final = 64 * 1024
 HEADER_NAME_BYTES_MAX: Final = 255
 WEB: Final = {"https": 443, "http": 80}
 """The default ports of web APIs, such as those of cloud providers."""
-_APART: Final = "store it separately, and write ${secret:NAME}"
+_SECRET_HINT: Final = "store it separately, and write ${secret:NAME}"
 
 
 class Server(Options):
@@ -42,7 +42,7 @@ class Server(Options):
         Field(
             max_length=257,
             description="The name of the connection that provides the server's address.",
-            json_schema_extra=names("connection"),
+            json_schema_extra=reference_schema("connection"),
         ),
     ] = ""
     url: Annotated[
@@ -71,8 +71,8 @@ class Server(Options):
         if server.scheme not in cls.PORTS:
             schemes = " or ".join(f"{scheme}://" for scheme in cls.PORTS)
             raise ValueError(f"begins with {server.scheme}://, not with {schemes}")
-        if server.password and not refers(server.password):
-            raise ValueError(f"holds a password; {_APART}")
+        if server.password and not is_secret_reference(server.password):
+            raise ValueError(f"holds a password; {_SECRET_HINT}")
         return url
 
     @classmethod
@@ -119,7 +119,7 @@ def protocol_of(scheme: str) -> str:
     return next((name for name, options in servers.items() if scheme in options.PORTS), "")
 
 
-def hosts_of(server: Connection) -> list[Place]:
+def hosts_of(server: Connection) -> list[HostPort]:
     """Return a server's hosts and ports, using the scheme's default for missing ports.
 
     >>> hosts_of(Connection("https://a")), hosts_of(Connection("kafka://b:1,c"))[1].port
@@ -164,20 +164,22 @@ class Message(Server):
         for name, value in headers.items():
             if not name or not name.isprintable() or not value.replace("\t", "").isprintable():
                 raise ValueError(f"{name[:60]!r} has a line break or another control character")
-            if is_sensitive(name) and value and not refers(value):
-                raise ValueError(f"{name!r} holds a secret; {_APART}")
+            if is_sensitive(name) and value and not is_secret_reference(value):
+                raise ValueError(f"{name!r} holds a secret; {_SECRET_HINT}")
             if len(name.encode()) > HEADER_NAME_BYTES_MAX:
                 raise ValueError(f"{name[:60]!r} is longer than {HEADER_NAME_BYTES_MAX} bytes")
-        if bytes_of(headers) > HEADERS_BYTES_MAX:
+        if headers_size(headers) > HEADERS_BYTES_MAX:
             raise ValueError(f"are longer than {HEADERS_BYTES_MAX} bytes together")
         return headers
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
         """Resolve secret references in the options, JSON-escaping those in a JSON body."""
-        body = with_values(self.body, namespace, values, writer_of(self.body, self.headers))
+        body = resolve_references(
+            self.body, namespace, values, body_escaper(self.body, self.headers)
+        )
         return super().filled(namespace, values).model_copy(update={"body": body})
 
 
-def bytes_of(headers: Mapping[str, str]) -> int:
+def headers_size(headers: Mapping[str, str]) -> int:
     """Return the total size of header names and values, in bytes."""
     return sum(len(name.encode()) + len(value.encode()) for name, value in headers.items())

@@ -23,7 +23,7 @@ from engine.model.references import REFERENCE
 from engine.model.targets import protocol
 from engine.model.targets.server import BODY_MAX, Server
 
-OWN: Final = ("execution_id", "job_id", "attempt", "scheduled_time", "traceparent")
+RUN_PARAMETERS: Final = ("execution_id", "job_id", "attempt", "scheduled_time", "traceparent")
 """The SQL parameters that Chronos provides for every run."""
 PARAMETERS_MAX: Final = 100
 
@@ -96,7 +96,7 @@ class Sql(Server):
                 "One SQL statement, such as CALL clean_up(:days). It can also use these "
                 "parameters of the run: "
             )
-            + ", ".join(f":{name}" for name in OWN)
+            + ", ".join(f":{name}" for name in RUN_PARAMETERS)
             + ".",
         ),
     ]
@@ -145,7 +145,7 @@ class Sql(Server):
 
     @model_validator(mode="after")
     def _uses_its_parameters(self) -> Self:
-        if reserved := sorted(self.parameters.keys() & set(OWN)):
+        if reserved := sorted(self.parameters.keys() & set(RUN_PARAMETERS)):
             raise ValueError(
                 f"parameters has {reserved[0]}, which is reserved for the run's own value"
             )

@@ -17,7 +17,7 @@ from pydantic import (
 )
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Checked, Duration, Expression, names
+from engine.model.checked import Checked, Duration, Expression, reference_schema
 from engine.model.expression import expressions_in
 from engine.model.targets import Options, protocol
 
@@ -203,10 +203,10 @@ class OtherJob(Checked):
         Field(
             max_length=257,
             description="The job to run, as name or namespace/name.",
-            json_schema_extra=names("job"),
+            json_schema_extra=reference_schema("job"),
         ),
     ] = ""
-    workflow: Annotated[str, Field(max_length=257, json_schema_extra=names("job"))] = ""
+    workflow: Annotated[str, Field(max_length=257, json_schema_extra=reference_schema("job"))] = ""
     inputs: Annotated[
         Inputs, Field(description=("The values that the job or workflow receives as `inputs`."))
     ] = Field(default_factory=dict)
@@ -239,7 +239,7 @@ CONFIGS: Final[dict[str, type[Checked]]] = {
     "sub_workflow": OtherJob,
 }
 """The configuration of each step type that the cluster handles itself; others are protocols."""
-PASSED: Final = ("trigger", "parallel", "join")
+INSTANT_STEP_TYPES: Final = ("trigger", "parallel", "join")
 """The step types that finish as soon as they start."""
 
 

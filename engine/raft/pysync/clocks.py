@@ -13,9 +13,11 @@ from engine.raft.cluster_time import ClusterTime, Stamp
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import LEADER, SyncObj, log, now
 
-PATIENCE = 5.0  # election timeouts without a leader before an unfit node stands anyway
-LOOK_S = 0.02
-AGAIN_S = 10.0  # delay between handovers, since a failed one briefly costs the lease
+UNFIT_CANDIDATE_TIMEOUTS = (
+    5.0  # election timeouts without a leader before an unfit node stands anyway
+)
+CLOCK_CHECK_INTERVAL_S = 0.02
+HANDOVER_RETRY_S = 10.0  # delay between handovers, since a failed one briefly costs the lease
 
 
 class Clocks(SyncObj):  # type: ignore[misc]  # the library has no type hints
@@ -41,11 +43,11 @@ class Clocks(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
         if now() >= self._look_at:
-            self._look_at = now() + LOOK_S
+            self._look_at = now() + CLOCK_CHECK_INTERVAL_S
             self._look()
         super()._onTick(timeToWait)
         if self.time.is_off and self._SyncObj__raftState == LEADER:
-            self._lay_down()
+            self._hand_over_for_clock()
 
     def _look(self) -> None:
         leader = self._getLeader()
@@ -55,13 +57,13 @@ class Clocks(SyncObj):  # type: ignore[misc]  # the library has no type hints
         """Return whether this node's clock currently allows it to stand for election."""
         self._look()
         silence = now() - self._heard
-        return self.time.is_fit or silence > PATIENCE * self.conf.raftMaxTimeout
+        return self.time.is_fit or silence > UNFIT_CANDIDATE_TIMEOUTS * self.conf.raftMaxTimeout
 
-    def _lay_down(self) -> None:
+    def _hand_over_for_clock(self) -> None:
         """Hand leadership to a peer whose clock agrees, if there is one."""
         heir = self._heir()
         if heir is not None and now() >= self._lay_down_at and self.lease_ok():
-            self._lay_down_at = now() + AGAIN_S
+            self._lay_down_at = now() + HANDOVER_RETRY_S
             log.warning("handing leadership to %s because this node's clock is off", heir.id)
             self.transferLeadership(heir)
 

@@ -10,10 +10,10 @@ from pathlib import Path
 
 from engine.raft.pysync.library import DiskFault, now
 
-SHORT = (errno.EMFILE, errno.ENFILE)
+DESCRIPTOR_LIMIT_ERRNOS = (errno.EMFILE, errno.ENFILE)
 NO_DESCRIPTOR = "this node has reached its limit of open files and connections"
 
-SLOW_RUN = 3
+SLOW_FLUSHES_MIN = 3
 """The number of consecutive slow flushes after which the disk counts as slow."""
 
 
@@ -47,11 +47,13 @@ def writing(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        reason = NO_DESCRIPTOR if error.errno in SHORT else error.strerror or error
+        reason = (
+            NO_DESCRIPTOR if error.errno in DESCRIPTOR_LIMIT_ERRNOS else error.strerror or error
+        )
         raise DiskFault(f"{path}: {reason}") from error
 
 
-class Flushes:
+class FlushTimer:
     """Measures how long disk flushes take. Other threads may read the results.
 
     Attributes:
@@ -79,7 +81,7 @@ class Flushes:
     @property
     def slow(self) -> bool:
         """Whether the most recent disk flushes were all slow."""
-        return self._slow >= SLOW_RUN
+        return self._slow >= SLOW_FLUSHES_MIN
 
     def waiting_s(self) -> float:
         """Return how many seconds the current disk flush has taken so far; 0 if there is none."""

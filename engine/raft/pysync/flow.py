@@ -50,7 +50,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
             if node not in self._SyncObj__connectedNodes:
                 self._SyncObj__serializer.cancelTransmisstion(node)
             elif self._SyncObj__raftNextIndex[node] <= self.journal[0][1]:
-                self._ship(node)
+                self._send_snapshot(node)
             else:
                 self._send_entries(node)
 
@@ -79,7 +79,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _connected(self, node: Any) -> bool:
         return node in self._SyncObj__connectedNodes
 
-    def _ship(self, node: Any) -> None:
+    def _send_snapshot(self, node: Any) -> None:
         """Send the snapshot, in chunks, to a follower that is behind the compacted log."""
         transport, store = self._SyncObj__transport, self._SyncObj__serializer
         sent = False

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from types import TracebackType
 
 
-class Hold:
+class SnapshotHold:
     """Prevents Raft snapshots from starting until released. Also usable as a context manager."""
 
     def __init__(self, release: Callable[[], None]) -> None:
@@ -18,7 +18,7 @@ class Hold:
         if release is not None:
             release()
 
-    def __enter__(self) -> Hold:
+    def __enter__(self) -> SnapshotHold:
         return self
 
     def __exit__(

@@ -63,7 +63,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
 
     def __init__(self, path: Path | str) -> None:
         self.path = Path(path)
-        self.flushes = disk.Flushes()
+        self.flushes = disk.FlushTimer()
         self.rejoining = False
         self._entries: list[Entry] = []
         self._waiting: list[bytes] = []
@@ -78,13 +78,13 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         """Load every valid record from the journal's contents."""
         offset = 0
         while (body := _body_at(data, offset)) is not None:
-            self._absorb(body)
+            self._apply_record(body)
             offset += _FRAME.size + len(body)
         if offset < len(data):
-            self._refuse_damage(data, offset)
+            self._raise_if_damaged(data, offset)
             log.warning("journal: dropped %d bytes of an incomplete write", len(data) - offset)
 
-    def _refuse_damage(self, data: bytes, bad: int) -> None:
+    def _raise_if_damaged(self, data: bytes, bad: int) -> None:
         """Raise `JournalDamaged` if a later mark proves that the bad offset had been flushed."""
         magic_offset = data.find(_MAGIC, bad)
         while magic_offset != -1:
@@ -93,7 +93,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
                 raise JournalDamaged(f"{self.path} is damaged at byte {bad} of {len(data)}")
             magic_offset = data.find(_MAGIC, magic_offset + 1)
 
-    def _absorb(self, body: bytes) -> None:
+    def _apply_record(self, body: bytes) -> None:
         kind = body[0]
         if kind == _ENTRY:
             _, index, term = _ENTRY_HEAD.unpack_from(body)
@@ -112,7 +112,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
 
     # Writing
 
-    def _put(self, body: bytes) -> None:
+    def _buffer_record(self, body: bytes) -> None:
         if not self._waiting:
             self._waiting.append(_record(_MARK_BODY.pack(_MARK, _MAGIC, self._flushed)))
         self._waiting.append(_record(body))
@@ -151,12 +151,12 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
     def add(self, command: bytes, idx: int, term: int) -> None:
         """Append an entry to the journal. It is durable after `sync`."""
         self._entries.append((command, idx, term))
-        self._put(_ENTRY_HEAD.pack(_ENTRY, idx, term) + command)
+        self._buffer_record(_ENTRY_HEAD.pack(_ENTRY, idx, term) + command)
 
     def deleteEntriesFrom(self, entryFrom: int) -> None:  # noqa: N802, N803  # the library's name
         """Delete the journal entries from position `entryFrom` onward."""
         if entryFrom < len(self._entries):
-            self._put(_NUMBER.pack(_CUT, self._entries[entryFrom][1]))
+            self._buffer_record(_NUMBER.pack(_CUT, self._entries[entryFrom][1]))
             del self._entries[entryFrom:]
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803  # the library's name
@@ -218,7 +218,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         if (term, votedForNodeId or "") == (self._term, self._vote):
             return
         self._term, self._vote = term, votedForNodeId or ""
-        self._put(_NUMBER.pack(_VOTE, term) + self._vote.encode())
+        self._buffer_record(_NUMBER.pack(_VOTE, term) + self._vote.encode())
         self.sync()
 
     def getCurrentTerm(self) -> int:  # noqa: N802  # the library's name
@@ -243,16 +243,16 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
     def onOneSecondTimer(self) -> None:  # noqa: N802  # the library's name
         """Buffer the commit index and a mark, which distinguishes damage from a torn tail."""
         if self._commit != self._commit_written or self.flushes.slow:  # probe a slow disk again
-            self._note_commit()
+            self._buffer_commit_index()
 
-    def _note_commit(self) -> None:
-        self._put(_NUMBER.pack(_COMMIT, self._commit))
+    def _buffer_commit_index(self) -> None:
+        self._buffer_record(_NUMBER.pack(_COMMIT, self._commit))
         self._commit_written = self._commit
 
     def set_rejoining(self, rejoining: bool) -> None:
         """Durably record whether this node is rejoining after losing its votes and entries."""
         self.rejoining = rejoining
-        self._put(_NUMBER.pack(_REJOIN, rejoining))
+        self._buffer_record(_NUMBER.pack(_REJOIN, rejoining))
         self.sync()
 
     @property
@@ -265,7 +265,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
             return
         try:
             if not self._failed:
-                self._note_commit()  # adds a mark that covers all earlier records
+                self._buffer_commit_index()  # adds a mark that covers all earlier records
                 self.sync()
         finally:
             with contextlib.suppress(OSError):  # a failed write may have left data in the buffer

@@ -12,27 +12,27 @@ from typing import Any, NamedTuple
 
 from pysyncobj.tcp_connection import CONNECTION_STATE
 
-from engine.core.lasting import Lasting
+from engine.core.lasting import ExpiringValue
 from engine.raft.pysync.library import now
 from engine.raft.pysync.wire import PeerTransport
 
 
-class Disturbed(NamedTuple):
+class LinkFault(NamedTuple):
     """A fault on the links to some Raft peers: a one-way delay in seconds, or None for a cut."""
 
     peers: frozenset[str]
     delay_s: float | None = None
 
 
-Links = Lasting[Disturbed]
+Links = ExpiringValue[LinkFault]
 
 
-class DisturbedTransport(PeerTransport):
+class FaultInjectingTransport(PeerTransport):
     """A `PeerTransport` whose links can be cut or slowed by chaos experiments."""
 
     def __init__(self, links: Links, *args: Any) -> None:
         self._links = links
-        self._late: deque[tuple[float, Any, Callable[[], Any]]] = deque()
+        self._delayed: deque[tuple[float, Any, Callable[[], Any]]] = deque()
         """The delayed messages, each as (release time, peer, function that delivers it)."""
         super().__init__(*args)
 
@@ -43,25 +43,25 @@ class DisturbedTransport(PeerTransport):
         self._links.hits += 1
         return True
 
-    def _holds_back(self, node: Any, act: Callable[[], Any]) -> bool:
+    def _delay_if_needed(self, node: Any, act: Callable[[], Any]) -> bool:
         """Queue a message if its link is slow or has delayed messages, and return whether it was.
 
         Messages on one link never overtake each other.
         """
         link_fault = self._links.value
-        if link_fault is None and not self._late:
+        if link_fault is None and not self._delayed:
             return False
         is_slow = link_fault is not None and node.id in link_fault.peers
-        if not is_slow and not any(late[1] is node for late in self._late):
+        if not is_slow and not any(late[1] is node for late in self._delayed):
             return False
         delay_s = (link_fault.delay_s or 0.0) if link_fault is not None and is_slow else 0.0
         self._links.hits += delay_s > 0
-        self._late.append((now() + delay_s, node, act))
+        self._delayed.append((now() + delay_s, node, act))
         return True
 
     def _onTick(self) -> None:  # noqa: N802  # the library's name
-        while self._late and (self._links.value is None or self._late[0][0] <= now()):
-            self._late.popleft()[2]()
+        while self._delayed and (self._links.value is None or self._delayed[0][0] <= now()):
+            self._delayed.popleft()[2]()
         for node in self._nodes:
             connection = self._connections.get(node)
             is_up = connection is not None and connection.state != CONNECTION_STATE.DISCONNECTED
@@ -74,15 +74,17 @@ class DisturbedTransport(PeerTransport):
         if self._is_cut(node):
             return False
         send = super().send
-        return self._holds_back(node, lambda: send(node, message)) or send(node, message)
+        return self._delay_if_needed(node, lambda: send(node, message)) or send(node, message)
 
     def _onMessageReceived(self, node: Any, message: Any) -> None:  # noqa: N802  # the library's name
         take = super()._onMessageReceived
-        if not self._is_cut(node) and not self._holds_back(node, lambda: take(node, message)):
+        if not self._is_cut(node) and not self._delay_if_needed(node, lambda: take(node, message)):
             take(node, message)
 
     def _onNodeDisconnected(self, node: Any) -> None:  # noqa: N802  # the library's name
-        self._late = deque(late for late in self._late if late[1] is not node)  # lost with the link
+        self._delayed = deque(
+            late for late in self._delayed if late[1] is not node
+        )  # lost with the link
         super()._onNodeDisconnected(node)
 
     def _connectIfNecessarySingle(self, node: Any) -> bool:  # noqa: N802  # the library's name

@@ -38,16 +38,16 @@ def well_formed(message: Any) -> bool:
     fields = _FIELDS.get(kind) if isinstance(kind, str) else None
     if fields is None or not all(isinstance(message.get(k), t) for k, t in fields.items()):
         return False
-    if "clock" in message and not _sound_stamp(message["clock"]):
+    if "clock" in message and not _is_valid_stamp(message["clock"]):
         return False
     if kind == "append_entries":
-        return _sound_entries(message) and _sound_piece(message.get("serialized"))
+        return _has_valid_entries(message) and _is_valid_chunk(message.get("serialized"))
     if kind == "apply_command_response" and message.get("error") is None:
         return isinstance(message.get("log_idx"), int) and isinstance(message.get("log_term"), int)
     return True
 
 
-def _sound_stamp(stamp: Any) -> bool:
+def _is_valid_stamp(stamp: Any) -> bool:
     return (
         isinstance(stamp, list | tuple)
         and len(stamp) == len(Stamp._fields)
@@ -55,7 +55,7 @@ def _sound_stamp(stamp: Any) -> bool:
     )
 
 
-def _sound_entries(message: dict[str, Any]) -> bool:
+def _has_valid_entries(message: dict[str, Any]) -> bool:
     if "prevLogIdx" not in message:
         return "entries" not in message
     before, term = message["prevLogIdx"], message.get("prevLogTerm")
@@ -72,7 +72,7 @@ def _sound_entries(message: dict[str, Any]) -> bool:
     )
 
 
-def _sound_piece(piece: Any) -> bool:
+def _is_valid_chunk(piece: Any) -> bool:
     if piece is None:
         return True
     return (

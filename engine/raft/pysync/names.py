@@ -13,16 +13,16 @@ import threading
 import pysyncobj.node
 import pysyncobj.transport
 
-ANSWER_S = 0.02
+LOOKUP_WAIT_S = 0.02
 """How long the tick thread waits for a DNS lookup. Most finish within this time."""
 
 
-class Names:
+class PeerResolver:
     """Starts a background DNS lookup on each call, and returns the latest known address."""
 
     def __init__(self) -> None:
         self._known: dict[str, str] = {}
-        self._asking: dict[str, threading.Thread] = {}
+        self._lookups: dict[str, threading.Thread] = {}
 
     def resolve(self, host: str) -> str | None:
         """Return a host's IP address, or None if no lookup has succeeded yet.
@@ -32,12 +32,12 @@ class Names:
         host = host.strip("[]")  # IPv6 addresses are bracketed before a port
         if _is_address(host):
             return host
-        lookup = self._asking.get(host)
+        lookup = self._lookups.get(host)
         if lookup is None or not lookup.is_alive():
             lookup = threading.Thread(target=self._ask, args=(host,), name="names", daemon=True)
-            self._asking[host] = lookup
+            self._lookups[host] = lookup
             lookup.start()
-        lookup.join(ANSWER_S)
+        lookup.join(LOOKUP_WAIT_S)
         return self._known.get(host)
 
     def _ask(self, host: str) -> None:
@@ -69,7 +69,7 @@ def look_up(host: str) -> str:
     return families.get(socket.AF_INET) or next(iter(families.values()))
 
 
-def located(address: str) -> str:
+def resolve_bind_address(address: str) -> str:
     """Resolve the host in this node's own "host:port", to get the address to listen on.
 
     Raises:
@@ -79,6 +79,6 @@ def located(address: str) -> str:
     return f"{look_up(host.strip('[]'))}:{port}"
 
 
-_names = Names()
+_names = PeerResolver()
 # Both modules import the library's own resolver by name.
 pysyncobj.node.globalDnsResolver = pysyncobj.transport.globalDnsResolver = lambda: _names

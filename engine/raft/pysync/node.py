@@ -14,29 +14,29 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from engine.core.aside import set_aside
-from engine.core.lasting import Lasting
+from engine.core.aside import quarantine_files
+from engine.core.lasting import ExpiringValue
 from engine.core.supervisor import critical_thread
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.config import RaftConfig
-from engine.raft.pysync.hold import Hold
+from engine.raft.pysync.hold import SnapshotHold
 from engine.raft.pysync.library import ROLES, Damaged, DiskFault, Fatal, Node, log, now
-from engine.raft.pysync.links import DisturbedTransport, Links
-from engine.raft.pysync.names import located
+from engine.raft.pysync.links import FaultInjectingTransport, Links
+from engine.raft.pysync.names import resolve_bind_address
 from engine.raft.pysync.proposals import Done, Failure, Proposal
 from engine.raft.pysync.replica import Machine, Replica
-from engine.raft.pysync.snapshots import opened
+from engine.raft.pysync.snapshots import open_snapshot
 from engine.raft.pysync.status import PeerStatus, RaftStatus, observe
 
 __all__ = [
     "Done",
     "Failure",
-    "Hold",
     "Machine",
     "PeerStatus",
     "RaftConfig",
     "RaftNode",
     "RaftStatus",
+    "SnapshotHold",
 ]
 
 IDLE_TICK_S = 0.05
@@ -60,7 +60,7 @@ class RaftNode:
         on_fatal: called last of all, in the tick thread, with the reason if the node stops itself.
 
     Attributes:
-        set_aside: the new names of damaged files that were quarantined; peers restore their
+        quarantine_files: the new names of damaged files that were quarantined; peers restore their
             content.
         fault: why the node stopped itself; empty if it has not.
         disk_failed: whether a disk error stopped the node, so that it can restart once the disk
@@ -82,13 +82,13 @@ class RaftNode:
     ) -> None:
         self.config = config
         self._machine, self._time = machine, cluster_time
-        self.links: Links = Lasting(cluster_time.monotonic_us)
+        self.links: Links = ExpiringValue(cluster_time.monotonic_us)
         self.set_aside: list[str] = []
         self.fault = ""
         self.disk_failed = False
         self._on_role, self._on_fatal = on_role, on_fatal
         self._inbox: deque[Proposal] = deque()
-        self._orders: deque[Callable[[], None]] = deque()
+        self._pending_calls: deque[Callable[[], None]] = deque()
         self._held: deque[Proposal] = deque()  # waiting for a leader
         self._open: list[tuple[float, int, Proposal]] = []  # submitted to the library, by deadline
         self._stopping = threading.Event()
@@ -96,16 +96,16 @@ class RaftNode:
         self._thread: threading.Thread | None = None
         self._serials = itertools.count(1)
         self._leader_wait = 2 * config.election_timeout_us / _US
-        self._take_replica(self._opened())
+        self._set_replica(self._opened())
 
     def _opened(self) -> Replica:
         """Open the replica from its files, or start empty if they are damaged."""
         try:
-            return self._made()
+            return self._create_replica()
         except Damaged as damage:
-            return self._begun_anew(damage)
+            return self._quarantine_and_rejoin(damage)
 
-    def _begun_anew(self, damage: Damaged) -> Replica:
+    def _quarantine_and_rejoin(self, damage: Damaged) -> Replica:
         """Quarantine damaged Raft files and start with an empty log, which peers will refill."""
         if not self.config.peers:
             raise type(damage)(
@@ -114,18 +114,18 @@ class RaftNode:
                 "what is left"
             ) from damage
         folder = self.config.data_dir
-        self.set_aside += set_aside(folder, "raft.*", self._time.now_us())
+        self.set_aside += quarantine_files(folder, "raft.*", self._time.now_us())
         log.critical("%s. Set aside: %s", damage, ", ".join(self.set_aside))
-        replica = self._made()
+        replica = self._create_replica()
         replica.begin_rejoin("its files were damaged")
         return replica
 
-    def _take_replica(self, replica: Replica) -> None:
+    def _set_replica(self, replica: Replica) -> None:
         self._replica = replica
         self._poller = replica._poller  # our own poller, which can be woken
         self._status, self._ticked = observe(replica), now()
 
-    def _made(self) -> Replica:
+    def _create_replica(self) -> Replica:
         config = self.config
         low, high = config.heartbeat_timeout_us / _US, config.election_timeout_us / _US
         return Replica(
@@ -133,10 +133,10 @@ class RaftNode:
             config.peers,
             config.data_dir,
             self._machine,
-            partial(DisturbedTransport, self.links),
+            partial(FaultInjectingTransport, self.links),
             self._time,
             password=config.secrets or None,
-            bindAddress=located(config.address),
+            bindAddress=resolve_bind_address(config.address),
             raftMinTimeout=low,
             raftMaxTimeout=high,
             appendEntriesPeriod=min(0.1, low / 5),
@@ -178,7 +178,7 @@ class RaftNode:
         except Damaged as damage:
             self._replica.destroy()
             self._stopped = True
-            self._take_replica(self._begun_anew(damage))
+            self._set_replica(self._quarantine_and_rejoin(damage))
             self._stopped = False
             self._replica.load(0)
         self._thread = critical_thread("raft", self._run)
@@ -229,11 +229,13 @@ class RaftNode:
 
     def transfer(self, to: str | None) -> None:
         """Ask to transfer leadership to `to`, or to the most up-to-date follower; leader only."""
-        self._order(lambda: self._replica.transferLeadership(None if to is None else Node(to)))
+        self._run_in_tick_thread(
+            lambda: self._replica.transferLeadership(None if to is None else Node(to))
+        )
 
     def force_snapshot(self) -> None:
         """Take a Raft snapshot soon, regardless of the thresholds."""
-        self._order(self._replica.forceLogCompaction)
+        self._run_in_tick_thread(self._replica.forceLogCompaction)
 
     def copy_snapshot(self, path: Path) -> int:
         """Hard-link the latest snapshot to `path`, and return the index of its last entry.
@@ -243,15 +245,15 @@ class RaftNode:
             SnapshotDamaged: the snapshot cannot be read.
         """
         path.hardlink_to(self._replica._store.path)  # our own class
-        with opened(path) as (_, last, _):
+        with open_snapshot(path) as (_, last, _):
             return last[1]
 
-    def hold_snapshots(self) -> Hold:
+    def hold_snapshots(self) -> SnapshotHold:
         """Block new snapshots until the returned hold is released; a running one still finishes."""
         store = self._replica._store  # our own class
         token = object()
         store.holds.add(token)
-        return Hold(lambda: store.holds.discard(token))
+        return SnapshotHold(lambda: store.holds.discard(token))
 
     def stop(self, timeout: float = 10.0) -> None:
         """Stop the node cleanly: flush the journal, close the sockets and join the thread."""
@@ -264,8 +266,8 @@ class RaftNode:
         if self._thread is not threading.current_thread():
             self._thread.join(timeout)
 
-    def _order(self, act: Callable[[], None]) -> None:
-        self._orders.append(act)
+    def _run_in_tick_thread(self, act: Callable[[], None]) -> None:
+        self._pending_calls.append(act)
         self._wake()
 
     def _wake(self) -> None:
@@ -279,7 +281,7 @@ class RaftNode:
     def _run(self) -> None:
         try:
             while not self._stopping.is_set():
-                self._take_orders()
+                self._run_pending_calls()
                 self._take_proposals()
                 self._replica.doTick(0.0 if self._inbox else self._replica.idle_s(IDLE_TICK_S))
                 self._expire()
@@ -296,9 +298,9 @@ class RaftNode:
             if self.fault:
                 self._on_fatal(self.fault)
 
-    def _take_orders(self) -> None:
-        while self._orders:
-            self._orders.popleft()()
+    def _run_pending_calls(self) -> None:
+        while self._pending_calls:
+            self._pending_calls.popleft()()
 
     def _take_proposals(self) -> None:
         waiting = self._replica._getLeader() is None  # public despite its name

@@ -9,7 +9,7 @@ from engine.raft.pysync import snapshots
 from engine.raft.pysync.journal import Journal
 
 
-def plant(folder: Path, index: int, state: Iterable[bytes]) -> None:
+def write_initial_state(folder: Path, index: int, state: Iterable[bytes]) -> None:
     """Write a snapshot and journal for a new node, whose next entry will be `index + 1`.
 
     Args:

@@ -14,21 +14,21 @@ import pysyncobj.syncobj
 from pysyncobj.poller import POLL_EVENT_TYPE, PollPoller
 
 
-class BellPoller(PollPoller):  # type: ignore[misc]  # the library has no type hints
+class WakeablePoller(PollPoller):  # type: ignore[misc]  # the library has no type hints
     """A `poll`-based poller with an eventfd to wake it, and an `urgent` check before waiting."""
 
     def __init__(self) -> None:
         super().__init__()
         self.urgent: Callable[[], bool] = lambda: False
-        self._bell = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
-        self.subscribe(self._bell, self._rung, POLL_EVENT_TYPE.READ)
+        self._wake_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self.subscribe(self._wake_fd, self._on_wake, POLL_EVENT_TYPE.READ)
 
-    def _rung(self, _descr: int, _event: int) -> None:
-        os.eventfd_read(self._bell)
+    def _on_wake(self, _descr: int, _event: int) -> None:
+        os.eventfd_read(self._wake_fd)
 
     def wake(self) -> None:
         """Interrupt the poller's current wait, or else its next one."""
-        os.eventfd_write(self._bell, 1)
+        os.eventfd_write(self._wake_fd, 1)
 
     def poll(self, timeout: float) -> None:
         """Handle ready events, waiting at most `timeout` seconds for them."""
@@ -36,9 +36,9 @@ class BellPoller(PollPoller):  # type: ignore[misc]  # the library has no type h
 
     def close(self) -> None:
         """Close the poller's eventfd."""
-        self.unsubscribe(self._bell)
-        os.close(self._bell)
+        self.unsubscribe(self._wake_fd)
+        os.close(self._wake_fd)
 
 
 # The library creates its poller in its constructor and passes it to its sockets there.
-pysyncobj.syncobj.createPoller = lambda _kind: BellPoller()
+pysyncobj.syncobj.createPoller = lambda _kind: WakeablePoller()

@@ -29,9 +29,9 @@ from typing import Any
 from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import SyncObj, log, now
 
-_QUESTION: Message = {"type": "pre_vote", "term": 0, "last_log_index": 0, "last_log_term": 0}
+_TERM_QUERY: Message = {"type": "pre_vote", "term": 0, "last_log_index": 0, "last_log_term": 0}
 _VOTE_REQUESTS = ("pre_vote", "request_vote")
-_FIRST = 1  # the index at which every log starts, before any real entry
+_FIRST_INDEX = 1  # the index at which every log starts, before any real entry
 
 
 class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
@@ -39,7 +39,7 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._terms: dict[Any, int] = {}
-        self._ask_at = 0.0
+        self._next_term_query_at = 0.0
         self._leader_commit = (0, 0)  # term and commit index of the last leader heard
         super().__init__(*args, **kwargs)
 
@@ -72,18 +72,18 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
             # The node must not stand for election, even if it restarted while rejoining.
             self._stand_at(now() + self.conf.raftMaxTimeout)
             self._ask()
-            self._finish()
+            self._finish_rejoin_if_current()
         super()._onTick(timeToWait)
 
     def _ask(self) -> None:
-        if not self.unheard or now() < self._ask_at:
+        if not self.unheard or now() < self._next_term_query_at:
             return
-        self._ask_at = now() + self.conf.raftMinTimeout / 2
+        self._next_term_query_at = now() + self.conf.raftMinTimeout / 2
         for node in self._SyncObj__otherNodes:
             if node not in self._terms:
-                self._SyncObj__transport.send(node, dict(_QUESTION))
+                self._SyncObj__transport.send(node, dict(_TERM_QUERY))
 
-    def _finish(self) -> None:
+    def _finish_rejoin_if_current(self) -> None:
         """Finish rejoining if this node has every entry that was ever acknowledged."""
         term, commit = self._leader_commit
         committed_entries = self._SyncObj__getEntries(self.raftCommitIndex, 1)
@@ -94,7 +94,7 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
             log.warning("this node has caught up to entry %d and votes again", commit)
 
     def _SyncObj__onMessageReceived(self, node: Any, message: Message) -> None:  # noqa: N802  # the library's name
-        if self.journal.blank and not self.rejoining and _tells_of_a_past(message):
+        if self.journal.blank and not self.rejoining and _shows_existing_log(message):
             self.begin_rejoin(f"{node} reports an existing log")
         if not self.rejoining:
             super()._SyncObj__onMessageReceived(node, message)
@@ -123,11 +123,13 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._SyncObj__setCurrentTerm(max(latest, self.raftCurrentTerm), self.selfNode.id)
 
 
-def _tells_of_a_past(message: Message) -> bool:
+def _shows_existing_log(message: Message) -> bool:
     kind = message["type"]
     if kind in _VOTE_REQUESTS:
-        return bool(message["last_log_index"] > _FIRST)
+        return bool(message["last_log_index"] > _FIRST_INDEX)
     if kind == "append_entries":
-        later = message.get("prevLogIdx", 0) > _FIRST or message["commit_index"] > _FIRST
+        later = (
+            message.get("prevLogIdx", 0) > _FIRST_INDEX or message["commit_index"] > _FIRST_INDEX
+        )
         return bool(later or message.get("serialized"))
     return False

@@ -14,7 +14,7 @@ This fixes the following defects in PySyncObj:
   the journal already begins after the older one.
 - A failed load is never acknowledged; it stops the node.
 - Files are flushed before they are renamed.
-- A failed snapshot is retried after `AGAIN_S`; the library would fork on every tick.
+- A failed snapshot is retried after `SNAPSHOT_RETRY_S`; the library would fork on every tick.
 """
 
 from __future__ import annotations
@@ -39,8 +39,8 @@ from engine.raft.pysync.library import Damaged, Entry, Fatal, SyncObj, log, now
 _MAGIC = b"CHRONSN1"
 _SIZE = struct.Struct("<I")
 PIECE_BYTES = 256 << 10
-AGAIN_S = 5.0
-REST = 9  # pause, in snapshot durations: snapshots use at most a tenth of a core
+SNAPSHOT_RETRY_S = 5.0
+SNAPSHOT_PAUSE_FACTOR = 9  # pause, in snapshot durations: snapshots use at most a tenth of a core
 _FAILED = 255  # exit code of a child that failed for a reason other than the disk
 
 
@@ -65,7 +65,7 @@ def write(path: Path, prev: Entry, last: Entry, state: Iterable[bytes]) -> None:
 
 
 @contextmanager
-def opened(path: Path) -> Iterator[tuple[Entry, Entry, IO[bytes]]]:
+def open_snapshot(path: Path) -> Iterator[tuple[Entry, Entry, IO[bytes]]]:
     """Open a snapshot file, and yield its last two log entries and a stream of its state.
 
     The state's checksum is verified only once it has been read to the end.
@@ -86,13 +86,13 @@ def opened(path: Path) -> Iterator[tuple[Entry, Entry, IO[bytes]]]:
         raise SnapshotDamaged(f"{path}: unreadable snapshot ({error})") from error
 
 
-def _end_of(path: Path) -> Entry:
+def _verified_last_entry(path: Path) -> Entry:
     """Verify a whole snapshot file and return its last log entry.
 
     Raises:
         SnapshotDamaged: the file is damaged.
     """
-    with opened(path) as (_, last, state):
+    with open_snapshot(path) as (_, last, state):
         while state.read(PIECE_BYTES):
             pass
     return last
@@ -150,10 +150,10 @@ class SnapshotStore:
             self._outcome = error.errno
             return
         if pid == 0:
-            self._be_the_child(take, prev, last)
+            self._run_child(take, prev, last)
         self._child = pid
 
-    def _be_the_child(self, take: Callable[[], Iterable[bytes]], prev: Entry, last: Entry) -> None:
+    def _run_child(self, take: Callable[[], Iterable[bytes]], prev: Entry, last: Entry) -> None:
         code = _FAILED
         try:
             gc.disable()  # garbage collection would copy the parent's pages
@@ -178,7 +178,7 @@ class SnapshotStore:
                 return SERIALIZER_STATE.SERIALIZING, None
             return SERIALIZER_STATE.NOT_SERIALIZING, None
         outcome, self._outcome = self._outcome, None
-        self.fault = self._told(outcome)
+        self.fault = self._record_outcome(outcome)
         if outcome != 0 or self._ends_at <= self._installed_at:
             self._temporary.unlink(missing_ok=True)
             return SERIALIZER_STATE.FAILED, self._id
@@ -187,12 +187,12 @@ class SnapshotStore:
         self._forget_transmissions()
         return SERIALIZER_STATE.SUCCESS, self._id
 
-    def _told(self, outcome: int) -> str:
+    def _record_outcome(self, outcome: int) -> str:
         """Schedule the next snapshot; log and return this one's error, or "" if it succeeded."""
         if outcome == 0:
-            self._not_before = now() + REST * (now() - self._began)
+            self._not_before = now() + SNAPSHOT_PAUSE_FACTOR * (now() - self._began)
             return ""
-        self._not_before = now() + AGAIN_S
+        self._not_before = now() + SNAPSHOT_RETRY_S
         if outcome < 0:
             reason = f"the writer process was killed by signal {-outcome}"
         else:
@@ -227,10 +227,10 @@ class SnapshotStore:
             return False
         piece, first, last = data
         with disk.writing(self._incoming_path):
-            if not self._taken(piece, first=first, last=last):
+            if not self._write_chunk(piece, first=first, last=last):
                 return False
         try:
-            end = _end_of(self._incoming_path)
+            end = _verified_last_entry(self._incoming_path)
         except SnapshotDamaged:
             log.exception("received a damaged snapshot; requesting it again")
             return False
@@ -242,7 +242,7 @@ class SnapshotStore:
         self._forget_transmissions()
         return True
 
-    def _taken(self, piece: bytes, *, first: bool, last: bool) -> bool:
+    def _write_chunk(self, piece: bytes, *, first: bool, last: bool) -> bool:
         """Write a received chunk; return True if it was the last and the file is flushed."""
         if first:
             if self._incoming is not None:
@@ -260,8 +260,8 @@ class SnapshotStore:
         return True
 
     def deserialize(self) -> AbstractContextManager[tuple[Entry, Entry, IO[bytes]]]:
-        """Open the snapshot on disk; see `opened`."""
-        return opened(self.path)
+        """Open the snapshot on disk; see `open_snapshot`."""
+        return open_snapshot(self.path)
 
     def cancelTransmisstion(self, node: Any) -> None:  # noqa: N802  # the library's name
         """Cancel the snapshot transfer to `node`; the next one starts from the beginning."""
@@ -294,13 +294,15 @@ class Snapshots(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _SyncObj__loadDumpFile(self, clearJournal: bool) -> None:  # noqa: N802, N803  # the library's name
         with self._SyncObj__serializer.deserialize() as (prev, last, state):
-            retained = self._with_what_follows(prev, last)
+            retained = self._entries_from_snapshot(prev, last)
             try:
                 self.restore(state, last[1])
             except (OSError, EOFError, zlib.error):
                 raise  # the file is damaged; the state machine did not reject it
             except Exception as error:
-                _end_of(self._SyncObj__serializer.path)  # raises if damage is the real cause
+                _verified_last_entry(
+                    self._SyncObj__serializer.path
+                )  # raises if damage is the real cause
                 raise SnapshotUnusable(f"snapshot at index {last[1]}: {error!r}") from error
         if retained != self.journal[:]:
             self.journal.reset(retained)
@@ -310,7 +312,7 @@ class Snapshots(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self._SyncObj__raftCommitIndex = commit
         self.journal.setRaftCommitIndex(commit)
 
-    def _with_what_follows(self, prev: Entry, last: Entry) -> list[Entry]:
+    def _entries_from_snapshot(self, prev: Entry, last: Entry) -> list[Entry]:
         """Return the journal from a snapshot onward, retaining entries this node acknowledged."""
         entries = self.journal[:]
         if entries:

@@ -26,9 +26,9 @@ from engine.raft.pysync.append import Message
 from engine.raft.pysync.library import FOLLOWER, LEADER, SyncObj, log, now
 
 LEASE_SHARE = 0.8  # of the minimum timeout; the rest allows for clock drift
-GIVE_WAY_S = 10.0  # between handover attempts by a leader with a slow disk
-SLOW_STANDS = 4  # maximum timeouts without a leader before a slow-disk node stands
-PUT_OFF_MAX = 3.0  # maximum timeouts since the first late tick without leader contact
+SLOW_DISK_HANDOVER_INTERVAL_S = 10.0  # between handover attempts by a leader with a slow disk
+SLOW_DISK_CANDIDATE_TIMEOUTS = 4  # maximum timeouts without a leader before a slow-disk node stands
+STALL_GRACE_TIMEOUTS_MAX = 3.0  # maximum timeouts since the first late tick without leader contact
 QUIET_SHARE = 0.9  # of the minimum timeout without leader contact, before granting votes
 _NEVER = 1 << 62
 
@@ -57,8 +57,8 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
         if tick_time - self._last_tick > self.conf.raftMinTimeout / 2:
             self._put_off(tick_time)
         self._last_tick = tick_time
-        self._ask_first(tick_time)
-        self._give_way(tick_time)
+        self._start_pre_vote_if_due(tick_time)
+        self._hand_over_if_disk_slow(tick_time)
         super()._onTick(timeToWait)
         self._hand_over()
         self.lease_until = self._lease_end()
@@ -69,11 +69,11 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             return
         if self._late_since is None:
             self._late_since = tick_time
-        if tick_time - self._late_since < PUT_OFF_MAX * self.conf.raftMaxTimeout:
+        if tick_time - self._late_since < STALL_GRACE_TIMEOUTS_MAX * self.conf.raftMaxTimeout:
             grace = tick_time + self._SyncObj__generateRaftTimeout() / 2
             self._stand_at(max(self._SyncObj__raftElectionDeadline, grace))
 
-    def _ask_first(self, tick_time: float) -> None:
+    def _start_pre_vote_if_due(self, tick_time: float) -> None:
         peers = self._SyncObj__otherNodes
         if self._SyncObj__raftState == LEADER or not peers:
             return
@@ -81,7 +81,10 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._forced = False
             return
         self._stand_at(tick_time + self._SyncObj__generateRaftTimeout() / 2)
-        if self._disk_slow() and tick_time - self._heard < SLOW_STANDS * self.conf.raftMaxTimeout:
+        if (
+            self._disk_slow()
+            and tick_time - self._heard < SLOW_DISK_CANDIDATE_TIMEOUTS * self.conf.raftMaxTimeout
+        ):
             return  # any other node would be a better leader
         self._prevote_term = self.raftCurrentTerm + 1
         self._prevotes = {self.selfNode}
@@ -97,11 +100,11 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _disk_slow(self) -> bool:
         return bool(self._SyncObj__raftLog.flushes.slow)
 
-    def _give_way(self, tick_time: float) -> None:
+    def _hand_over_if_disk_slow(self, tick_time: float) -> None:
         """Hand over leadership if this leader's disk is slow, because it delays every write."""
         leads = self._SyncObj__raftState == LEADER and self._SyncObj__otherNodes
         if leads and self._disk_slow() and tick_time >= self._give_way_at:
-            self._give_way_at = tick_time + GIVE_WAY_S
+            self._give_way_at = tick_time + SLOW_DISK_HANDOVER_INTERVAL_S
             log.error("the leader's disk is slow; offering leadership to another node")
             self.transferLeadership()
 

@@ -47,13 +47,13 @@ STRANGER_BYTES_MAX = 4096
 READ_BYTES_MAX = 4 << 20  # per event, so that one peer cannot starve the others
 COMPRESS_FROM = 1024
 # The type stub wrongly declares this class as an instance.
-_BADLY_SQUEEZED: Final = cast("type[Exception]", isal_zlib.error)
-HELLO_PATIENCE = 4  # handshake timeout, in connection timeouts
+_DECOMPRESSION_ERROR: Final = cast("type[Exception]", isal_zlib.error)
+HANDSHAKE_TIMEOUT_FACTOR = 4  # handshake timeout, in connection timeouts
 STRANGERS_MAX, STRANGER_CHARS_MAX = 16, 100
 STRANGER_S = 30.0  # how long an unknown node is remembered after its last connection
 _LENGTH = struct.Struct("<I")
-_ALL: Final = POLL_EVENT_TYPE.READ | POLL_EVENT_TYPE.WRITE | POLL_EVENT_TYPE.ERROR
-_LATER: Final = (errno.EAGAIN, errno.EWOULDBLOCK)
+_ALL_EVENTS: Final = POLL_EVENT_TYPE.READ | POLL_EVENT_TYPE.WRITE | POLL_EVENT_TYPE.ERROR
+_WOULD_BLOCK: Final = (errno.EAGAIN, errno.EWOULDBLOCK)
 
 
 def pack(message: Any) -> bytes:
@@ -80,7 +80,7 @@ def unpack(data: bytes) -> Any:
         else:
             raw = data[1:]
         return msgspec.msgpack.decode(raw)
-    except (_BADLY_SQUEEZED, msgspec.DecodeError, UnicodeDecodeError) as error:
+    except (_DECOMPRESSION_ERROR, msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ValueError(f"invalid frame: {error}") from error
 
 
@@ -133,7 +133,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         self._TcpConnection__trySendBuffer()
         if self._out and self.fileno() is not None:
             self._TcpConnection__poller.subscribe(
-                self.fileno(), self._TcpConnection__processConnection, _ALL
+                self.fileno(), self._TcpConnection__processConnection, _ALL_EVENTS
             )
 
     def _TcpConnection__processSend(self) -> bool:  # noqa: N802  # the library's name
@@ -144,7 +144,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         try:
             sent = self._TcpConnection__socket.send(self._out[0])
         except OSError as error:
-            if error.errno not in _LATER:
+            if error.errno not in _WOULD_BLOCK:
                 self.disconnect()
             return False
         self._out_bytes -= sent
@@ -161,7 +161,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
             try:
                 piece = self._TcpConnection__socket.recv(1 << 18)
             except OSError as error:
-                if error.errno not in _LATER:
+                if error.errno not in _WOULD_BLOCK:
                     self.disconnect()
                     return
                 break
@@ -202,7 +202,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
         """Return whether this dial has timed out. A connected but busy peer is given longer."""
         if self._proven or self.state == CONNECTION_STATE.DISCONNECTED:
             return False
-        factor = 1 if self.state == CONNECTION_STATE.CONNECTING else HELLO_PATIENCE
+        factor = 1 if self.state == CONNECTION_STATE.CONNECTING else HANDSHAKE_TIMEOUT_FACTOR
         return bool(
             now() - self._TcpConnection__lastReadTime > factor * self._TcpConnection__timeout
         )
@@ -246,7 +246,7 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
             sock, _ = self._TcpServer__socket.accept()
         except OSError as error:
             if error.errno in (errno.EMFILE, errno.ENFILE):
-                self._turn_away()
+                self._reject_connection()
             return
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.setblocking(False)
@@ -257,7 +257,7 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
         )
         self._TcpServer__onNewConnectionCallback(connection)
 
-    def _turn_away(self) -> None:
+    def _reject_connection(self) -> None:
         """Accept and close one connection using the spare descriptor, so the poller cannot spin."""
         log.warning("no file descriptors left: rejected a peer's connection")
         if self._spare is None:

@@ -19,11 +19,11 @@ from typing import Any, ClassVar, Final, TypeAlias
 from engine.core.ids import Instant
 from engine.core.registry import import_all
 from engine.core.value import Record, Value
-from engine.guard.giving import Gift
-from engine.guard.need import Known, Need, on_job
+from engine.guard.giving import GrantedAccess
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.job import Document
-from engine.state.reading import Reading
-from engine.state.replicas import Notes
+from engine.state.reading import EventContext
+from engine.state.replicas import ReplicationUpdate
 
 
 class Command(Record, frozen=True, kw_only=True):
@@ -57,13 +57,13 @@ class Command(Record, frozen=True, kw_only=True):
         """The name or id of the command's subject, for the audit log."""
         return str(attrgetter(self.ABOUT)(self)) if self.ABOUT else ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Return the permissions that the caller needs to propose this command."""
         if self.JOB:
-            return on_job(self.NEEDS, known.job(attrgetter(self.JOB)(self)))
+            return needs_on_job(self.NEEDS, known.job(attrgetter(self.JOB)(self)))
         return [Need(self.NEEDS)]
 
-    def gives(self, known: Known) -> Iterable[Gift]:
+    def gives(self, known: StateLookup) -> Iterable[GrantedAccess]:
         """Return the access that this command grants to others, which the caller must have too."""
         return ()
 
@@ -85,7 +85,7 @@ class Event(Record, frozen=True, kw_only=True):
     RESCHEDULES: ClassVar[bool] = False
     """Whether the event may invalidate fire times that were planned before it."""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         """Return the document that event stream clients receive. Required if `KINDS` is set."""
         raise NotImplementedError
 
@@ -126,7 +126,7 @@ class Origin(Value, frozen=True, kw_only=True):
     address: str = ""
     namespace: str = ""
     salt: str = ""
-    notes: Notes | None = None
+    notes: ReplicationUpdate | None = None
 
 
 NO_ORIGIN: Final = Origin()

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import Instant
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.backfill import Backfill
 from engine.model.job import Document
 from engine.state.features import BY_GENERATION
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class StartBackfill(Command, frozen=True, kw_only=True):
@@ -54,12 +54,12 @@ class CancelBackfill(Command, frozen=True, kw_only=True):
 
     id: str
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `backfill:delete` in the namespace of the backfill's job."""
         jobs = (
             known.job(backfill.job_id) for backfill in known.backfills() if backfill.id == self.id
         )
-        yield from on_job("backfill:delete", next(jobs, None))
+        yield from needs_on_job("backfill:delete", next(jobs, None))
 
 
 class BackfillStarted(Event, frozen=True, kw_only=True):
@@ -69,7 +69,7 @@ class BackfillStarted(Event, frozen=True, kw_only=True):
 
     backfill: Backfill
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         return _progress(self.backfill, reading)
 
 
@@ -87,11 +87,11 @@ class BackfillEnded(Event, frozen=True, kw_only=True):
 
     backfill: Backfill
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         return _progress(self.backfill, reading)
 
 
-def _progress(backfill: Backfill, reading: Reading) -> Document:
+def _progress(backfill: Backfill, reading: EventContext) -> Document:
     description = f"{backfill.total:,} fire times, {backfill.begun:,} begun: {backfill.state}"
     description += f", {backfill.reason}" if backfill.reason else ""
-    return reading.by_person("backfill", description) | reading.job(backfill.job_id)
+    return reading.with_actor("backfill", description) | reading.job(backfill.job_id)

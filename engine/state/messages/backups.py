@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from engine.model.archived import Archived
+from engine.model.archived import BackupProgress
 from engine.state.messages import Command, Event
 
 FEATURE = "online backups"
@@ -17,7 +17,7 @@ class NoteBackup(Command, frozen=True, kw_only=True):
 
     epoch: int
     backup: str
-    archived: Archived
+    archived: BackupProgress
 
 
 class AskBackup(Command, frozen=True, kw_only=True):
@@ -35,4 +35,4 @@ class BackupNoted(Event, frozen=True, kw_only=True):
     """The recorded status of a backup has changed."""
 
     backup: str
-    archived: Archived
+    archived: BackupProgress

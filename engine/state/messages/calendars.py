@@ -7,7 +7,7 @@ from engine.model.calendar import Calendar
 from engine.model.job import Document, Job
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class SaveCalendar(Command, frozen=True, kw_only=True):
@@ -52,10 +52,10 @@ class CalendarSaved(Event, frozen=True, kw_only=True):
     calendar: Calendar
     moved: tuple[tuple[Job, Instant | None], ...]
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.calendar.name} saved, version {self.calendar.version}"
         description += f"; {len(self.moved)} jobs observe it" if self.moved else ""
-        return reading.by_person("calendar", description)
+        return reading.with_actor("calendar", description)
 
 
 class CalendarDeleted(Event, frozen=True, kw_only=True):
@@ -66,5 +66,5 @@ class CalendarDeleted(Event, frozen=True, kw_only=True):
 
     name: str
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("calendar", f"{self.name} deleted")
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("calendar", f"{self.name} deleted")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import Instant
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.kinds.user import Identity
 from engine.state.messages import Command, Event
 
@@ -33,7 +33,7 @@ class EndSession(Command, frozen=True, kw_only=True):
     session: str
     ends_us: Instant
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require no permission, because anyone who holds a session may end it."""
         return ()
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import JobId
-from engine.guard.need import Known, Need, of_target, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.canary import Canary
 from engine.model.job import Document, Job
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, of_job
+from engine.state.reading import EventContext, job_identity
 
 
 class EndCanary(Command, frozen=True, kw_only=True):
@@ -31,9 +31,9 @@ class EndCanary(Command, frozen=True, kw_only=True):
     is_promoted: bool
     reason: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         job = known.job(self.job_id)
-        return _rollout_needs(job, known) if self.is_promoted else on_job("job:update", job)
+        return _rollout_needs(job, known) if self.is_promoted else needs_on_job("job:update", job)
 
 
 class RaiseCanary(Command, frozen=True, kw_only=True):
@@ -52,15 +52,15 @@ class RaiseCanary(Command, frozen=True, kw_only=True):
     step: int
     reason: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         return _rollout_needs(known.job(self.job_id), known)
 
 
-def _rollout_needs(job: Job | None, known: Known) -> Iterable[Need]:
+def _rollout_needs(job: Job | None, known: StateLookup) -> Iterable[Need]:
     """Yield the permissions to give a canary more runs: the same as for writing its version."""
-    yield from on_job("job:update", job)
+    yield from needs_on_job("job:update", job)
     if job is not None:
-        yield from of_target(job.spec, known.asked(job).spec)
+        yield from target_needs(job.spec, known.asked(job).spec)
 
 
 class CanaryBegan(Event, frozen=True, kw_only=True):
@@ -71,8 +71,8 @@ class CanaryBegan(Event, frozen=True, kw_only=True):
     job: Job
     canary: Canary
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("canary", self.canary.words) | of_job(self.job)
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("canary", self.canary.words) | job_identity(self.job)
 
 
 class CanaryRaised(Event, frozen=True, kw_only=True):
@@ -84,9 +84,9 @@ class CanaryRaised(Event, frozen=True, kw_only=True):
     canary: Canary
     reason: str
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = self.canary.words + (f": {self.reason}" if self.reason else "")
-        return reading.by_person("canary", description) | of_job(self.job)
+        return reading.with_actor("canary", description) | job_identity(self.job)
 
 
 class CanaryEnded(Event, frozen=True, kw_only=True):
@@ -99,8 +99,8 @@ class CanaryEnded(Event, frozen=True, kw_only=True):
     is_promoted: bool
     reason: str
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("canary", self.said) | of_job(self.job)
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("canary", self.said) | job_identity(self.job)
 
     @property
     def said(self) -> str:

@@ -7,7 +7,7 @@ from typing import Final
 from engine.core.ids import Instant, JobId
 from engine.model.job import Document
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, summary
+from engine.state.reading import EventContext, summary
 
 CERTIFICATE_LEVEL: Final = 3
 """The log format level from which nodes store each other's TLS certificates."""
@@ -73,7 +73,7 @@ class LeadershipClaimed(Event, frozen=True, kw_only=True):
     node: str
     epoch: int
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.node} leads, epoch {self.epoch}"
         return summary("leader", description) | {"node_id": self.node}
 
@@ -90,7 +90,7 @@ class NodeRegistered(Event, frozen=True, kw_only=True):
     level: int = 0
     certificate: str = ""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.node} is reached at {self.http_address}, version {self.version}"
         return summary("node", description) | {"node_id": self.node}
 

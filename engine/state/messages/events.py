@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import Begun, EventBatch, Intake
+from engine.model.event_batch import EventBatch, Intake, PartialSequence
 from engine.model.execution import Change
 from engine.model.job import Job
 from engine.state.messages import Command, Event
@@ -131,7 +131,7 @@ class SequenceMoved(Event, frozen=True, kw_only=True):
 
     place: str
     until_us: Instant
-    begun: tuple[Begun | None, ...]
+    begun: tuple[PartialSequence | None, ...]
 
 
 class JobsHeard(Event, frozen=True, kw_only=True):

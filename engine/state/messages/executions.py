@@ -9,14 +9,20 @@ from msgspec import field
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.delegation import workflow_input_needs
-from engine.guard.need import Known, Need, of_target, on_job
-from engine.model.change import changed
+from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
+from engine.model.change import job_with_change
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.job import Document, Job
 from engine.model.references import change_has_escapes
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, length, of_job, short, summary
+from engine.state.reading import (
+    EventContext,
+    approximate_duration,
+    job_identity,
+    shorten_line,
+    summary,
+)
 
 
 class TriggerJob(Command, frozen=True, kw_only=True):
@@ -60,12 +66,12 @@ class TriggerJob(Command, frozen=True, kw_only=True):
             return 3, "running a canary version"
         return (3, "workflow inputs") if self.inputs or self.kept else (0, "")
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions to start the run. A replay needs a permission of its own."""
         job = known.job(self.job_id)
-        yield from on_job("execution:replay" if self.replay_of else "job:trigger", job)
+        yield from needs_on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
-            yield from of_target(changed(job, self.change).spec)
+            yield from target_needs(job_with_change(job, self.change).spec)
         # A resumed run repeats inputs that were checked when they were given.
         if self.inputs and not self.replay_of and job is not None and job.spec.is_workflow:
             yield from workflow_input_needs(known.asked(job, self.version), self.inputs, known)
@@ -79,10 +85,12 @@ class CancelExecution(Command, frozen=True, kw_only=True):
     id: ExecutionId
     reason: str = "cancelled on request"
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:cancel` in the namespace of the run's job."""
         execution = known.execution(self.id)
-        yield from on_job("execution:cancel", known.job(execution.job_id) if execution else None)
+        yield from needs_on_job(
+            "execution:cancel", known.job(execution.job_id) if execution else None
+        )
 
 
 class Skip(NamedTuple):
@@ -185,14 +193,12 @@ class ExecutionAdded(Event, frozen=True, kw_only=True):
     next_us: Instant | None = None
     covers_latest: bool = False
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.execution.trigger.value} by {reading.actor}"
         if self.execution.waited:
             description = f"waits for {self.execution.waited}"
         elif self.claimed:
-            description = (
-                f"starts in {length(self.execution.due_us - reading.at)}, within its window"
-            )
+            description = f"starts in {approximate_duration(self.execution.due_us - reading.at)}, within its window"
         return summary("queued", description) | reading.execution(self.execution)
 
 
@@ -203,7 +209,7 @@ class ExecutionQueued(Event, frozen=True, kw_only=True):
 
     execution: Execution
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"waits for {self.execution.waited or 'its moment'}"
         return summary("queued", description) | reading.execution(self.execution)
 
@@ -220,10 +226,10 @@ class AttemptBegun(Event, frozen=True, kw_only=True):
     claimed: bool
     next_us: Instant | None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         execution = self.execution
         late_us = execution.attempt_started_us - execution.scheduled_us
-        description = f"{length(late_us)} after its fire time" if self.claimed else ""
+        description = f"{approximate_duration(late_us)} after its fire time" if self.claimed else ""
         kind = "claimed" if self.claimed else "started"
         return summary(kind, description) | reading.execution(execution)
 
@@ -249,10 +255,10 @@ class RetryScheduled(Event, frozen=True, kw_only=True):
 
     execution: Execution
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         ended, wait_us = reading.ended, self.execution.due_us - reading.at
         cause = f"{ended.outcome.value}: {ended.error}" if ended else "the attempt was lost"
-        description = f"{short(cause)}; again in {length(wait_us)}"
+        description = f"{shorten_line(cause)}; again in {approximate_duration(wait_us)}"
         return summary("retrying", description) | reading.execution(self.execution)
 
 
@@ -268,11 +274,11 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     completed_us: Instant
     result: AttemptResult | None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         execution, result = self.execution, self.result
         took_us = self.completed_us - execution.started_us if execution.started_us else 0
         cause = (result.error if result else "") or self.reason
-        description = f"after {length(took_us)}" + (f": {cause}" if cause else "")
+        description = f"after {approximate_duration(took_us)}" + (f": {cause}" if cause else "")
         run_fields = reading.execution(execution, self.job)
         return summary("ended", description) | run_fields | {"status": self.status.value}
 
@@ -294,10 +300,10 @@ class FiresSkipped(Event, frozen=True, kw_only=True):
     reason: str
     experiment: str = ""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         fires = f"{self.fires} fire times" if self.fires > 1 else "one fire time"
         fate = {"status": "skipped", "execution_id": self.id}
-        return summary("skipped", f"{fires}: {self.reason}") | of_job(self.job) | fate
+        return summary("skipped", f"{fires}: {self.reason}") | job_identity(self.job) | fate
 
 
 class CountTestRequest(Command, frozen=True, kw_only=True):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.kinds.experiment import ExperimentSpec
 from engine.model.resource import EXPERIMENT
 from engine.model.trial import UNKNOWN_LEVEL, Trial, for_older_nodes
@@ -43,7 +43,7 @@ class AskTrial(Command, frozen=True, kw_only=True):
     experiment: str = ""
     halts: bool = False
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require permission in the experiment's namespace, and cluster-wide for a node fault."""
         yield Need(self.NEEDS, self.experiment.partition("/")[0])
         resource = known.resource(f"{EXPERIMENT}/{self.experiment}")

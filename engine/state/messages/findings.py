@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import Instant
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.finding import Finding, FindingState
 from engine.model.job import Document, Job
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, of_job
+from engine.state.reading import EventContext, job_identity
 
 
 class RecordFindings(Command, frozen=True, kw_only=True):
@@ -29,10 +29,10 @@ class ChangeFinding(Command, frozen=True, kw_only=True):
     state: FindingState
     note: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `finding:update` in the namespace of the anomaly's job."""
         finding = known.finding(self.id)
-        yield from on_job("finding:update", known.job(finding.job_id) if finding else None)
+        yield from needs_on_job("finding:update", known.job(finding.job_id) if finding else None)
 
 
 class FindingChanged(Event, frozen=True, kw_only=True):
@@ -46,7 +46,7 @@ class FindingChanged(Event, frozen=True, kw_only=True):
     finding: Finding
     job: Job | None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         finding = self.finding
         description = f"{finding.state.value}: {finding.evidence}"
         job_fields = {
@@ -56,8 +56,8 @@ class FindingChanged(Event, frozen=True, kw_only=True):
         }
         run = {"execution_id": finding.execution_id}
         return (
-            reading.by_person("finding", description)
-            | (of_job(self.job) if self.job else job_fields)
+            reading.with_actor("finding", description)
+            | (job_identity(self.job) if self.job else job_fields)
             | run
         )
 

@@ -6,11 +6,11 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.execution import Status, Trigger
 from engine.model.job import Document
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class ImportedJob(NamedTuple):
@@ -52,7 +52,7 @@ class ImportExecutions(Command, frozen=True, kw_only=True):
     jobs: tuple[ImportedJob, ...]
     runs: tuple[ImportedRun, ...]
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:create` in the namespace of each imported job."""
         return [
             Need("execution:create", namespace)
@@ -70,6 +70,6 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
     jobs: tuple[ImportedJob, ...]
     runs: tuple[ImportedRun, ...]
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{len(self.runs)} executions under {self.label}"
-        return reading.by_person("imported", description)
+        return reading.with_actor("imported", description)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.incident import Incident
 from engine.model.job import Document
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class RecordIncidents(Command, frozen=True, kw_only=True):
@@ -33,13 +33,13 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
     is_over: bool = False
     note: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `incident:update` in the namespace of each of the incident's jobs."""
         incident = known.incident(self.id)
         if incident is not None and not incident.jobs:
             yield Need("incident:update")
         for job in incident.jobs if incident else ():
-            yield from on_job("incident:update", known.job(job))
+            yield from needs_on_job("incident:update", known.job(job))
 
 
 class IncidentChanged(Event, frozen=True, kw_only=True):
@@ -56,9 +56,9 @@ class IncidentChanged(Event, frozen=True, kw_only=True):
     jobs: tuple[str, ...] = ()
     by: str = ""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         incident = self.incident
-        return reading.by_person("incident", f"{incident.state}: {incident.title}")
+        return reading.with_actor("incident", f"{incident.state}: {incident.title}")
 
 
 class IncidentsForgotten(Event, frozen=True, kw_only=True):

@@ -10,14 +10,14 @@ from typing import Final
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.guard.delegation import is_job_takeover, job_delegations
-from engine.guard.need import Known, Need, of_kind, of_target, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job, permission_for_spec, target_needs
 from engine.model.canary import CanaryRule
 from engine.model.job import Document, Job, JobSpec
 from engine.model.targets import is_login
-from engine.state.features import BY_GENERATION, needed_by
+from engine.state.features import BY_GENERATION, level_needed_by
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
-from engine.state.reading import Reading, of_job
+from engine.state.reading import EventContext, job_identity
 
 
 class NewJob(Record, frozen=True, kw_only=True):
@@ -41,17 +41,17 @@ class NewJob(Record, frozen=True, kw_only=True):
 
 SHARED: Final = (3, "jobs that several regions share")
 PING_KEYS: Final = (4, "random ping URLs")
-_FIELDS: Final = attrgetter(
+_PERMISSION_FIELDS: Final = attrgetter(
     *("enabled", "spec.namespace", "spec.tags"),
     *("spec.semaphores", "spec.secrets", "spec.report", "spec.connection", "spec.steps"),
     "spec.dependencies",
 )
 
 
-def _needs_of(job: NewJob) -> object:
+def _permission_key(job: NewJob) -> object:
     """Return the fields of a new job that determine the permissions needed to create it."""
     target = job.spec.target
-    return *_FIELDS(job), target if job.spec.is_workflow else is_login(target)
+    return *_PERMISSION_FIELDS(job), target if job.spec.is_workflow else is_login(target)
 
 
 class CreateJobs(Command, frozen=True, kw_only=True):
@@ -72,21 +72,21 @@ class CreateJobs(Command, frozen=True, kw_only=True):
             return PING_KEYS
         if any(job.generation != 1 for job in self.jobs):
             return SHARED
-        return max((needed_by(job.spec) for job in self.jobs), default=(0, ""))
+        return max((level_needed_by(job.spec) for job in self.jobs), default=(0, ""))
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions for each job's namespace and for the resources that it uses.
 
         Consecutive jobs that need the same permissions are checked once, since there may be
         thousands.
         """
-        for _, alike in groupby(self.jobs, _needs_of):
+        for _, alike in groupby(self.jobs, _permission_key):
             job = next(alike)
-            create = of_kind("job:create", job.spec)
+            create = permission_for_spec("job:create", job.spec)
             yield Need(create, job.spec.namespace, job.spec.tags)
             if job.enabled:
                 yield Need("job:enable", job.spec.namespace, job.spec.tags, is_new=True)
-            yield from of_target(job.spec)
+            yield from target_needs(job.spec)
             yield from job_delegations(job.spec, known)
 
 
@@ -128,27 +128,27 @@ class UpdateJob(Command, frozen=True, kw_only=True):
             return PING_KEYS
         if self.generation:
             return SHARED
-        return (3, "canaries") if self.canary else needed_by(self.spec)
+        return (3, "canaries") if self.canary else level_needed_by(self.spec)
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions to edit the job.
 
         More are needed if the edit moves the job, enables or disables it, or uses new resources.
         """
         job, namespace, tags = known.job(self.id), self.spec.namespace, self.spec.tags
-        yield from on_job("job:update", job)
+        yield from needs_on_job("job:update", job)
         if job is not None and job.namespace != namespace:
-            yield Need(of_kind("job:create", self.spec), namespace, tags)
+            yield Need(permission_for_spec("job:create", self.spec), namespace, tags)
         elif job is not None and (
             job.spec.tags != tags or job.spec.is_workflow != self.spec.is_workflow
         ):
-            yield Need(of_kind("job:update", self.spec), namespace, tags)
+            yield Need(permission_for_spec("job:update", self.spec), namespace, tags)
         if job is not None and job.enabled != self.enabled:
-            yield from on_job("job:enable" if self.enabled else "job:disable", job)
+            yield from needs_on_job("job:enable" if self.enabled else "job:disable", job)
         if self.enabled and (job is None or job.spec != self.spec):
             yield Need("job:enable", namespace, tags, is_new=True)
         before = job.spec if job else None
-        yield from of_target(self.spec, before)
+        yield from target_needs(self.spec, before)
         if is_job_takeover(self.spec, before):
             yield from job_delegations(self.spec, known)
 
@@ -224,8 +224,8 @@ class JobCreated(Event, frozen=True, kw_only=True):
     job: Job
     next_us: Instant | None
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("job_created", "") | of_job(self.job)
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("job_created", "") | job_identity(self.job)
 
 
 class JobUpdated(Event, frozen=True, kw_only=True):
@@ -244,9 +244,9 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     former: Job | None = None
     before: Job | None = None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")
-        return reading.by_person("job_updated", description) | of_job(self.job)
+        return reading.with_actor("job_updated", description) | job_identity(self.job)
 
 
 class JobSwitched(Event, frozen=True, kw_only=True):
@@ -259,9 +259,9 @@ class JobSwitched(Event, frozen=True, kw_only=True):
     job: Job
     next_us: Instant | None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         kind = "job_enabled" if self.job.enabled else "job_disabled"
-        return reading.by_person(kind, "") | of_job(self.job)
+        return reading.with_actor(kind, "") | job_identity(self.job)
 
 
 class JobDeleted(Event, frozen=True, kw_only=True):
@@ -273,5 +273,5 @@ class JobDeleted(Event, frozen=True, kw_only=True):
 
     job: Job
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("job_deleted", "") | of_job(self.job)
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("job_deleted", "") | job_identity(self.job)

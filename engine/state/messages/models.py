@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import Instant, JobId
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.job import Document
 from engine.model.model_card import ModelCard
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class RecordModels(Command, frozen=True, kw_only=True):
@@ -31,11 +31,11 @@ class TrainModels(Command, frozen=True, kw_only=True):
 
     job_id: JobId = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `model:create` in the job's namespace, or cluster-wide to train all jobs."""
         if not self.job_id:
             return [Need("model:create")]
-        return on_job("model:create", known.job(self.job_id))
+        return needs_on_job("model:create", known.job(self.job_id))
 
 
 class ModelsTrained(Event, frozen=True, kw_only=True):
@@ -47,12 +47,12 @@ class ModelsTrained(Event, frozen=True, kw_only=True):
     answers: tuple[JobId, ...]
     at: Instant
 
-    def shown(self, reading: Reading) -> Document:
-        shown_count = sum(card.is_told for card in self.models)
+    def shown(self, reading: EventContext) -> Document:
+        shown_count = sum(card.has_visible_predictions for card in self.models)
         description = (
             f"{len(self.models)} models trained, {shown_count} of them or their baselines are shown"
         )
-        return reading.by_person("model", description)
+        return reading.with_actor("model", description)
 
 
 class TrainingRequested(Event, frozen=True, kw_only=True):
@@ -63,6 +63,6 @@ class TrainingRequested(Event, frozen=True, kw_only=True):
     job_id: JobId
     at: Instant
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = "training requested" + ("" if self.job_id else ", for all models")
-        return reading.by_person("model", description) | reading.job(self.job_id)
+        return reading.with_actor("model", description) | reading.job(self.job_id)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.ownership import Ownership
 from engine.state.messages import Command, Event
 
@@ -49,7 +49,7 @@ class TransferOwnership(Command, frozen=True, kw_only=True):
         """The key of the job or resource, or their number if there are several."""
         return self.keys[0] if len(self.keys) == 1 else f"{len(self.keys)} resources"
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `admin:users`, and the permissions to write everything that is resumed."""
         yield Need("admin:users")
         for key in self.keys:

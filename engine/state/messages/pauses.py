@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.clock import rfc3339
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.job import Document
 from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.pause_document import pause_words
+from engine.model.pause_document import describe_pause
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, of_job
+from engine.state.reading import EventContext, job_identity
 
 
 class PauseJobs(Command, frozen=True, kw_only=True):
@@ -23,9 +23,9 @@ class PauseJobs(Command, frozen=True, kw_only=True):
 
     pause: Pause
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `pause:create` in the namespace that the pause applies to."""
-        return _of_scope("pause:create", self.pause.scope, known)
+        return _scope_permissions("pause:create", self.pause.scope, known)
 
 
 class ResumeJobs(Command, frozen=True, kw_only=True):
@@ -37,15 +37,17 @@ class ResumeJobs(Command, frozen=True, kw_only=True):
 
     id: str
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `pause:delete` in the namespace that the pause applies to."""
         scopes = [pause.scope for pause in known.pauses() if pause.id == self.id]
-        return [need for scope in scopes for need in _of_scope("pause:delete", scope, known)]
+        return [
+            need for scope in scopes for need in _scope_permissions("pause:delete", scope, known)
+        ]
 
 
-def _of_scope(permission: str, scope: Scope, known: Known) -> list[Need]:
+def _scope_permissions(permission: str, scope: Scope, known: StateLookup) -> list[Need]:
     if scope.kind is ScopeKind.JOB:
-        return on_job(permission, known.job(scope.value))
+        return needs_on_job(permission, known.job(scope.value))
     return [Need(permission, scope.value if scope.kind is ScopeKind.NAMESPACE else "")]
 
 
@@ -61,8 +63,10 @@ class JobsPaused(Event, frozen=True, kw_only=True):
     pause: Pause
     forgotten: tuple[str, ...] = ()
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("paused", pause_words(self.pause)) | _whose(self.pause, reading)
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("paused", describe_pause(self.pause)) | _scope_fields(
+            self.pause, reading
+        )
 
 
 class JobsResumed(Event, frozen=True, kw_only=True):
@@ -73,14 +77,14 @@ class JobsResumed(Event, frozen=True, kw_only=True):
 
     pause: Pause
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         pause = self.pause
         description = f"{pause.scope}: the pause of {rfc3339(pause.from_us)} by {pause.by} is over"
-        return reading.by_person("resumed", description) | _whose(pause, reading)
+        return reading.with_actor("resumed", description) | _scope_fields(pause, reading)
 
 
-def _whose(pause: Pause, reading: Reading) -> Document:
+def _scope_fields(pause: Pause, reading: EventContext) -> Document:
     if pause.scope.kind is ScopeKind.NAMESPACE:
         return {"namespace": pause.scope.value}
     job = reading.find_job(pause.scope.value) if pause.scope.kind is ScopeKind.JOB else None
-    return of_job(job) if job else {}
+    return job_identity(job) if job else {}

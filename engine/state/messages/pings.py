@@ -10,7 +10,7 @@ from engine.model.execution import Execution
 from engine.model.job import Document
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Fire, Skip
-from engine.state.reading import Reading, summary
+from engine.state.reading import EventContext, summary
 
 
 class Signal(StrEnum):
@@ -66,5 +66,5 @@ class RunReported(Event, frozen=True, kw_only=True):
     execution: Execution
     text: str
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         return summary("reported", self.text) | reading.execution(self.execution)

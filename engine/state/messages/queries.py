@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.job import Document
 from engine.model.saved_query import SavedQuery
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class SaveQuery(Command, frozen=True, kw_only=True):
@@ -22,7 +22,7 @@ class SaveQuery(Command, frozen=True, kw_only=True):
     query: SavedQuery
     if_version: int | None = None
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `query:update` in both the query's new and its previous namespace."""
         stored = known.saved_query(self.query.name)
         for namespace in {self.query.namespace, stored.namespace if stored else ""} - {""}:
@@ -37,7 +37,7 @@ class DeleteQuery(Command, frozen=True, kw_only=True):
     name: str
     if_version: int | None = None
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `query:delete` in the query's namespace."""
         if (stored := known.saved_query(self.name)) is not None:
             yield Need("query:delete", stored.namespace, found=self.name)
@@ -50,9 +50,9 @@ class QuerySaved(Event, frozen=True, kw_only=True):
 
     query: SavedQuery
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.query.name} saved, version {self.query.version}"
-        return reading.by_person("query", description) | {"namespace": self.query.namespace}
+        return reading.with_actor("query", description) | {"namespace": self.query.namespace}
 
 
 class QueryDeleted(Event, frozen=True, kw_only=True):
@@ -62,5 +62,5 @@ class QueryDeleted(Event, frozen=True, kw_only=True):
 
     name: str
 
-    def shown(self, reading: Reading) -> Document:
-        return reading.by_person("query", f"{self.name} deleted")
+    def shown(self, reading: EventContext) -> Document:
+        return reading.with_actor("query", f"{self.name} deleted")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.core.ids import ExecutionId, Instant
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.redrive import Redrive
 from engine.state.messages import Command, Event
 
@@ -19,9 +19,9 @@ class StartRedrive(Command, frozen=True, kw_only=True):
 
     redrive: Redrive
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require the permission to replay each of the redrive's runs."""
-        return _replays(self.redrive, known)
+        return _replay_permissions(self.redrive, known)
 
 
 class BeginRedrive(Command, frozen=True, kw_only=True):
@@ -46,10 +46,10 @@ class CancelRedrive(Command, frozen=True, kw_only=True):
 
     id: str
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require the permission to replay the redrive's remaining runs."""
         redrive = next((redrive for redrive in known.redrives() if redrive.id == self.id), None)
-        return _replays(redrive, known) if redrive else [Need("execution:replay")]
+        return _replay_permissions(redrive, known) if redrive else [Need("execution:replay")]
 
 
 class RedriveStarted(Event, frozen=True, kw_only=True):
@@ -76,6 +76,6 @@ class RedriveEnded(Event, frozen=True, kw_only=True):
     redrive: Redrive
 
 
-def _replays(redrive: Redrive, known: Known) -> Iterable[Need]:
+def _replay_permissions(redrive: Redrive, known: StateLookup) -> Iterable[Need]:
     for job_id in dict.fromkeys(job_id for _, job_id in redrive.runs):
-        yield from on_job("execution:replay", known.job(job_id))
+        yield from needs_on_job("execution:replay", known.job(job_id))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from engine.state.messages import Command, Event
-from engine.state.replicas import Notes
+from engine.state.replicas import ReplicationUpdate
 
 FEATURE = "sharing jobs between regions"
 
@@ -19,7 +19,7 @@ class NoteReplicas(Command, frozen=True, kw_only=True):
     IS_AUTOMATIC = True
 
     epoch: int
-    notes: Notes
+    notes: ReplicationUpdate
 
 
 class DecideConflict(Command, frozen=True, kw_only=True):
@@ -36,4 +36,4 @@ class DecideConflict(Command, frozen=True, kw_only=True):
 class ReplicasNoted(Event, frozen=True, kw_only=True):
     """The replication status of documents shared between regions has changed."""
 
-    notes: Notes
+    notes: ReplicationUpdate

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import field
 
-from engine.model.synced import Held, Synced
+from engine.model.synced import RepositorySyncState, SyncedResource
 from engine.state.messages import Command, Event
 
 FEATURE = "Git repositories"
@@ -14,9 +14,9 @@ class NoteSync(Command, frozen=True, kw_only=True):
     """Record the result of syncing a Git commit.
 
     `kept` are the resources that the commit added or changed, and `gone` the ones no longer
-    managed. The other fields are as in `Synced`. If `fault` and `removing` are empty, the commit
-    was applied completely. `ignored` is only set from log format level 4 on; None leaves it
-    unchanged.
+    managed. The other fields are as in `RepositorySyncState`. If `fault` and `removing` are empty,
+    the commit was applied completely. `ignored` is only set from log format level 4 on; None leaves
+    it unchanged.
     """
 
     LEVEL = 3
@@ -26,7 +26,7 @@ class NoteSync(Command, frozen=True, kw_only=True):
     epoch: int
     repository: str
     commit: str
-    kept: dict[str, Held] = field(default_factory=dict)
+    kept: dict[str, SyncedResource] = field(default_factory=dict)
     gone: tuple[str, ...] = ()
     fault: str = ""
     removing: tuple[str, ...] = ()
@@ -52,4 +52,4 @@ class RepositorySynced(Event, frozen=True, kw_only=True):
     """The recorded sync status of a Git repository has changed."""
 
     repository: str
-    synced: Synced
+    synced: RepositorySyncState

@@ -14,14 +14,14 @@ from engine.guard.delegation import (
     only_disables,
     resource_delegations,
 )
-from engine.guard.giving import Gift, gifts
-from engine.guard.need import Known, Need
+from engine.guard.giving import GrantedAccess, access_granted_by
+from engine.guard.need import Need, StateLookup
 from engine.model.incident import AlertKind
 from engine.model.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import Resource, key_of
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 LEVEL_4_FIELDS: Final = {
     "rule": ("remind_every",),
@@ -88,7 +88,7 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         keys = [*(draft.key for draft in self.save), *self.delete]
         return keys[0] if len(keys) == 1 else f"{len(keys)} resources"
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions that each resource's kind requires.
 
         The caller must also be allowed to read what a resource exposes, and the resources in other
@@ -123,12 +123,12 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             permission = kind.permission("delete") if kind else f"{name}:delete"
             yield Need(permission, namespace, owner=owner)
 
-    def gives(self, known: Known) -> Iterable[Gift]:
+    def gives(self, known: StateLookup) -> Iterable[GrantedAccess]:
         for draft in self.save:
-            yield from gifts(known, draft.kind, draft.name, draft.body, draft.own)
+            yield from access_granted_by(known, draft.kind, draft.name, draft.body, draft.own)
         for key in self.delete:
             kind, _, name = key.split("/")
-            yield from gifts(known, kind, name, None)
+            yield from access_granted_by(known, kind, name, None)
 
 
 def _owner(kind: Kind, draft: Draft, stored: Resource | None) -> str:
@@ -156,10 +156,10 @@ class ResourceSaved(Event, frozen=True, kw_only=True):
     comment: str = ""
     before: Resource | None = None
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         resource = self.resource
         description = f"{resource.kind} {resource.name} saved, version {resource.version}"
-        return reading.by_person("resource", description) | {"namespace": resource.namespace}
+        return reading.with_actor("resource", description) | {"namespace": resource.namespace}
 
 
 class ResourceDeleted(Event, frozen=True, kw_only=True):
@@ -170,7 +170,7 @@ class ResourceDeleted(Event, frozen=True, kw_only=True):
     resource: Resource
     comment: str = ""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         resource = self.resource
         description = f"{resource.kind} {resource.name} deleted"
-        return reading.by_person("resource", description) | {"namespace": resource.namespace}
+        return reading.with_actor("resource", description) | {"namespace": resource.namespace}

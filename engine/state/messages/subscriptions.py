@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from engine.core.ids import Instant
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.state.messages import Command, Event
-from engine.state.subscriptions import Delivered
+from engine.state.subscriptions import DeliveryPosition
 
 FEATURE = "event subscriptions"
 
@@ -35,7 +35,7 @@ class PublishEvents(Command, frozen=True, kw_only=True):
 
 
 class Moved(NamedTuple):
-    """The delivery progress of a subscription. The fields are those of `Delivered`."""
+    """The delivery progress of a subscription. The fields are those of `DeliveryPosition`."""
 
     subscription: str
     turn: int
@@ -81,7 +81,7 @@ class ResendEvents(Command, frozen=True, kw_only=True):
     subscription: str
     after: int | None = None
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `subscription:update` and the permissions to read the subscription's events."""
         yield Need("subscription:update", self.subscription.split("/")[1])
         yield from known.delegations(self.subscription)
@@ -103,4 +103,4 @@ class SubscriptionMoved(Event, frozen=True, kw_only=True):
     """The delivery position of a subscription has changed."""
 
     subscription: str
-    delivered: Delivered
+    delivered: DeliveryPosition

@@ -9,7 +9,7 @@ from engine.model.circuit import Circuit
 from engine.model.execution import Execution
 from engine.model.job import Document
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, summary
+from engine.state.reading import EventContext, summary
 
 
 class SwitchTarget(Command, frozen=True, kw_only=True):
@@ -104,6 +104,6 @@ class AttemptPutOff(Event, frozen=True, kw_only=True):
 
     execution: Execution
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"waits for {self.execution.waited}"
         return summary("queued", description) | reading.execution(self.execution)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.job import Document
 from engine.model.template import PublishedTemplate
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading
+from engine.state.reading import EventContext
 
 
 class PublishTemplate(Command, frozen=True, kw_only=True):
@@ -23,7 +23,7 @@ class PublishTemplate(Command, frozen=True, kw_only=True):
     version: str
     text: str
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `template:create` in the template's namespace."""
         yield Need("template:create", self.id.partition("/")[0])
 
@@ -36,7 +36,7 @@ class WithdrawTemplate(Command, frozen=True, kw_only=True):
     id: str
     version: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `template:delete` in the template's namespace."""
         yield Need("template:delete", self.id.partition("/")[0])
 
@@ -48,10 +48,10 @@ class TemplatePublished(Event, frozen=True, kw_only=True):
 
     template: PublishedTemplate
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         template = self.template
         description = f"{template.category}/{template.name} {template.version} published"
-        return reading.by_person("template", description) | {"namespace": template.namespace}
+        return reading.with_actor("template", description) | {"namespace": template.namespace}
 
 
 class TemplateWithdrawn(Event, frozen=True, kw_only=True):
@@ -62,6 +62,6 @@ class TemplateWithdrawn(Event, frozen=True, kw_only=True):
     id: str
     version: str
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         description = f"{self.id} {self.version or 'as a whole'} withdrawn"
-        return reading.by_person("template", description)
+        return reading.with_actor("template", description)

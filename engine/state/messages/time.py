@@ -7,7 +7,7 @@ from typing import NamedTuple
 from engine.core.ids import Instant, JobId
 from engine.model.job import Document
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, length, summary
+from engine.state.reading import EventContext, approximate_duration, summary
 from engine.timing.schedule import Span
 
 
@@ -62,9 +62,11 @@ class TimeSetBack(Event, frozen=True, kw_only=True):
     from_us: Instant
     to_us: Instant
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         wrong_us = self.from_us - self.to_us
-        description = f"the cluster's time was {length(wrong_us)} ahead and is set back"
+        description = (
+            f"the cluster's time was {approximate_duration(wrong_us)} ahead and is set back"
+        )
         return summary("time", description) | {"node_id": reading.actor}
 
 

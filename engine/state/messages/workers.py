@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.guard.need import Known, Need
+from engine.guard.need import Need, StateLookup
 from engine.model.execution import AttemptResult, Execution
 from engine.model.job import Document
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Lost
-from engine.state.reading import Reading, summary
-from engine.state.workers import Worker, worker_words
+from engine.state.reading import EventContext, summary
+from engine.state.workers import Worker, describe_worker
 
 
 class RegisterWorker(Command, frozen=True, kw_only=True):
@@ -34,7 +34,7 @@ class RegisterWorker(Command, frozen=True, kw_only=True):
     namespaces: tuple[str, ...] = ()
     others: bool = True
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require nothing: the API route checks access, and each claim limits the namespaces."""
         return ()
 
@@ -121,9 +121,9 @@ class WorkerJoined(Event, frozen=True, kw_only=True):
 
     worker: Worker
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         worker = self.worker
-        description = f"{worker.name} is {worker_words(worker.labels)}, version {worker.version}"
+        description = f"{worker.name} is {describe_worker(worker.labels)}, version {worker.version}"
         return summary("worker", description) | {"node_id": worker.name}
 
 
@@ -135,7 +135,7 @@ class WorkerGone(Event, frozen=True, kw_only=True):
     worker: Worker
     is_over: bool
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         worker = self.worker
         description = f"{worker.name} {'has ended' if self.is_over else 'is silent'}"
         return summary("worker", description) | {"node_id": worker.name}
@@ -164,7 +164,7 @@ class AttemptLeased(Event, frozen=True, kw_only=True):
 
     execution: Execution
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         text = (
             "its command is being stopped"
             if self.execution.stop_reason

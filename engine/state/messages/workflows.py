@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.need import Known, Need, on_job
+from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.checkpoint import Checkpoint
 from engine.model.execution import AttemptOutcome, Change, Execution, Part
 from engine.model.job import Document, Job
 from engine.model.workflow import StepStatus
 from engine.state.messages import Command, Event
-from engine.state.reading import Reading, of_job, summary
+from engine.state.reading import EventContext, job_identity, summary
 
 
 class Spread(NamedTuple):
@@ -77,10 +77,10 @@ class AnswerStep(Command, frozen=True, kw_only=True):
     is_approved: bool
     note: str = ""
 
-    def needs(self, known: Known) -> Iterable[Need]:
+    def needs(self, known: StateLookup) -> Iterable[Need]:
         """Require `workflow:approve` in the workflow's namespace."""
         run = known.execution(self.run)
-        yield from on_job("workflow:approve", known.job(run.job_id) if run else None)
+        yield from needs_on_job("workflow:approve", known.job(run.job_id) if run else None)
 
 
 class FlowPrepared(Event, frozen=True, kw_only=True):
@@ -146,7 +146,7 @@ class StepSettled(Event, frozen=True, kw_only=True):
     at: Instant
     by: str = ""
 
-    def shown(self, reading: Reading) -> Document:
+    def shown(self, reading: EventContext) -> Document:
         step = self.settled
         description = f"{step.node}: {step.status}" + (f": {step.error}" if step.error else "")
-        return summary("step", description) | of_job(self.job) | {"execution_id": step.run}
+        return summary("step", description) | job_identity(self.job) | {"execution_id": step.run}

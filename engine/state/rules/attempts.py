@@ -7,11 +7,11 @@ from collections.abc import Generator
 from msgspec import UNSET, structs
 
 from engine.core.ids import Instant
-from engine.model.execution import ELSEWHERE, AttemptOutcome, AttemptResult, Execution, Status
+from engine.model.execution import EXTERNAL_EPOCH, AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.job import Guarantee, Job
 from engine.model.retry import retry_wait_us
-from engine.model.steps import steps_so_far, steps_together
-from engine.state.command_leases import is_command, left_with_node
+from engine.model.steps import merged_lease_trace, unfinished_trace_json
+from engine.state.command_leases import is_command, lease_to_former_leader
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -23,13 +23,13 @@ from engine.state.messages.executions import (
     RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import (
-    attributed,
-    cut_short,
+    attribute_to_experiment,
     end_execution,
     end_stopped,
     ends_when_disabled,
+    interrupted_result,
     stop_steps,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
@@ -48,7 +48,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
     """Record the results of running attempts, ignoring those that are no longer running."""
     late = 0
     for reported in command.results:
-        result = _timely(reported, context.at) if state.clock else reported
+        result = _clamp_times(reported, context.at) if state.clock else reported
         execution = state.executions.get(result.execution_id)
         if (
             execution is None
@@ -65,15 +65,15 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             if label.is_held:
                 continue
         if result.lease is not UNSET and context.level >= 3:
-            yield AttemptLeased(execution=_leased(execution, result, context))
+            yield AttemptLeased(execution=_with_lease(execution, result, context))
             continue
         if execution.lease is not None:
-            trace = steps_together(execution, result.trace, result.started_us)
+            trace = merged_lease_trace(execution, result.trace, result.started_us)
             result = structs.replace(result, started_us=execution.attempt_started_us, trace=trace)
         if result.outcome is _LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
         else:
-            yield from conclude(state, execution, result, context)
+            yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
 
 
@@ -83,8 +83,8 @@ def _label(
     """Mark a run, and the workflow runs that contain it, as affected by a chaos experiment."""
     for workflow_run in state.lineage(execution)[1:]:
         if workflow_run.exposure is UNSET:
-            yield RunLabelled(execution=workflow_run.exposed(experiment, fails_attempt=False))
-    execution = execution.exposed(experiment, fails_attempt=result.is_injected_failure)
+            yield RunLabelled(execution=workflow_run.with_exposure(experiment, fails_attempt=False))
+    execution = execution.with_exposure(experiment, fails_attempt=result.is_injected_failure)
     yield RunLabelled(execution=execution)
     return execution
 
@@ -95,7 +95,7 @@ def labelled(state: State, event: RunLabelled) -> None:
     state.executions[event.execution.id] = event.execution
 
 
-def _leased(execution: Execution, result: AttemptResult, context: Context) -> Execution:
+def _with_lease(execution: Execution, result: AttemptResult, context: Context) -> Execution:
     """Return the run with a new or renewed lease, while its target continues working."""
     previous = execution.lease
     assert result.lease is not UNSET
@@ -103,12 +103,12 @@ def _leased(execution: Execution, result: AttemptResult, context: Context) -> Ex
         result.lease,
         heard_us=context.at,
         until_us=previous.until_us if previous else result.lease.until_us,
-        steps=previous.steps if previous else steps_so_far(result.trace),
+        steps=previous.steps if previous else unfinished_trace_json(result.trace),
         stop_reason=execution.stop_reason,
         expects_state=result.lease.expects_state and context.level >= 4,
     )
     output = result.response or execution.said
-    return structs.replace(execution, epoch=ELSEWHERE, lease=lease, said=output)
+    return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease, said=output)
 
 
 @evolves(AttemptLeased)
@@ -117,7 +117,7 @@ def leased(state: State, event: AttemptLeased) -> None:
     state.executions[event.execution.id] = event.execution
 
 
-def conclude(
+def finish_attempt(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, None]:
     """End a running attempt, and then either end its run or schedule a retry."""
@@ -126,13 +126,13 @@ def conclude(
         return
     yield from stop_steps(state, execution, result.error, context)
     if execution.exposure is not UNSET:
-        execution = attributed(state, execution, result)
+        execution = attribute_to_experiment(state, execution, result)
     sender = state.sent_by(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
-    yield _what_follows(state, sender, execution, result, context)
+    yield _end_or_retry(state, sender, execution, result, context)
 
 
-def _timely(result: AttemptResult, at: Instant) -> AttemptResult:
+def _clamp_times(result: AttemptResult, at: Instant) -> AttemptResult:
     """Shift a result's times back so that it does not end in the future.
 
     This happens if the time was set back after they were recorded. The duration is preserved.
@@ -144,7 +144,7 @@ def _timely(result: AttemptResult, at: Instant) -> AttemptResult:
     return structs.replace(result, started_us=started_us, finished_us=at)
 
 
-def _what_follows(
+def _end_or_retry(
     state: State, sender: Job, execution: Execution, result: AttemptResult, context: Context
 ) -> Event:
     """Return the event that ends a run or retries it, by its job's current retry policy."""
@@ -157,13 +157,15 @@ def _what_follows(
     policy, guarantee = job.spec.retry_policy, job.spec.guarantee
     is_doubtful = _is_doubtful(execution, result, context)
     if is_doubtful and guarantee is Guarantee.AT_MOST_ONCE:
-        return end_execution(sender, execution, Status.UNKNOWN, _doubt(result.error), at, result)
+        return end_execution(
+            sender, execution, Status.UNKNOWN, _in_doubt_reason(result.error), at, result
+        )
     if execution.id in state.flows and (step := state.flows[execution.id].in_doubt):
         reason = f"{result.error}; not retried, because step {step} may have had its effect"
         if execution.failures + 1 < policy.max_attempts:
             return end_execution(sender, execution, Status.FAILED, reason, at, result)
     failures = execution.failures + 1
-    is_last = _is_last(job, execution, context)
+    is_last = _is_final_attempt(job, execution, context)
     asked_us = result.retry_after_us if context.level >= 3 else 0
     if failures >= policy.max_attempts or is_last or asked_us is None:
         tries = f"{failures} attempts" if failures > 1 else "its attempt"
@@ -175,7 +177,7 @@ def _what_follows(
         return end_execution(sender, execution, Status.FAILED, reason, at, result)
     return RetryScheduled(
         execution=structs.replace(
-            _free(execution),
+            _without_lease(execution),
             status=Status.PENDING,
             attempt=execution.attempt + 1,
             failures=failures,
@@ -194,19 +196,19 @@ def _is_doubtful(execution: Execution, result: AttemptResult, context: Context) 
     return result.is_doubtful or (is_polled and not result.reached and not result.status_code)
 
 
-def _free(execution: Execution) -> Execution:
+def _without_lease(execution: Execution) -> Execution:
     """Return the run without its lease, so that no worker or target holds it."""
     if execution.lease is None:
         return execution
     return structs.replace(execution, lease=None, said="", epoch=0)
 
 
-def _is_last(job: Job, execution: Execution, context: Context) -> bool:
+def _is_final_attempt(job: Job, execution: Execution, context: Context) -> bool:
     """Return whether a run gets no retry because its job was disabled during the attempt."""
     return not job.enabled and ends_when_disabled(execution) and context.level >= 3
 
 
-def _doubt(error: str) -> str:
+def _in_doubt_reason(error: str) -> str:
     return f"{error}; nobody knows whether it had its effect, and it is sent at most once"
 
 
@@ -230,13 +232,13 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
     it; or the target is queried first; or it is not resent. A command may still be running, so it
     stays with its node.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     recovered = 0
     for execution in tuple(state.executions.values()):
         if execution.status is Status.RUNNING and execution.epoch < command.epoch:
             if context.level >= 4 and is_command(state.sent_by(execution)):
-                yield AttemptLeased(execution=left_with_node(execution, context.at))
+                yield AttemptLeased(execution=lease_to_former_leader(execution, context.at))
                 continue
             event = yield from lose_attempt(state, execution, context)
             recovered += isinstance(event, RetryScheduled)
@@ -246,7 +248,7 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
 @decides(LoseAttempts)
 def lose(state: State, command: LoseAttempts, context: Context) -> Decision:
     """Mark attempts that the leader's dispatcher no longer tracks as lost, as if it had died."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     recovered = 0
     for lost in command.attempts:
@@ -272,23 +274,25 @@ def lose_attempt(
 ) -> Generator[Event, None, RetryScheduled | ExecutionEnded]:
     """End an attempt as lost, and retry or end its run by the job's delivery guarantee."""
     at, error = context.at, error or f"the dispatcher on {execution.node} was lost"
-    result = reported or cut_short(execution, AttemptOutcome.LOST, error, context)
+    result = reported or interrupted_result(execution, AttemptOutcome.LOST, error, context)
     if execution.stop_reason:
         return (yield from end_stopped(state, execution, result, context))
     job, sender = state.job_of(execution), state.sent_by(execution)
     yield AttemptEnded(execution=execution, job=sender, result=result)
     follows: RetryScheduled | ExecutionEnded
     if job.spec.guarantee is Guarantee.AT_MOST_ONCE:
-        follows = end_execution(sender, execution, Status.UNKNOWN, _doubt(error), at, result)
+        follows = end_execution(
+            sender, execution, Status.UNKNOWN, _in_doubt_reason(error), at, result
+        )
     elif execution.attempt - execution.failures > LOST_ATTEMPTS_MAX:
         follows = end_execution(sender, execution, Status.UNKNOWN, error, at, result)
-    elif _is_last(job, execution, context):
+    elif _is_final_attempt(job, execution, context):
         reason = f"{error}; the job is disabled, so no other attempt follows"
         follows = end_execution(sender, execution, Status.UNKNOWN, reason, at, result)
     else:
         follows = RetryScheduled(
             execution=structs.replace(
-                _free(execution),
+                _without_lease(execution),
                 status=Status.PENDING,
                 attempt=execution.attempt + 1,
                 due_us=at,

@@ -27,7 +27,7 @@ from engine.state.messages.audit import (
     SignAudit,
 )
 from engine.state.rules.callers import forget_identity
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import Erased, State, full_name
 
@@ -36,7 +36,7 @@ PEOPLE_MAX: Final = 10_000
 
 Beyond it the oldest is dropped, and that user gets a new one when they next act.
 """
-AWAY_US: Final = 30 * 86_400_000_000
+ERASURE_RETENTION_US: Final = 30 * 86_400_000_000
 """How long erasures are remembered, so that a node that was down still applies them."""
 HOLD: Final = "hold"
 """The resource kind of legal holds, which prevent data from being removed."""
@@ -45,30 +45,30 @@ _NOT_ERASED: Final = ("erased", "requests")
 
 Nodes that were down need the name, and a repeated request must get the same result.
 """
-_NAMING: Final = ("updated_by", "published_by", "by", "owner")
-_OF_EXCEPTIONS: Final = ("owner", "approved_by")
+_ACTOR_FIELDS: Final = ("updated_by", "published_by", "by", "owner")
+_EXCEPTION_ACTOR_FIELDS: Final = ("owner", "approved_by")
 """Fields of policy exceptions that name users. The `owner` of other resources is a team."""
 T = TypeVar("T")
 
 
-def know(state: State, name: str, index: int) -> str:
+def ensure_pseudonym(state: State, name: str, index: int) -> str:
     """Return an actor's audit pseudonym, creating it from the log index if necessary."""
     person = state.people.get(name)
     if person is None:
         person = person_id(index, 0)
-        _keep(state, name, person)
+        _store_pseudonym(state, name, person)
     if state.erased:
-        _forget_old(state, state.long_ago(AWAY_US))
+        _prune_erasures(state, state.expiry_cutoff(ERASURE_RETENTION_US))
     return person
 
 
-def _keep(state: State, name: str, person: str) -> None:
+def _store_pseudonym(state: State, name: str, person: str) -> None:
     state.people[name] = person
     if len(state.people) > PEOPLE_MAX:
         del state.people[next(iter(state.people))]
 
 
-def _forget_old(state: State, before: Instant) -> None:
+def _prune_erasures(state: State, before: Instant) -> None:
     for person in [key for key, erasure in state.erased.items() if erasure.at < before]:
         del state.erased[person]
 
@@ -91,13 +91,13 @@ def noted(state: State, event: AttemptsNoted) -> None:
     """Store the pseudonyms of actors that appear in the audit log for the first time."""
     for attempt, person in zip(event.attempts, event.people, strict=True):
         if person and attempt.actor not in state.people:
-            _keep(state, attempt.actor, person)
+            _store_pseudonym(state, attempt.actor, person)
 
 
 @decides(SignAudit)
 def sign(state: State, command: SignAudit, context: Context) -> Decision:
     """Accept a signed audit log head if it covers more records than the previous one."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     previous = state.audit_head
     if previous is not None and command.head.size <= previous.size:
@@ -162,7 +162,7 @@ def resolved(state: State, event: AuditAlarmResolved) -> None:
 def erase(state: State, command: ErasePerson, context: Context) -> Decision:
     """Erase a person, unless something still grants them access or a legal hold names them."""
     name = command.name
-    user = next(_users(state, name), None)
+    user = next(_account_references(state, name), None)
     if user is None and context.level >= 4:
         user = next(_approvals(state, name), None)
     if user:
@@ -192,7 +192,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
     return Accepted(value=person)
 
 
-def _users(state: State, name: str) -> Iterator[str]:
+def _account_references(state: State, name: str) -> Iterator[str]:
     """Yield descriptions of the user account, teams and API keys that name a person."""
     for resource in state.resources.values():
         is_own = resource.kind == "user" and resource.name == name
@@ -248,29 +248,31 @@ def _erase_as_level_3(state: State, name: str, person: str) -> None:
     _rename(state.incidents, name, person)
     _rename(state.ownerships, name, person)
     for key, versions in state.former.items():
-        state.former[key] = tuple(renamed(version, name, person) for version in versions)
+        state.former[key] = tuple(with_pseudonym(version, name, person) for version in versions)
     for templates in state.templates.values():
-        templates[:] = [renamed(template, name, person) for template in templates]
+        templates[:] = [with_pseudonym(template, name, person) for template in templates]
 
 
 def _rename(values: dict[str, Any], name: str, person: str) -> None:
     for key, value in values.items():
-        changed = renamed(value, name, person)
+        changed = with_pseudonym(value, name, person)
         if changed is not value:
             values[key] = changed  # assigning to an existing key preserves the order
 
 
-def renamed(value: T, name: str, person: str) -> T:
+def with_pseudonym(value: T, name: str, person: str) -> T:
     """Return a record with `name` replaced by the pseudonym `person` in its actor fields."""
     changes: dict[str, Any] = {
-        field: person for field in _NAMING if getattr(value, field, None) == name
+        field: person for field in _ACTOR_FIELDS if getattr(value, field, None) == name
     }
     if isinstance(value, Resource) and name in _values(value.set_by):
         changes["set_by"] = {
             field: person if actor == name else actor for field, actor in value.set_by.items()
         }
     if isinstance(value, Resource) and value.kind == "exception":
-        named = {field: person for field in _OF_EXCEPTIONS if value.body.get(field) == name}
+        named = {
+            field: person for field in _EXCEPTION_ACTOR_FIELDS if value.body.get(field) == name
+        }
         if named:
             changes["body"] = value.body | named
     if not changes:

@@ -19,11 +19,11 @@ from engine.state.messages.backfills import (
     StartBackfill,
 )
 from engine.state.messages.executions import ExecutionAdded
-from engine.state.rules.cluster import fenced
-from engine.state.rules.endings import cancelled, stop
-from engine.state.rules.jobs import missing, retimed
+from engine.state.rules.cluster import reject_stale_epoch
+from engine.state.rules.endings import backfill_cancellation, stop
+from engine.state.rules.jobs import job_not_found, reject_stale_generation
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import paced
+from engine.state.rules.shares import apply_rate_quota
 from engine.state.state import State
 
 RUNNING_MAX: Final = 100
@@ -40,8 +40,8 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
     backfill = command.backfill
     job = state.jobs.get(backfill.job_id)
     if job is None:
-        return missing(backfill.job_id)
-    if refusal := retimed(job, command.generation):
+        return job_not_found(backfill.job_id)
+    if refusal := reject_stale_generation(job, command.generation):
         return refusal
     if (
         sum(existing.state is BackfillState.RUNNING for existing in state.backfills.values())
@@ -78,7 +78,7 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
     This is a compare-and-set on the backfill's cursor under the leader's epoch, so a command that
     loses a race changes nothing.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     backfill = state.backfills.get(command.id)
     if backfill is None or backfill.state is not BackfillState.RUNNING:
@@ -102,7 +102,7 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
             backfill=backfill.id,
         )
         yield BackfillAdvanced(id=backfill.id, next_us=next_us)
-        yield ExecutionAdded(execution=paced(state, execution, context.at))
+        yield ExecutionAdded(execution=apply_rate_quota(state, execution, context.at))
         backfill = state.backfills[backfill.id]
         begun += 1
     return Accepted(value=begun)
@@ -123,7 +123,7 @@ def cancel(state: State, command: CancelBackfill, context: Context) -> Decision:
         message = f"there is no backfill {command.id}"
         return Rejected(code="NOT_FOUND", message=message, field="id")
     if backfill.state is BackfillState.RUNNING:
-        yield cancelled(backfill, f"cancelled by {context.actor}", context.at)
+        yield backfill_cancellation(backfill, f"cancelled by {context.actor}", context.at)
         if context.level >= 4:
             reason = f"its backfill was cancelled by {context.actor}"
             for key in tuple(state.open_by_job.get(backfill.job_id, ())):

@@ -14,8 +14,14 @@ from engine.state.messages.calendars import (
     DeleteCalendar,
     SaveCalendar,
 )
-from engine.state.rules.awaited import settle_all
-from engine.state.rules.endings import cancelled, leaves_due, repeats, running_of, supersede
+from engine.state.rules.awaited import recheck_all_dependents
+from engine.state.rules.endings import (
+    backfill_cancellation,
+    reject_past_next_fire,
+    reject_undecided_fire,
+    running_backfills,
+    supersede,
+)
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
@@ -58,8 +64,8 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
         skips = {skip.job_id: skip for skip in command.superseded}
         for job_id, _, next_us in command.moved:
             job = observers[job_id]
-            refusal = leaves_due(state, job, skips.get(job_id), context.at)
-            if refusal := refusal or repeats(next_us, context.at):
+            refusal = reject_undecided_fire(state, job, skips.get(job_id), context.at)
+            if refusal := refusal or reject_past_next_fire(next_us, context.at):
                 return refusal
     saved = replace(calendar, version=version + 1, updated_at=context.at, updated_by=context.actor)
     moved = tuple(
@@ -70,8 +76,10 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
         yield from supersede(state, skip)
     yield CalendarSaved(calendar=saved, moved=moved)
     for job_id in observers:
-        for backfill in running_of(state, job_id):
-            yield cancelled(backfill, f"calendar {calendar.name} was edited", context.at)
+        for backfill in running_backfills(state, job_id):
+            yield backfill_cancellation(
+                backfill, f"calendar {calendar.name} was edited", context.at
+            )
     return Accepted(value=saved.version)
 
 
@@ -87,7 +95,7 @@ def saved(state: State, event: CalendarSaved) -> None:
             state.next_us.pop(job.id, None)
         else:
             state.next_us[job.id] = next_us
-    settle_all(state)
+    recheck_all_dependents(state)
 
 
 @decides(DeleteCalendar)

@@ -16,29 +16,29 @@ from engine.state.messages.canaries import (
     RaiseCanary,
 )
 from engine.state.messages.jobs import JobUpdated
-from engine.state.rules.endings import forget_versions
-from engine.state.rules.jobs import is_used, missing
+from engine.state.rules.endings import prune_former_versions
+from engine.state.rules.jobs import is_version_in_use, job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 
 @evolves(CanaryBegan)
 @evolves(CanaryRaised)
-def shared(state: State, event: CanaryBegan | CanaryRaised) -> None:
+def canary_share_changed(state: State, event: CanaryBegan | CanaryRaised) -> None:
     """Store a canary with its current share of the job's runs."""
     state.canaries[event.job.id] = event.canary
 
 
-def note_shared(state: State, job_id: JobId) -> None:
+def count_canary_run(state: State, job_id: JobId) -> None:
     """Increment a canary's run counter after a run was assigned to one of the versions."""
     if canary := state.canaries.get(job_id):
         state.canaries[job_id] = structs.replace(canary, runs=canary.runs + 1)
 
 
-def _tried(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, Canary] | Rejected:
+def _find_canary(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, Canary] | Rejected:
     job = state.jobs.get(command.job_id)
     if job is None:
-        return missing(command.job_id)
+        return job_not_found(command.job_id)
     canary = state.canaries.get(job.id)
     if canary is None or canary.version != command.version:
         message = f"{job.name} has no canary for version {command.version}"
@@ -54,7 +54,7 @@ def _tried(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, Canary]
 @decides(RaiseCanary)
 def raise_share(state: State, command: RaiseCanary, context: Context) -> Decision:
     """Advance a canary to the next step of its rollout."""
-    lookup = _tried(state, command)
+    lookup = _find_canary(state, command)
     if isinstance(lookup, Rejected):
         return lookup
     job, canary = lookup
@@ -73,7 +73,7 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
 
     A promoted version is already the newest. A rollback saves the previous spec as a new version.
     """
-    lookup = _tried(state, command)
+    lookup = _find_canary(state, command)
     if isinstance(lookup, Rejected):
         return lookup
     job, canary = lookup
@@ -93,7 +93,7 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         job=changed,
         next_us=state.next_us.get(job.id),
         comment=f"rollback to version {canary.base}{suffix}",
-        former=job if is_used(state, job) else None,
+        former=job if is_version_in_use(state, job) else None,
         before=job,
     )
     return Accepted(value=changed.version)
@@ -109,4 +109,4 @@ def _ended(job: Job, canary: Canary, command: EndCanary) -> CanaryEnded:
 def ended(state: State, event: CanaryEnded) -> None:
     """Remove a canary. The previous version is only retained while open runs still use it."""
     del state.canaries[event.job.id]
-    forget_versions(state, event.job.id)
+    prune_former_versions(state, event.job.id)

@@ -11,13 +11,13 @@ from collections.abc import Generator
 from msgspec import structs
 
 from engine.core.durations import parse_duration
-from engine.model.execution import ELSEWHERE, AttemptOutcome, Execution, Lease, Status
+from engine.model.execution import EXTERNAL_EPOCH, AttemptOutcome, Execution, Lease, Status
 from engine.model.workflow import StepStatus, graph_of
 from engine.state.flows import Abort
 from engine.state.messages import Event
 from engine.state.messages.workflows import FlowAborted
-from engine.state.rules.attempts import conclude
-from engine.state.rules.endings import cut_short, stop
+from engine.state.rules.attempts import finish_attempt
+from engine.state.rules.endings import interrupted_result, stop
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.steps import FINAL, abandon_step
 from engine.state.state import State
@@ -43,7 +43,9 @@ def time_out(
         return
     if (flow := state.flows.get(run.id)) and flow.abort:
         abort = Abort(flow.abort.outcome, f"{flow.abort.reason}; the cleanup timed out")
-    yield from conclude(state, run, cut_short(run, abort.outcome, abort.reason, context), context)
+    yield from finish_attempt(
+        state, run, interrupted_result(run, abort.outcome, abort.reason, context), context
+    )
 
 
 def _can_clean_up(state: State, run: Execution, context: Context) -> bool:
@@ -64,7 +66,7 @@ def _abort(
     cleaning = structs.replace(
         run,
         status=Status.RUNNING,
-        epoch=ELSEWHERE,
+        epoch=EXTERNAL_EPOCH,
         attempt_started_us=run.attempt_started_us if run.status is Status.RUNNING else at,
         lease=Lease(until_us=at + parse_duration(graph.workflow.cleanup_timeout), heard_us=at),
     )

@@ -35,7 +35,7 @@ def claimed(state: State, event: LeadershipClaimed) -> None:
     state.epoch, state.leader = event.epoch, event.node
 
 
-def fenced(state: State, epoch: int) -> Rejected | None:
+def reject_stale_epoch(state: State, epoch: int) -> Rejected | None:
     """Return a rejection if a command comes from a leader whose epoch has ended, else None."""
     if epoch == state.epoch:
         return None
@@ -76,14 +76,14 @@ def report_start(state: State, command: ReportNodeStart, context: Context) -> De
     starts = [start for start in state.node_starts.values() if start.joined_us >= started_us]
     # A single node compares no times, because its clock may be behind after a boot.
     is_new = command.quorum == 1 or started_us > state.cluster_started_us
-    if is_new and _most_at_once(starts) >= command.quorum:
+    if is_new and _max_concurrent_starts(starts) >= command.quorum:
         jobs = (state.jobs.get(key) for key in command.jobs if key not in state.next_us)
         due = tuple(job.id for job in jobs if job and _runs_at_start(job, started_us, context.at))
         yield ClusterStarted(at=context.at, jobs=due)
     return Accepted()
 
 
-def _most_at_once(starts: Collection[NodeStarted]) -> int:
+def _max_concurrent_starts(starts: Collection[NodeStarted]) -> int:
     """Return the largest number of nodes that were starting at the same time."""
     moments = (start.joined_us for start in starts)
     counts = (sum(start.started_us <= at <= start.joined_us for start in starts) for at in moments)

@@ -8,10 +8,11 @@ from msgspec import structs
 
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, JobId
-from engine.model.dependencies import FIELD, circle_through, circle_words, in_order
+from engine.model.dependencies import FIELD, cycle_message, find_dependency_cycle
+from engine.model.dependencies import sort_by_dependencies as in_order
 from engine.model.execution import Execution, Status
 from engine.model.job import Job, JobSpec, WhenFull
-from engine.state.awaited import Answer, asked, job_named
+from engine.state.awaited import DependencyCheck, check_dependencies, job_id_by_name
 from engine.state.messages import Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -23,14 +24,14 @@ from engine.state.messages.jobs import NewJob
 from engine.state.referrers import starters_of
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context
-from engine.state.rules.shares import paced
-from engine.state.shares import room_for
+from engine.state.rules.shares import apply_rate_quota
+from engine.state.shares import capacity_for
 from engine.state.state import State, full_name
 
 # ---- jobs ---------------------------------------------------------------------------------------
 
 
-def behind(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
+def sort_by_dependencies(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
     """Order new jobs so that each follows its dependencies.
 
     Return a rejection if a dependency is missing or the dependencies form a cycle.
@@ -39,31 +40,35 @@ def behind(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
         return jobs
     named = {full_name(new.spec.namespace, new.spec.name): new for new in jobs}
     waits = {name: new.spec.depends_on for name, new in named.items()}
-    refusal = _missing(state, waits)
+    refusal = _reject_missing(state, waits)
     order, circle = in_order(waits)
-    return refusal or (_round(circle) if circle else [named[name] for name in order])
+    return refusal or (_reject_cycle(circle) if circle else [named[name] for name in order])
 
 
-def refused(state: State, job: Job, spec: JobSpec, context: Context) -> Rejected | None:
+def reject_broken_dependencies(
+    state: State, job: Job, spec: JobSpec, context: Context
+) -> Rejected | None:
     """Reject an edit that would break a reference to the job, or add a broken dependency."""
     name = full_name(spec.namespace, spec.name)
-    if name != full_name(job.namespace, job.name) and (refusal := needed(state, job, context)):
+    if name != full_name(job.namespace, job.name) and (
+        refusal := reject_if_referenced(state, job, context)
+    ):
         return refusal
     if spec.dependencies is None or spec.dependencies == job.spec.dependencies:
         return None
     # it depends on its own current name
-    if job.id in (job_named(state, dependency) for dependency in spec.depends_on):
-        return _round([name, name])
+    if job.id in (job_id_by_name(state, dependency) for dependency in spec.depends_on):
+        return _reject_cycle([name, name])
     waits = {name: spec.depends_on}
-    if refusal := _missing(state, waits):
+    if refusal := _reject_missing(state, waits):
         return refusal
-    circle = circle_through(
-        waits, lambda job_name: state.jobs[job_named(state, job_name)].spec.depends_on
+    circle = find_dependency_cycle(
+        waits, lambda job_name: state.jobs[job_id_by_name(state, job_name)].spec.depends_on
     )
-    return _round(circle) if circle else None
+    return _reject_cycle(circle) if circle else None
 
 
-def needed(
+def reject_if_referenced(
     state: State, job: Job, context: Context, deleted_with: Collection[JobId] = ()
 ) -> Rejected | None:
     """Reject the deletion or renaming of a job that a dependency, step or trigger refers to.
@@ -74,7 +79,7 @@ def needed(
     if not users:
         # Changes from other regions arrive in any order, and have to converge.
         is_checked = context.level >= 4 and not context.is_replicated
-        return _started_by_others(state, job, deleted_with) if is_checked else None
+        return _reject_if_started_by_others(state, job, deleted_with) if is_checked else None
     first = state.jobs[next(iter(users))]
     more = f" and {len(users) - 1:,} more" if len(users) > 1 else ""
     message = f"the job {full_name(first.namespace, first.name)}{more} waits for {job.name}"
@@ -83,7 +88,9 @@ def needed(
     )
 
 
-def _started_by_others(state: State, job: Job, ignored: Collection[JobId]) -> Rejected | None:
+def _reject_if_started_by_others(
+    state: State, job: Job, ignored: Collection[JobId]
+) -> Rejected | None:
     starter = next(starters_of(state, job, ignored), None)
     if starter is None:
         return None
@@ -96,26 +103,26 @@ def _started_by_others(state: State, job: Job, ignored: Collection[JobId]) -> Re
     return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
 
 
-def _missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:
+def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:
     for dependencies in waits.values():
         for dependency in dependencies:
-            if dependency not in waits and not job_named(state, dependency):
+            if dependency not in waits and not job_id_by_name(state, dependency):
                 message = f"there is no job {dependency} to depend on"
                 hint = "create that job first, or create both jobs in one request"
                 return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
     return None
 
 
-def _round(circle: Sequence[str]) -> Rejected:
-    message, hint = circle_words(circle), "remove one of the dependencies"
+def _reject_cycle(circle: Sequence[str]) -> Rejected:
+    message, hint = cycle_message(circle), "remove one of the dependencies"
     return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
 
 
 # ---- runs ---------------------------------------------------------------------------------------
 
 
-def waiting(
-    claim: AttemptBegun | ExecutionAdded, job: Job, check: Answer, at: Instant
+def claim_with_dependency_wait(
+    claim: AttemptBegun | ExecutionAdded, job: Job, check: DependencyCheck, at: Instant
 ) -> ExecutionAdded:
     """Turn the claim of a fire time into a run that waits for its dependencies.
 
@@ -136,7 +143,7 @@ def waiting(
     return ExecutionAdded(execution=execution, claimed=True, next_us=claim.next_us)
 
 
-def next_wait(
+def resolve_dependency_wait(
     state: State, execution: Execution, context: Context
 ) -> Execution | ExecutionQueued | ExecutionEnded | None:
     """Recheck a run that waits for dependencies, and return what happens to it next.
@@ -145,7 +152,7 @@ def next_wait(
     nothing changed.
     """
     job, at = state.jobs[execution.job_id], context.at
-    check = asked(state, job.spec, execution.scheduled_us)
+    check = check_dependencies(state, job.spec, execution.scheduled_us)
     reason = check.reason
     if check.after:
         if execution.due_us > at:
@@ -158,13 +165,15 @@ def next_wait(
         drawn = structs.replace(execution, after=(), due_us=execution.planned_us, waited="")
         return ExecutionQueued(execution=drawn)
     elif not reason and job.spec.on_full is WhenFull.SKIP:
-        lacks = room_for(state, job, at).lacks
+        lacks = capacity_for(state, job, at).lacks
         reason = f"no room: it would have waited for {lacks}" if lacks else ""
     if reason:
         skipped = structs.replace(execution, waited="")
         if check.experiment:
-            skipped = skipped.exposed(check.experiment, fails_attempt=False)
+            skipped = skipped.with_exposure(check.experiment, fails_attempt=False)
         return end_execution(state.sent_by(skipped), skipped, Status.SKIPPED, reason, at)
     # The run's lateness is measured from now.
-    free = paced(state, structs.replace(execution, after=(), due_us=at, planned_us=at), at)
+    free = apply_rate_quota(
+        state, structs.replace(execution, after=(), due_us=at, planned_us=at), at
+    )
     return ExecutionQueued(execution=free) if free.due_us > at else free

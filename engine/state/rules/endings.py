@@ -12,18 +12,18 @@ from engine.core.ids import Instant, JobId, execution_id
 from engine.model.backfill import Backfill, BackfillState
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from engine.model.job import Job
-from engine.model.steps import steps_until
+from engine.model.steps import interrupted_trace_json
 from engine.model.workflow import graph_of
-from engine.state.command_leases import is_command, stopping
+from engine.state.command_leases import is_command, mark_stopping
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
-from engine.state.rules.awaited import change_wait, note_end
-from engine.state.rules.offers import withdraw
+from engine.state.rules.awaited import note_end, update_waiting_index
+from engine.state.rules.offers import dequeue_from_workers
 from engine.state.rules.registry import Context, evolves
-from engine.state.rules.shares import move
-from engine.state.rules.steps import failed_by_injection, step_over
+from engine.state.rules.shares import update_slot_usage
+from engine.state.rules.steps import failed_by_injection, finish_step
 from engine.state.state import LastRun, State
 
 _SUCCESS: Final = Status.SUCCESS
@@ -58,7 +58,9 @@ def supersede(state: State, skip: Skip | None) -> Generator[Event, None, None]:
         yield skipped_fires(job, skip)
 
 
-def leaves_due(state: State, job: Job, skip: Skip | None, at: Instant) -> Rejected | None:
+def reject_undecided_fire(
+    state: State, job: Job, skip: Skip | None, at: Instant
+) -> Rejected | None:
     """Return a rejection if an edit would leave a due fire time undecided, else None."""
     due = state.next_us.get(job.id)
     if skip is not None and claimable(state, job.id, skip.generation, skip.first_us):
@@ -69,7 +71,7 @@ def leaves_due(state: State, job: Job, skip: Skip | None, at: Instant) -> Reject
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
-def repeats(next_us: Instant | None, at: Instant) -> Rejected | None:
+def reject_past_next_fire(next_us: Instant | None, at: Instant) -> Rejected | None:
     """Return a rejection if an edit's next fire time is past and may already be decided."""
     if next_us is None or next_us > at:
         return None
@@ -98,7 +100,7 @@ def end_execution(
     )
 
 
-def cut_short(
+def interrupted_result(
     execution: Execution, outcome: AttemptOutcome, error: str, context: Context
 ) -> AttemptResult:
     """Return the result of an attempt that ends without a report from its dispatcher."""
@@ -111,18 +113,18 @@ def cut_short(
         finished_us=end,
         error=error,
         response=execution.said,
-        trace=steps_until(execution, end, error) if context.level >= 3 else "[]",
+        trace=interrupted_trace_json(execution, end, error) if context.level >= 3 else "[]",
         injected=(execution.failed_by and execution.injection) or UNSET,
     )
 
 
-def attributed(state: State, run: Execution, result: AttemptResult) -> Execution:
+def attribute_to_experiment(state: State, run: Execution, result: AttemptResult) -> Execution:
     """Return a labelled run, recording whether a chaos experiment failed its ending attempt."""
     assert run.exposure is not UNSET
     is_injected, job = result.is_injected_failure, state.sent_by(run)
     if job.spec.is_workflow and result.outcome is not AttemptOutcome.SUCCESS:
         is_injected = failed_by_injection(state.flows[run.id], graph_of(job))
-    return run.exposed(run.exposure.experiment, fails_attempt=is_injected)
+    return run.with_exposure(run.exposure.experiment, fails_attempt=is_injected)
 
 
 def stop(
@@ -135,7 +137,7 @@ def stop(
     if not (is_running and is_command(state.sent_by(execution))):
         yield from stop_now(state, execution, reason, context)
     elif not execution.stop_reason:
-        yield AttemptLeased(execution=stopping(execution, reason, context.at))
+        yield AttemptLeased(execution=mark_stopping(execution, reason, context.at))
 
 
 def end_stopped(
@@ -159,9 +161,9 @@ def stop_now(
     yield from stop_steps(state, execution, reason, context)
     job = state.sent_by(execution)
     if execution.status is Status.RUNNING and context.level >= 3:
-        result = cut_short(execution, AttemptOutcome.CANCELLED, reason, context)
+        result = interrupted_result(execution, AttemptOutcome.CANCELLED, reason, context)
         if execution.exposure is not UNSET:
-            execution = attributed(state, execution, result)
+            execution = attribute_to_experiment(state, execution, result)
         yield AttemptEnded(execution=execution, job=job, result=result)
     yield end_execution(job, execution, Status.CANCELLED, reason, context.at)
 
@@ -184,7 +186,9 @@ def ends_when_disabled(execution: Execution) -> bool:
     return execution.trigger is Trigger.SCHEDULE
 
 
-def stop_waiting(state: State, job: Job, context: Context) -> Generator[Event, None, None]:
+def cancel_pending_scheduled_runs(
+    state: State, job: Job, context: Context
+) -> Generator[Event, None, None]:
     """Cancel a disabled job's scheduled runs that are waiting for an attempt."""
     if context.level < 3:
         return
@@ -196,7 +200,7 @@ def stop_waiting(state: State, job: Job, context: Context) -> Generator[Event, N
             yield from stop(state, execution, reason, context)
 
 
-def forget_versions(state: State, job_id: JobId) -> None:
+def prune_former_versions(state: State, job_id: JobId) -> None:
     """Drop a job's former versions that no open run or canary uses."""
     if former := state.former.pop(job_id, None):
         used = {state.executions[key].job_version for key in state.open_by_job.get(job_id, ())}
@@ -212,11 +216,11 @@ def ended(state: State, event: ExecutionEnded) -> None:
     execution = event.execution
     stored = state.executions.pop(execution.id)
     if stored.permits:
-        move(state, stored, None)
+        update_slot_usage(state, stored, None)
     if stored.wants:
-        withdraw(state, stored, state.job_of(stored))
+        dequeue_from_workers(state, stored, state.job_of(stored))
     if stored.after:
-        change_wait(state, stored, None)
+        update_waiting_index(state, stored, None)
     if state.awaited.users:
         note_end(state, event)
     siblings = state.open_by_job[execution.job_id]
@@ -224,14 +228,14 @@ def ended(state: State, event: ExecutionEnded) -> None:
     if not siblings:
         del state.open_by_job[execution.job_id]
     if execution.part is not None:
-        step_over(state, event)
+        finish_step(state, event)
         if execution.job_id not in state.jobs:  # an inline step, which users do not see as a job
             return
     flow = state.flows.pop(execution.id, None) if state.flows else None
     if state.former:
-        forget_versions(state, execution.job_id)
+        prune_former_versions(state, execution.job_id)
     if execution.backfill:
-        _count(state, execution.backfill, event)
+        _count_backfill_run(state, execution.backfill, event)
         return
     last = state.last_runs.get(execution.job_id)
     # A workflow that handled an injected failure does not show that the step works.
@@ -254,7 +258,7 @@ def injected_run(last: LastRun | None, scheduled_us: Instant, status: Status) ->
     return LastRun(scheduled_us, status, last.failures if last else 0, last.real if last else None)
 
 
-def _count(state: State, identity: str, event: ExecutionEnded) -> None:
+def _count_backfill_run(state: State, identity: str, event: ExecutionEnded) -> None:
     """Count a backfill's finished run, and mark the backfill as done after its last run."""
     backfill = state.backfills.get(identity)
     if backfill is None:
@@ -270,7 +274,7 @@ def _count(state: State, identity: str, event: ExecutionEnded) -> None:
     state.backfills[identity] = backfill
 
 
-def cancelled(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:
+def backfill_cancellation(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:
     """Return the event that cancels a backfill."""
     return BackfillEnded(
         backfill=replace(
@@ -283,7 +287,7 @@ def cancelled(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:
     )
 
 
-def running_of(state: State, job_id: JobId) -> list[Backfill]:
+def running_backfills(state: State, job_id: JobId) -> list[Backfill]:
     """Return the running backfills of a job."""
     return [
         backfill

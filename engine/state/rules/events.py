@@ -12,7 +12,7 @@ from itertools import groupby, islice
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, due_us
+from engine.model.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, batch_due_us
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.job import Concurrency, Job
 from engine.model.trace_context import traceparent_of_events
@@ -37,34 +37,34 @@ from engine.state.messages.events import (
     TakenEvent,
 )
 from engine.state.messages.executions import ExecutionAdded
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import end_execution, stop
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resumes import preparation
-from engine.state.rules.sequences import follow, growing
-from engine.state.rules.shares import paced
+from engine.state.rules.resumes import flow_prepared_event
+from engine.state.rules.sequences import follow, open_batch
+from engine.state.rules.shares import apply_rate_quota
 from engine.state.state import State
 
-ITS_OWN: Final = "+"
+OWN_RUN_MARKER: Final = "+"
 """Placeholder in a result for the run id that the event itself proposed.
 
 Results are stored for a long time, so they need to be short.
 """
-_GONE: Final = "its job is gone"
+_JOB_DELETED_REASON: Final = "its job is gone"
 
 
 @decides(TakeEvents)
 def take(state: State, command: TakeEvents, context: Context) -> Decision:
     """Add each new incoming event to its batch.
 
-    The result gives each event's run id, "" for a duplicate, or `ITS_OWN`. It is run-length encoded
-    as pairs of that value and the number of consecutive events that have it.
+    The result gives each event's run id, "" for a duplicate, or `OWN_RUN_MARKER`. It is run-length
+    encoded as pairs of that value and the number of consecutive events that have it.
     """
     batches = state.batches
     if command.known_upto and batches.forgotten > command.known_upto:
         message = "the history is too far behind to check these events for duplicates"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
-    if command.events and (refusal := _beyond(batches, command)):
+    if command.events and (refusal := _reject_over_limit(batches, command)):
         return refusal
     runs: list[ExecutionId] = [""] * len(command.events)
     numbers_by_key: defaultdict[str, list[int]] = defaultdict(list)
@@ -75,26 +75,27 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
         job = state.jobs.get(intake.job_id)
         if job is None:
             dropped = tuple(
-                LeftEvent(0, command.events[position].event, _GONE) for position in numbers
+                LeftEvent(0, command.events[position].event, _JOB_DELETED_REASON)
+                for position in numbers
             )
             yield EventsLeft(trigger=intake.trigger, job=None, events=dropped)
         elif intake.steps:
             events = {number: command.events[number] for number in numbers}
             yield from follow(state, intake, group_key, job, events, runs, context)
         else:
-            yield from _gather(state, command, group_key, job, numbers, runs, context)
+            yield from _add_to_batches(state, command, group_key, job, numbers, runs, context)
     for number, group in groupby(command.left, key=lambda event: event.intake):
         intake = command.intakes[number]
         job = state.jobs.get(intake.job_id)
         yield EventsLeft(trigger=intake.trigger, job=job, events=tuple(group))
     run_ids = (
-        ITS_OWN if run == event.run else run
+        OWN_RUN_MARKER if run == event.run else run
         for run, event in zip(runs, command.events, strict=True)
     )
     return Accepted(value=[[run, len([*group])] for run, group in groupby(run_ids)])
 
 
-def _beyond(batches: EventBatches, command: TakeEvents) -> Rejected | None:
+def _reject_over_limit(batches: EventBatches, command: TakeEvents) -> Rejected | None:
     """Return a rejection if the events would exceed the limits on waiting batches."""
     size = batches.size + sum(len(event.event) for event in command.events)
     alone = sum(command.intakes[event.intake].size == 1 for event in command.events)
@@ -114,7 +115,7 @@ def _beyond(batches: EventBatches, command: TakeEvents) -> Rejected | None:
     return Rejected(code="RATE_LIMITED", message=message, field="events", hint=hint)
 
 
-def _gather(
+def _add_to_batches(
     state: State,
     command: TakeEvents,
     group_key: str,
@@ -126,7 +127,7 @@ def _gather(
     """Add events with one grouping key to its open batch, and to new ones once that is full."""
     intake = command.intakes[command.events[numbers[0]].intake]
     seen_marks, marks = state.batches.taken, set[int]()
-    batch = growing(state.batches, group_key, context.at)
+    batch = open_batch(state.batches, group_key, context.at)
     count, size = (len(batch.events), batch.size) if batch else (0, 0)
     fresh: list[TakenEvent] = []
     for number in numbers:
@@ -138,13 +139,13 @@ def _gather(
         runs[number] = batch.id if batch else fresh[0].run
         count, size = count + 1, size + len(event.event)
         if count >= intake.size or size >= BATCH_BYTES_MAX:
-            yield _taken(state, batch, fresh, intake, group_key, job, context, is_full=True)
+            yield _batch_event(state, batch, fresh, intake, group_key, job, context, is_full=True)
             batch, fresh, count, size = None, [], 0, 0
     if fresh:
-        yield _taken(state, batch, fresh, intake, group_key, job, context, is_full=False)
+        yield _batch_event(state, batch, fresh, intake, group_key, job, context, is_full=False)
 
 
-def _taken(
+def _batch_event(
     state: State,
     batch: EventBatch | None,
     fresh: Sequence[TakenEvent],
@@ -160,7 +161,7 @@ def _taken(
     first_us = batch.first_us if batch else at
     from_us = batch.from_us if batch else state.batches.from_us.get(group_key, 0)
     from_us = max(from_us, intake.from_us)
-    due = max(from_us, at if is_full else due_us(intake, first_us, at))
+    due = max(from_us, at if is_full else batch_due_us(intake, first_us, at))
     grown = EventBatch(
         id=batch.id if batch else fresh[0].run,
         trigger=intake.trigger,
@@ -196,7 +197,7 @@ def taken(state: State, event: EventsTaken) -> None:
     if event.next_us:
         batches.from_us.pop(batch.place, None)  # reinsert it, so that the latest is last
         batches.from_us[batch.place] = event.next_us
-        _forget_places(batches, state.now)
+        _prune_throttles(batches, state.now)
     _remember(batches, (incoming.mark for incoming in event.events), event.index)
 
 
@@ -209,7 +210,7 @@ def _remember(batches: EventBatches, marks: Iterable[int], index: int) -> None:
         batches.forgotten = batches.taken.pop(mark)
 
 
-def _forget_places(batches: EventBatches, at: Instant) -> None:
+def _prune_throttles(batches: EventBatches, at: Instant) -> None:
     """Drop throttle times that have passed or exceed the limit, oldest first."""
     while batches.from_us:
         oldest = next(iter(batches.from_us))
@@ -246,7 +247,7 @@ def heard(state: State, event: JobsHeard) -> None:
 @decides(StartBatches)
 def start(state: State, command: StartBatches, context: Context) -> Decision:
     """Create the run of each event batch that is due, exactly once."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     begun = 0
     for ready in command.batches:
@@ -290,8 +291,8 @@ def _begin(
         yield end_execution(job, run, Status.FAILED, ready.error, at)
         return
     if ready.inputs:
-        yield preparation(state, job, run.id, ready.inputs)
-    yield ExecutionAdded(execution=paced(state, run, at))
+        yield flow_prepared_event(state, job, run.id, ready.inputs)
+    yield ExecutionAdded(execution=apply_rate_quota(state, run, at))
 
 
 @evolves(BatchLeft)

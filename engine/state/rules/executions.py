@@ -5,11 +5,11 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, execution_id
-from engine.model.execution import EARLIER_RUN, ELSEWHERE, Execution, Lease, Status, Trigger
+from engine.model.execution import EARLIER_RUN, EXTERNAL_EPOCH, Execution, Lease, Status, Trigger
 from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
-from engine.model.pause_document import pause_words
-from engine.state.awaited import BEGINS, asked
+from engine.model.pause_document import describe_pause
+from engine.state.awaited import DEPENDENCIES_MET, check_dependencies
 from engine.state.broadcast import required_labels
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
@@ -24,20 +24,32 @@ from engine.state.messages.executions import (
     StartExecutions,
     TriggerJob,
 )
-from engine.state.rules.awaited import change_wait, note_manual_run, note_run, note_skip
-from engine.state.rules.canaries import note_shared
+from engine.state.rules.awaited import note_manual_run, note_run, note_skip, update_waiting_index
+from engine.state.rules.canaries import count_canary_run
 from engine.state.rules.cleanup import cancel_run
-from engine.state.rules.cluster import fenced
-from engine.state.rules.dependencies import next_wait, waiting
-from engine.state.rules.endings import claimable, forget_versions, injected_run, skipped_fires, stop
-from engine.state.rules.jobs import missing
-from engine.state.rules.offers import offer, offered, withdraw
+from engine.state.rules.cluster import reject_stale_epoch
+from engine.state.rules.dependencies import claim_with_dependency_wait, resolve_dependency_wait
+from engine.state.rules.endings import (
+    claimable,
+    injected_run,
+    prune_former_versions,
+    skipped_fires,
+    stop,
+)
+from engine.state.rules.jobs import job_not_found
+from engine.state.rules.offers import dequeue_from_workers, enqueue_for_worker, waiting_for_worker
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resumes import preparation, resumed_before
-from engine.state.rules.shares import admitted, count_run, move, paced, within
+from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resume
+from engine.state.rules.shares import (
+    acquire_slots,
+    apply_rate_quota,
+    claim_with_slots,
+    count_run,
+    update_slot_usage,
+)
 from engine.state.rules.steps import begin_flow
 from engine.state.run_queue import runs_ahead
-from engine.state.shares import is_bounded, room_for
+from engine.state.shares import capacity_for, is_bounded
 from engine.state.state import REQUESTS_MAX, LastRun, State
 
 # Aliases for enum members that every run uses: a lookup costs as much as a line of a rule.
@@ -54,7 +66,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
     A command with a stale epoch is refused as a whole. A claim that lost a race is ignored, because
     its fire time was already decided. The result lists the runs whose attempt started.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     begun: list[str] = []
     handoffs = state.replicas.handoffs
@@ -69,16 +81,16 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if handoffs and job.id in handoffs and not handoffs[job.id].handles(fire.fire_us):
             continue  # it was planned before the job was handed to another region
         if state.canaries:
-            job = state.shared_out(job)
+            job = state.version_for_next_run(job)
         bounded = is_bounded(state, job)
-        (reason, experiment), check = _hindrance(state, job, fire.fire_us), BEGINS
+        (reason, experiment), check = _skip_reason(state, job, fire.fire_us), DEPENDENCIES_MET
         if job.spec.dependencies is not None and not reason:
-            check = asked(state, job.spec, fire.fire_us)
+            check = check_dependencies(state, job.spec, fire.fire_us)
             reason, experiment = check.reason, check.experiment
         if bounded and not (reason or check.after) and job.spec.on_full is _SKIP:
-            reason = _no_room(state, job, context.at)
+            reason = _capacity_skip_reason(state, job, context.at)
         if reason:
-            yield _not_run(job, fire, reason, experiment)
+            yield _skip_fire(job, fire, reason, experiment)
             continue
         fresh = execution_id(job.id, fire.generation, fire.fire_us)
         if job.spec.concurrency is _REPLACE:
@@ -86,7 +98,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
                 yield from stop(state, state.executions[old], f"replaced by {fresh}", context)
         claim = _claim(state, job, fire, fresh, context.at)
         if check.after:
-            yield waiting(claim, job, check, context.at)
+            yield claim_with_dependency_wait(claim, job, check, context.at)
             continue
         # A replaced run is still open while its command is being terminated.
         if job.spec.concurrency in _IN_TURN and job.id in state.open_by_job:
@@ -95,7 +107,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if job.spec.target is not None and type(claim) is AttemptBegun:
             claim = _offered_claim(claim, job, context.at)
         if bounded:
-            claim = within(room_for(state, job, context.at), claim)
+            claim = claim_with_slots(capacity_for(state, job, context.at), claim)
         yield claim
         if type(claim) is AttemptBegun:
             begun.append(fresh)
@@ -124,11 +136,11 @@ def begin_attempt(
     Return None if the run keeps waiting for the same thing.
     """
     if execution.after:
-        follows = next_wait(state, execution, context)
+        follows = resolve_dependency_wait(state, execution, context)
         if not isinstance(follows, Execution):
             return follows
         execution = follows
-    running, job = _running(execution, state, context), state.job_of(execution)
+    running, job = _as_running(execution, state, context), state.job_of(execution)
     may_wait = job.spec.concurrency is _QUEUE or execution.waited == EARLIER_RUN
     if job.spec.concurrency is _REPLACE and not may_wait:
         may_wait = any(state.executions[key].stop_reason for key in state.open_by_job[job.id])
@@ -140,7 +152,7 @@ def begin_attempt(
     # A run whose worker is absent must not block others, so it only takes a slot when it starts.
     asks = execution.permits or (is_bounded(state, job) and not labels)
     if asks and not execution.is_admitted:
-        running = admitted(state, job, execution, running)
+        running = acquire_slots(state, job, execution, running)
         if running is execution:
             return None
         if running.status is _PENDING:
@@ -148,46 +160,52 @@ def begin_attempt(
     if labels:
         waiting = structs.replace(execution, permits=running.permits)
         labels = required_labels(state, execution, job)
-        return ExecutionQueued(execution=offered(waiting, labels, context.at))
+        return ExecutionQueued(execution=waiting_for_worker(waiting, labels, context.at))
     return AttemptBegun(execution=running, claimed=False, next_us=None)
 
 
-def _hindrance(state: State, job: Job, fire_us: Instant) -> tuple[str, str]:
+def _skip_reason(state: State, job: Job, fire_us: Instant) -> tuple[str, str]:
     """Return why a fire time must be skipped, and the chaos experiment that causes it.
 
     Each is "" if there is none.
     """
     # The leader may have proposed the claim before it saw the pause.
     if state.pauses and (pause := pause_of(state.pauses.values(), job, fire_us)):
-        return pause_words(pause), ""
+        return describe_pause(pause), ""
     open_ids = state.open_by_job.get(job.id)
     if open_ids and job.spec.concurrency is _FORBID:
         before = state.executions[open_ids[0]]
         waits = f", and waits for {before.waits_for}" if before.waits_for else ""
-        return f"concurrency: execution {before.id} is still open{waits}", _held_by(state, before)
+        return f"concurrency: execution {before.id} is still open{waits}", _blocking_experiment(
+            state, before
+        )
     if open_ids and job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
         reason = f"concurrency: the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
-        return reason, _held_by(state, state.executions[open_ids[0]])
+        return reason, _blocking_experiment(state, state.executions[open_ids[0]])
     return "", ""
 
 
-def _held_by(state: State, run: Execution) -> str:
+def _blocking_experiment(state: State, run: Execution) -> str:
     """Return the chaos experiment that keeps a run or one of its steps open, or ""."""
     if not run.exposure:
         return ""
     keys = state.flows[run.id].executions if run.id in state.flows else ()
-    steps = (_held_by(state, state.executions[key]) for key in keys if key in state.executions)
+    steps = (
+        _blocking_experiment(state, state.executions[key])
+        for key in keys
+        if key in state.executions
+    )
     return run.failed_by or next(filter(None, steps), "")
 
 
-def _no_room(state: State, job: Job, at: Instant) -> str:
+def _capacity_skip_reason(state: State, job: Job, at: Instant) -> str:
     """Return the skip reason if a run would have to wait for capacity, or ""."""
     leaving = state.open_by_job.get(job.id, ()) if job.spec.concurrency is _REPLACE else ()
-    lacks = room_for(state, job, at, leaving).lacks
+    lacks = capacity_for(state, job, at, leaving).lacks
     return f"no room: it would have waited for {lacks}" if lacks else ""
 
 
-def _not_run(job: Job, fire: Fire, reason: str, experiment: str) -> FiresSkipped:
+def _skip_fire(job: Job, fire: Fire, reason: str, experiment: str) -> FiresSkipped:
     first = last = fire.fire_us
     skip = Skip(job.id, fire.generation, first, last, 1, fire.next_us, reason)
     return skipped_fires(job, skip, experiment)
@@ -233,28 +251,30 @@ def _queued_claim(
         node="",
         waited=EARLIER_RUN,
     )
-    execution = paced(state, execution, at)
+    execution = apply_rate_quota(state, execution, at)
     return ExecutionAdded(execution=execution, claimed=True, next_us=claim.next_us)
 
 
 def _offered_claim(claim: AttemptBegun, job: Job, at: Instant) -> AttemptBegun | ExecutionAdded:
     """Adapt a claim for a job that the leader does not dispatch: a worker job or a workflow."""
     if job.spec.is_workflow:
-        return structs.replace(claim, execution=_by_steps(claim.execution, job, at))
+        return structs.replace(claim, execution=_with_workflow_lease(claim.execution, job, at))
     labels = job.spec.labels
     if not labels:
         return claim
     fresh = structs.replace(claim.execution, started_us=0)
-    return ExecutionAdded(execution=offered(fresh, labels, at), claimed=True, next_us=claim.next_us)
+    return ExecutionAdded(
+        execution=waiting_for_worker(fresh, labels, at), claimed=True, next_us=claim.next_us
+    )
 
 
-def _by_steps(running: Execution, workflow: Job, at: Instant) -> Execution:
+def _with_workflow_lease(running: Execution, workflow: Job, at: Instant) -> Execution:
     """Put a workflow run under a lease: only its steps are dispatched, and it outlives leaders."""
     lease = Lease(until_us=at + workflow.spec.timeout_us, heard_us=at)
-    return structs.replace(running, epoch=ELSEWHERE, node="", lease=lease)
+    return structs.replace(running, epoch=EXTERNAL_EPOCH, node="", lease=lease)
 
 
-def _running(execution: Execution, state: State, context: Context) -> Execution:
+def _as_running(execution: Execution, state: State, context: Context) -> Execution:
     job, sender = state.job_of(execution), execution.job_version
     # A workflow finishes with the version that it started with.
     if context.level >= 3 and not (job.spec.is_workflow and execution.started_us):
@@ -270,7 +290,7 @@ def _running(execution: Execution, state: State, context: Context) -> Execution:
         awaits="",
         has_yielded=False,
     )
-    return _by_steps(running, job, context.at) if job.spec.is_workflow else running
+    return _with_workflow_lease(running, job, context.at) if job.spec.is_workflow else running
 
 
 @evolves(FiresSkipped)
@@ -308,20 +328,20 @@ def begun(state: State, event: AttemptBegun) -> None:
     if previous is None:
         state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
     if execution.permits or (previous is not None and previous.permits):
-        move(state, previous, execution)
+        update_slot_usage(state, previous, execution)
     if previous is not None and previous.wants:
-        withdraw(state, previous, state.job_of(previous), is_served=True)
+        dequeue_from_workers(state, previous, state.job_of(previous), is_served=True)
     if previous is not None and previous.after:
-        change_wait(state, previous, execution)
+        update_waiting_index(state, previous, execution)
     state.executions[execution.id] = execution
-    if execution.epoch == ELSEWHERE and (job := state.job_of(execution)).spec.is_workflow:
+    if execution.epoch == EXTERNAL_EPOCH and (job := state.job_of(execution)).spec.is_workflow:
         begin_flow(state, execution, state.sent_by(execution) if execution.attempt > 1 else job)
     if state.former:
-        forget_versions(state, execution.job_id)
+        prune_former_versions(state, execution.job_id)
     if event.claimed:
         _advance(state, execution.job_id, event.next_us)
         if state.canaries:
-            note_shared(state, execution.job_id)
+            count_canary_run(state, execution.job_id)
         if state.awaited.users:
             note_run(state, execution, claimed=True)
         if state.shares.quotas and not execution.is_reported:
@@ -333,13 +353,13 @@ def queued(state: State, event: ExecutionQueued) -> None:
     """Store a run that now waits for a concurrency slot or a worker."""
     execution = event.execution
     previous = state.executions[execution.id]
-    move(state, previous, execution)
+    update_slot_usage(state, previous, execution)
     if previous.wants:
-        withdraw(state, previous, state.job_of(previous))
+        dequeue_from_workers(state, previous, state.job_of(previous))
     if execution.wants:
-        offer(state, execution)
+        enqueue_for_worker(state, execution)
     if previous.after:
-        change_wait(state, previous, execution)
+        update_waiting_index(state, previous, execution)
     state.executions[execution.id] = execution
 
 
@@ -348,10 +368,10 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     """Create a run that is due immediately, subject to the job's concurrency policy."""
     job = state.jobs.get(command.job_id)
     if job is None:
-        return missing(command.job_id)
+        return job_not_found(command.job_id)
     if command.execution_id in state.executions:
         return Accepted(value=command.execution_id)
-    if refusal := resumed_before(state, command):
+    if refusal := reject_repeated_resume(state, command):
         return refusal
     searched_upto = command.known_upto if context.level >= 3 else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
@@ -384,9 +404,13 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     )
     if command.inputs or command.kept or command.checkpoint:
         inputs = command.inputs
-        yield preparation(state, job, execution.id, inputs, command.kept, command.checkpoint)
+        yield flow_prepared_event(
+            state, job, execution.id, inputs, command.kept, command.checkpoint
+        )
     covers_latest = context.level >= 4 and command.trigger is Trigger.MANUAL and job.enabled
-    yield ExecutionAdded(execution=paced(state, execution, context.at), covers_latest=covers_latest)
+    yield ExecutionAdded(
+        execution=apply_rate_quota(state, execution, context.at), covers_latest=covers_latest
+    )
     return Accepted(value=command.execution_id)
 
 
@@ -397,17 +421,17 @@ def added(state: State, event: ExecutionAdded) -> None:
     state.executions[execution.id] = execution
     state.open_by_job.setdefault(execution.job_id, []).append(execution.id)
     if execution.permits:
-        move(state, None, execution)
+        update_slot_usage(state, None, execution)
     if execution.wants:
-        offer(state, execution)
+        enqueue_for_worker(state, execution)
     if execution.after:
-        change_wait(state, None, execution)
+        update_waiting_index(state, None, execution)
     elif state.shares.quotas:
         count_run(state, execution.job_id)
     if event.claimed:
         _advance(state, execution.job_id, event.next_us)
     if state.canaries and (event.claimed or execution.trigger is Trigger.EVENT):
-        note_shared(state, execution.job_id)
+        count_canary_run(state, execution.job_id)
     if state.awaited.users:
         note_run(state, execution, claimed=event.claimed)
         if event.covers_latest:

@@ -8,7 +8,7 @@ from engine.model.resource import EXPERIMENT
 from engine.model.trial import Trial
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.experiments import AskTrial, NoteTrial, TrialNoted
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -16,7 +16,7 @@ from engine.state.state import State
 @decides(NoteTrial)
 def note(state: State, command: NoteTrial, context: Context) -> Decision:
     """Record a chaos experiment's progress, unless the experiment has been deleted."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     if f"{EXPERIMENT}/{command.experiment}" in state.resources:
         previous = state.trials.get(command.experiment, Trial())

@@ -17,12 +17,12 @@ from engine.state.messages.findings import (
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
-KEPT_US = 30 * 86_400_000_000
+ANOMALY_RETENTION_US = 30 * 86_400_000_000
 """How long a resolved anomaly is stored after its last run, so it is not reported again."""
 
 FINDINGS_MAX = 10_000
-WORSE = 1.25
-TOLD_EVERY_US = 3_600_000_000
+WORSENING_FACTOR = 1.25
+UPDATE_INTERVAL_US = 3_600_000_000
 
 
 @decides(RecordFindings)
@@ -34,7 +34,7 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
         by_detector[finding.job_id, finding.detector].append(finding)
     for reported in command.findings:
         job = state.jobs.get(reported.job_id)
-        stored = _known(
+        stored = _find_episode(
             state.findings.get(reported.id),
             by_detector[reported.job_id, reported.detector],
             reported,
@@ -43,19 +43,21 @@ def record(state: State, command: RecordFindings, context: Context) -> Decision:
             continue
         if stored is None and len(state.findings) >= FINDINGS_MAX:
             continue
-        if stored is None or _is_news(stored, reported):
+        if stored is None or _has_changed_enough(stored, reported):
             finding = _merged(stored, reported) if stored else reported
             if job is None:
                 finding = replace(finding, recorded_us=context.at)
             changed += 1
             yield FindingChanged(finding=finding, job=job)
-    before = state.long_ago(KEPT_US)
+    before = state.expiry_cutoff(ANOMALY_RETENTION_US)
     if any(_is_old(finding, before) for finding in state.findings.values()):
         yield FindingsForgotten(before_us=before)
     return Accepted(value=changed)
 
 
-def _known(same: Finding | None, candidates: list[Finding], reported: Finding) -> Finding | None:
+def _find_episode(
+    same: Finding | None, candidates: list[Finding], reported: Finding
+) -> Finding | None:
     """Return the stored anomaly that already covers the reported episode, if any.
 
     An episode's first run is not stable, because the detector only examines recent runs and sees
@@ -70,15 +72,15 @@ def _known(same: Finding | None, candidates: list[Finding], reported: Finding) -
     return same or next(overlapping, None)
 
 
-def _is_news(stored: Finding, reported: Finding) -> bool:
+def _has_changed_enough(stored: Finding, reported: Finding) -> bool:
     """Return whether an anomaly, which grows with each run, changed enough to report again."""
     if stored.state is FindingState.RESOLVED:
         return False
     return (
         reported.state is FindingState.RESOLVED
         or reported.runs >= 2 * stored.runs
-        or reported.score >= WORSE * stored.score
-        or reported.last_us >= stored.last_us + TOLD_EVERY_US
+        or reported.score >= WORSENING_FACTOR * stored.score
+        or reported.last_us >= stored.last_us + UPDATE_INTERVAL_US
     )
 
 

@@ -23,13 +23,13 @@ FINAL: Final = frozenset(Status) - {Status.PENDING, Status.RUNNING}
 
 
 @decides(ImportExecutions)
-def take_in(state: State, command: ImportExecutions, context: Context) -> Decision:
+def import_runs(state: State, command: ImportExecutions, context: Context) -> Decision:
     """Import all of the runs, or none if the proposer's view of the history is out of date."""
     if not command.label or not 1 <= len(command.runs) <= IMPORT_ROWS_MAX:
         message = f"cannot import {len(command.runs)} runs under the label {command.label!r}"
         hint = f"provide a label and 1 to {IMPORT_ROWS_MAX} runs"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions", hint=hint)
-    unfit = sum(not _fit(run, len(command.jobs)) for run in command.runs)
+    unfit = sum(not _is_storable(run, len(command.jobs)) for run in command.runs)
     if unfit:
         message = f"{unfit} runs are not finished, or have an invalid job or time"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions")
@@ -47,7 +47,7 @@ def take_in(state: State, command: ImportExecutions, context: Context) -> Decisi
     return Accepted(value=len(command.runs))
 
 
-def _fit(run: ImportedRun, jobs: int) -> bool:
+def _is_storable(run: ImportedRun, jobs: int) -> bool:
     """Return whether a run fits in a history row. One that does not would stop the writer."""
     times = (run.scheduled_us, run.started_us or 0, run.completed_us)
     return (
@@ -59,7 +59,7 @@ def _fit(run: ImportedRun, jobs: int) -> bool:
 
 
 @evolves(ExecutionsImported)
-def taken_in(state: State, event: ExecutionsImported) -> None:
+def runs_imported(state: State, event: ExecutionsImported) -> None:
     """Store the log index of a label's latest import.
 
     Beyond the limit, the least recently used label is dropped, and `imports_floor` takes its place.

@@ -16,18 +16,18 @@ from engine.state.messages.incidents import (
     IncidentsForgotten,
     RecordIncidents,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State, full_name
 
-KEPT_US: Final = 30 * 86_400_000_000
+INCIDENT_RETENTION_US: Final = 30 * 86_400_000_000
 INCIDENTS_MAX: Final = 2_000
 
 
 @decides(RecordIncidents)
 def record(state: State, command: RecordIncidents, context: Context) -> Decision:
     """Record the leader's incident updates, preserving users' acknowledgements and notes."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     changed = 0
     for reported in command.incidents:
@@ -38,7 +38,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
         if incident != stored:
             changed += 1
             yield _change(state, context, incident, stored)
-    if old := _old(state, state.long_ago(KEPT_US)):
+    if old := _expired_ids(state, state.expiry_cutoff(INCIDENT_RETENTION_US)):
         yield IncidentsForgotten(ids=old)
     return Accepted(value=changed)
 
@@ -63,7 +63,7 @@ def _merged(stored: Incident, reported: Incident) -> Incident:
     )
 
 
-def _old(state: State, before: Instant) -> tuple[str, ...]:
+def _expired_ids(state: State, before: Instant) -> tuple[str, ...]:
     """Return the incidents resolved before `before`, plus the oldest beyond the limit."""
     over = sorted(
         (incident.resolved_us, incident.id)

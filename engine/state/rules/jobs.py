@@ -5,10 +5,10 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import Instant, JobId
-from engine.model.canary import Canary, untried
+from engine.model.canary import Canary, first_unsupported_difference
 from engine.model.job import Job, JobSpec
 from engine.model.pause import Scope, ScopeKind
-from engine.model.sharing import share
+from engine.model.sharing import intern_job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
@@ -23,43 +23,47 @@ from engine.state.messages.jobs import (
     UpdateJob,
 )
 from engine.state.referrers import index_steps, unindex_steps
-from engine.state.rules.awaited import follow, forget, note_switch, settle
-from engine.state.rules.dependencies import behind, needed, refused
+from engine.state.rules.awaited import follow, note_switch, recheck_dependents, remove_dependencies
+from engine.state.rules.dependencies import (
+    reject_broken_dependencies,
+    reject_if_referenced,
+    sort_by_dependencies,
+)
 from engine.state.rules.endings import (
-    cancelled,
-    leaves_due,
-    repeats,
-    running_of,
+    backfill_cancellation,
+    cancel_pending_scheduled_runs,
+    reject_past_next_fire,
+    reject_undecided_fire,
+    running_backfills,
     stop_now,
-    stop_waiting,
     supersede,
 )
-from engine.state.rules.offers import ask_again
+from engine.state.rules.offers import requeue_waiting_runs
 from engine.state.rules.owners import disown, own_job
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resources import missing_named
-from engine.state.rules.shares import beyond_quota
+from engine.state.rules.resources import reject_missing_references
+from engine.state.rules.shares import reject_over_job_quota
 from engine.state.spent import is_spent
 from engine.state.state import State, full_name
 
 
-def missing(job_id: JobId) -> Rejected:
+def job_not_found(job_id: JobId) -> Rejected:
     """Return the rejection of a command for a job that does not exist."""
     return Rejected(code="NOT_FOUND", message=f"there is no job {job_id}", field="id")
 
 
-def _taken(name: str, field: str) -> Rejected:
+def _name_taken(name: str, field: str) -> Rejected:
     message = f"the name {name} is taken"
     return Rejected(code="CONFLICT", message=message, field=field, hint="choose another name")
 
 
-def _holder(state: State, spec: JobSpec) -> JobId | None:
+def _id_with_name(state: State, spec: JobSpec) -> JobId | None:
     """Return the id of the job that has the spec's namespace and name, if any."""
     return state.by_name.get(spec.namespace, {}).get(spec.name)
 
 
-def _unname(state: State, job: Job) -> None:
+def _unindex(state: State, job: Job) -> None:
     names = state.by_name[job.namespace]
     del names[job.name]
     unindex_steps(state, job)
@@ -67,7 +71,7 @@ def _unname(state: State, job: Job) -> None:
         del state.by_name[job.namespace]
 
 
-def retimed(job: Job, generation: int) -> Rejected | None:
+def reject_stale_generation(job: Job, generation: int) -> Rejected | None:
     """Return a rejection if a command was planned for another generation of the schedule."""
     if generation in (0, job.generation):
         return None
@@ -77,7 +81,7 @@ def retimed(job: Job, generation: int) -> Rejected | None:
     )
 
 
-def _unobservable(state: State, calendar: str, planned_version: int) -> Rejected | None:
+def _reject_stale_calendar(state: State, calendar: str, planned_version: int) -> Rejected | None:
     """Return a rejection if a job's calendar is missing or changed since it was planned."""
     if not calendar:
         return None
@@ -98,18 +102,18 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
     """Create all of the jobs or none. Names and quotas are checked before the first one."""
     fresh: set[str] = set()
     for position, new in enumerate(command.jobs):
-        refusal = _unobservable(state, new.spec.calendar, new.by_calendar)
-        if refusal := refusal or missing_named(state, new.spec):
+        refusal = _reject_stale_calendar(state, new.spec.calendar, new.by_calendar)
+        if refusal := refusal or reject_missing_references(state, new.spec):
             return refusal
         name = full_name(new.spec.namespace, new.spec.name)
-        holder = _holder(state, new.spec)
+        holder = _id_with_name(state, new.spec)
         if holder is not None or name in fresh or new.id in state.jobs:
             field = "name" if len(command.jobs) == 1 else f"jobs[{position}].name"
-            return _taken(name, field)
+            return _name_taken(name, field)
         fresh.add(name)
-    if refusal := beyond_quota(state, [new.spec for new in command.jobs]):
+    if refusal := reject_over_job_quota(state, [new.spec for new in command.jobs]):
         return refusal
-    jobs = behind(state, command.jobs)
+    jobs = sort_by_dependencies(state, command.jobs)
     if isinstance(jobs, Rejected):
         return jobs
     for new in jobs:
@@ -143,10 +147,10 @@ def _store(state: State, job: Job, next_us: Instant | None) -> None:
         note_switch(state, job)
     if job.id in state.replicas.handoffs:
         old = state.jobs[job.id]
-        is_retimed = not old.spec.fires_like(job.spec)
+        is_retimed = not old.spec.has_same_fire_times(job.spec)
         if is_retimed or old.enabled != job.enabled:
             restart_handoff(state, job.id, next_us, is_retimed=is_retimed)
-    state.jobs[job.id] = share(job)
+    state.jobs[job.id] = intern_job(job)
     state.by_name.setdefault(job.namespace, {})[job.name] = job.id
     if job.spec.target is not None:
         index_steps(state, job)
@@ -155,7 +159,7 @@ def _store(state: State, job: Job, next_us: Instant | None) -> None:
     else:
         state.next_us[job.id] = next_us
     if state.awaited.waiting:
-        settle(state, job.id)
+        recheck_dependents(state, job.id)
 
 
 @decides(UpdateJob)
@@ -166,7 +170,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     """
     job = state.jobs.get(command.id)
     if job is None:
-        return missing(command.id)
+        return job_not_found(command.id)
     if command.if_version is not None and command.if_version != job.version:
         message = f"the job is at version {job.version}, not {command.if_version}"
         return Rejected(
@@ -175,29 +179,33 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
             field="version",
             hint=("reload the job and repeat the edit"),
         )
-    if _holder(state, command.spec) not in (None, job.id):
-        return _taken(full_name(command.spec.namespace, command.spec.name), "name")
-    refusal = _unobservable(state, command.spec.calendar, command.by_calendar)
-    refusal = refusal or missing_named(state, command.spec)
-    refusal = refusal or refused(state, job, command.spec, context)
+    if _id_with_name(state, command.spec) not in (None, job.id):
+        return _name_taken(full_name(command.spec.namespace, command.spec.name), "name")
+    refusal = _reject_stale_calendar(state, command.spec.calendar, command.by_calendar)
+    refusal = refusal or reject_missing_references(state, command.spec)
+    refusal = refusal or reject_broken_dependencies(state, job, command.spec, context)
     if command.spec.namespace != job.namespace:
-        refusal = refusal or beyond_quota(state, [command.spec])
+        refusal = refusal or reject_over_job_quota(state, [command.spec])
     if refusal:
         return refusal
-    same = job.spec.fires_like(command.spec)
+    same = job.spec.has_same_fire_times(command.spec)
     generation = command.generation or job.generation + (not same)
     is_equal = job.spec == command.spec and job.enabled == command.enabled
     ping_key = command.ping_key or job.ping_key
     is_equal = is_equal and job.generation == generation and job.ping_key == ping_key
     if is_equal and not (command.comment or command.canary) and context.level >= 3:
         return Accepted(value=job.version)
-    if refusal := _untriable(state, job, command):
+    if refusal := _reject_canary_conflict(state, job, command):
         return refusal
     # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
     keeps = same and job.enabled and command.enabled
     if command.is_exact and not keeps:
-        refusal = leaves_due(state, job, command.superseded, context.at)
-        refusal = refusal or (command.enabled and repeats(command.next_us, context.at)) or None
+        refusal = reject_undecided_fire(state, job, command.superseded, context.at)
+        refusal = (
+            refusal
+            or (command.enabled and reject_past_next_fire(command.next_us, context.at))
+            or None
+        )
         if refusal:
             return refusal
     changed = structs.replace(
@@ -213,10 +221,10 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     if not keeps:
         yield from supersede(state, command.superseded)
     if job.enabled and not command.enabled:
-        yield from stop_waiting(state, job, context)
+        yield from cancel_pending_scheduled_runs(state, job, context)
     next_us = state.next_us.get(job.id) if keeps else command.next_us
     next_us = next_us if command.enabled else None
-    is_kept = command.canary is not None or (context.level >= 3 and is_used(state, job))
+    is_kept = command.canary is not None or (context.level >= 3 and is_version_in_use(state, job))
     former = job if is_kept else None
     yield JobUpdated(
         job=changed, next_us=next_us, comment=command.comment, former=former, before=job
@@ -228,12 +236,12 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         )
         yield CanaryBegan(job=changed, canary=canary)
     if not same:
-        for backfill in running_of(state, job.id):
-            yield cancelled(backfill, "the schedule was edited", context.at)
+        for backfill in running_backfills(state, job.id):
+            yield backfill_cancellation(backfill, "the schedule was edited", context.at)
     return Accepted(value=changed.version)
 
 
-def _untriable(state: State, job: Job, command: UpdateJob) -> Rejected | None:
+def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejected | None:
     """Return a rejection if an edit conflicts with a canary or cannot be run as one."""
     if (canary := state.canaries.get(job.id)) and (command.canary or job.spec != command.spec):
         message = f"{job.name} has a canary that uses version {canary.version} for some of its runs"
@@ -241,7 +249,7 @@ def _untriable(state: State, job: Job, command: UpdateJob) -> Rejected | None:
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
     if command.canary is None:
         return None
-    if field := untried(job.spec, command.spec):
+    if field := first_unsupported_difference(job.spec, command.spec):
         message = f"a canary can only change what a run does; both versions share the job's {field}"
         return Rejected(
             code="CONFLICT",
@@ -260,7 +268,7 @@ def _untriable(state: State, job: Job, command: UpdateJob) -> Rejected | None:
     return None
 
 
-def is_used(state: State, job: Job) -> bool:
+def is_version_in_use(state: State, job: Job) -> bool:
     """Return whether any open run uses this version of the job."""
     keys = state.open_by_job.get(job.id, ())
     return any(state.executions[key].job_version == job.version for key in keys)
@@ -274,9 +282,9 @@ def updated(state: State, event: JobUpdated) -> None:
         state.former[job.id] = (*state.former.get(job.id, ()), event.former)
     if job.generation != old.generation:
         state.ran.pop(job.id, None)
-    _unname(state, old)
+    _unindex(state, old)
     _store(state, job, event.next_us)
-    ask_again(state, job, old)
+    requeue_waiting_runs(state, job, old)
     if job.spec.dependencies != old.spec.dependencies:
         follow(state, job, old)
 
@@ -286,11 +294,11 @@ def enable(state: State, command: EnableJob, context: Context) -> Decision:
     """Enable a job. This is idempotent: a job that is enabled keeps its next fire time."""
     job = state.jobs.get(command.id)
     if job is None:
-        return missing(command.id)
+        return job_not_found(command.id)
     if not job.enabled and command.is_exact:
-        refusal = _unobservable(state, job.spec.calendar, command.by_calendar)
-        refusal = refusal or retimed(job, command.generation)
-        if refusal := refusal or repeats(command.next_us, context.at):
+        refusal = _reject_stale_calendar(state, job.spec.calendar, command.by_calendar)
+        refusal = refusal or reject_stale_generation(job, command.generation)
+        if refusal := refusal or reject_past_next_fire(command.next_us, context.at):
             return refusal
     if not job.enabled:
         yield JobSwitched(job=structs.replace(job, enabled=True), next_us=command.next_us)
@@ -302,12 +310,14 @@ def disable(state: State, command: DisableJob, context: Context) -> Decision:
     """Disable a job, so that it has no fire times. This is idempotent."""
     job = state.jobs.get(command.id)
     if job is None:
-        return missing(command.id)
-    if command.is_exact and (refusal := leaves_due(state, job, command.superseded, context.at)):
+        return job_not_found(command.id)
+    if command.is_exact and (
+        refusal := reject_undecided_fire(state, job, command.superseded, context.at)
+    ):
         return refusal
     if job.enabled:
         yield from supersede(state, command.superseded)
-        yield from stop_waiting(state, job, context)
+        yield from cancel_pending_scheduled_runs(state, job, context)
         yield JobSwitched(job=structs.replace(job, enabled=False), next_us=None)
     return Accepted(value=job.version)
 
@@ -323,18 +333,20 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
     """Cancel a job's open runs and backfills, and then delete the job."""
     job = state.jobs.get(command.id)
     if job is None:
-        return missing(command.id)
+        return job_not_found(command.id)
     if command.if_spent and not is_spent(state, job):
         return Rejected(code="CONFLICT", message=f"{job.name} can still run again", field="id")
-    if refusal := needed(state, job, context, command.deleted_with):
+    if refusal := reject_if_referenced(state, job, context, command.deleted_with):
         return refusal
-    if command.is_exact and (refusal := leaves_due(state, job, command.superseded, context.at)):
+    if command.is_exact and (
+        refusal := reject_undecided_fire(state, job, command.superseded, context.at)
+    ):
         return refusal
     yield from supersede(state, command.superseded)
     for execution_id in tuple(state.open_by_job.get(job.id, ())):
         yield from stop_now(state, state.executions[execution_id], "the job was deleted", context)
-    for backfill in running_of(state, job.id):
-        yield cancelled(backfill, "the job was deleted", context.at)
+    for backfill in running_backfills(state, job.id):
+        yield backfill_cancellation(backfill, "the job was deleted", context.at)
     yield JobDeleted(job=job)
     yield from disown(state, job.id)
     return Accepted(value=job.id)
@@ -344,9 +356,9 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
 def deleted(state: State, event: JobDeleted) -> None:
     """Remove everything about a job from the state. Its history is unaffected."""
     job = event.job
-    forget(state, job)
+    remove_dependencies(state, job)
     del state.jobs[job.id]
-    _unname(state, job)
+    _unindex(state, job)
     state.next_us.pop(job.id, None)
     state.last_runs.pop(job.id, None)
     state.replicas.handoffs.pop(job.id, None)

@@ -9,13 +9,13 @@ from msgspec import structs
 from engine.core.ids import Instant
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
-from engine.state.rules.shares import move
+from engine.state.rules.shares import update_slot_usage
 from engine.state.shares import weight_of
 from engine.state.state import State
-from engine.state.workers import worker_words
+from engine.state.workers import describe_worker
 
 
-def offered(execution: Execution, labels: Sequence[str], at: Instant) -> Execution:
+def waiting_for_worker(execution: Execution, labels: Sequence[str], at: Instant) -> Execution:
     """Return the run marked as waiting for a worker with these labels."""
     return structs.replace(
         execution,
@@ -26,18 +26,20 @@ def offered(execution: Execution, labels: Sequence[str], at: Instant) -> Executi
         node="",
         wants=tuple(labels),
         awaits="",
-        waited=worker_words(labels),
+        waited=describe_worker(labels),
     )
 
 
-def offer(state: State, execution: Execution) -> None:
+def enqueue_for_worker(state: State, execution: Execution) -> None:
     """Add a run to the worker queue, behind the other waiting runs of its job."""
     namespace = state.job_of(execution).namespace
-    jobs = state.workers.waiting.setdefault(_line(execution), {}).setdefault(namespace, {})
+    jobs = state.workers.waiting.setdefault(_queue_key(execution), {}).setdefault(namespace, {})
     jobs.setdefault(execution.job_id, {})[execution.id] = None
 
 
-def withdraw(state: State, execution: Execution, job: Job, *, is_served: bool = False) -> None:
+def dequeue_from_workers(
+    state: State, execution: Execution, job: Job, *, is_served: bool = False
+) -> None:
     """Remove a run from the worker queue.
 
     If a worker took the run, this counts as the turn of its namespace and its job.
@@ -48,7 +50,7 @@ def withdraw(state: State, execution: Execution, job: Job, *, is_served: bool = 
         job: the job as it was at that time.
         is_served: whether a worker took the run.
     """
-    workers, line = state.workers, _line(execution)
+    workers, line = state.workers, _queue_key(execution)
     # Reinserting an entry moves it behind the others.
     namespaces = workers.waiting.pop(line)
     jobs = namespaces.pop(job.namespace)
@@ -68,12 +70,12 @@ def withdraw(state: State, execution: Execution, job: Job, *, is_served: bool = 
         workers.turns[job.namespace] = workers.turn + 1.0 / weight_of(state, job.namespace)
 
 
-def ask_again(state: State, job: Job, old: Job) -> None:
+def requeue_waiting_runs(state: State, job: Job, old: Job) -> None:
     """Requeue an edited job's runs that wait for slots or a worker, if its needs changed.
 
     The leader then starts them again like any other pending run.
     """
-    if _needs(job) == _needs(old):
+    if _requirements(job) == _requirements(old):
         return
     for key in state.open_by_job.get(job.id, ()):
         execution = state.executions[key]
@@ -83,16 +85,16 @@ def ask_again(state: State, job: Job, old: Job) -> None:
         due_us = min(execution.due_us, state.now)
         free = structs.replace(execution, wants=(), waited="", due_us=due_us)
         if execution.wants:
-            withdraw(state, execution, old)
+            dequeue_from_workers(state, execution, old)
         if execution.permits and not execution.is_admitted:
-            move(state, execution, None)
+            update_slot_usage(state, execution, None)
             free = structs.replace(free, permits=())
         state.executions[key] = free
 
 
-def _needs(job: Job) -> tuple[str, tuple[str, ...], tuple[str, ...]]:
+def _requirements(job: Job) -> tuple[str, tuple[str, ...], tuple[str, ...]]:
     return job.namespace, job.spec.semaphores, job.spec.labels
 
 
-def _line(execution: Execution) -> str:
+def _queue_key(execution: Execution) -> str:
     return ",".join(execution.wants)

@@ -19,7 +19,7 @@ from engine.state.messages.owners import (
     ReviewOwners,
     TransferOwnership,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -27,7 +27,7 @@ from engine.state.state import State
 def own_job(state: State, job: Job, before: Job | None, context: Context) -> Iterator[Event]:
     """Make the caller the owner of a job that they saved, if the change calls for it."""
     if context.level >= LEVEL and is_job_takeover(job.spec, before.spec if before else None):
-        yield _taken_over(state, job.id, context.actor)
+        yield _takeover_event(state, job.id, context.actor)
 
 
 def own_resource(
@@ -35,10 +35,10 @@ def own_resource(
 ) -> Iterator[Event]:
     """Make the caller the owner of a resource that they saved, if the change calls for it."""
     if context.level >= LEVEL and is_resource_takeover(resource, before):
-        yield _taken_over(state, resource.key, context.actor)
+        yield _takeover_event(state, resource.key, context.actor)
 
 
-def _taken_over(state: State, key: str, actor: str) -> Event:
+def _takeover_event(state: State, key: str, actor: str) -> Event:
     """Return the event that makes the actor the owner of a job or resource.
 
     A suspension lasts until the leader's review, because open runs of older versions may need more
@@ -70,7 +70,7 @@ def disown(state: State, key: str) -> Iterator[Event]:
 @decides(ReviewOwners)
 def review(state: State, command: ReviewOwners, context: Context) -> Decision:
     """Apply ownership reviews, except those superseded by an edit, transfer or deletion."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     for key, expected, ownership in command.reviews:
         exists = key in state.jobs or key in state.resources

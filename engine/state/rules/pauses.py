@@ -8,12 +8,12 @@ from typing import Final
 from engine.model.pause import ScopeKind
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.pauses import JobsPaused, JobsResumed, PauseJobs, ResumeJobs
-from engine.state.rules.jobs import missing
+from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 PAUSES_MAX: Final = 1_000
-KEPT_US: Final = 40 * 24 * 3600 * 1_000_000
+PAUSE_RETENTION_US: Final = 40 * 24 * 3600 * 1_000_000
 """How long a pause is stored after it ends.
 
 It still applies to fire times within it that no leader was available to decide.
@@ -25,12 +25,12 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     """Create a pause that starts now or later. Several pauses may apply to one job."""
     scope = command.pause.scope
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
-        return missing(scope.value)
-    if len(state.pauses) >= PAUSES_MAX and not _old(state):
+        return job_not_found(scope.value)
+    if len(state.pauses) >= PAUSES_MAX and not _expired_ids(state):
         message = f"the limit of {PAUSES_MAX} pauses has been reached"
         return Rejected(code="CONFLICT", message=message, field="scope", hint="end one")
     new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
-    yield JobsPaused(pause=new_pause, forgotten=_old(state))
+    yield JobsPaused(pause=new_pause, forgotten=_expired_ids(state))
     return Accepted(value=command.pause.id)
 
 
@@ -64,8 +64,8 @@ def resumed(state: State, event: JobsResumed) -> None:
         state.pauses[event.pause.id] = event.pause
 
 
-def _old(state: State) -> tuple[str, ...]:
-    before = state.long_ago(KEPT_US)
+def _expired_ids(state: State) -> tuple[str, ...]:
+    before = state.expiry_cutoff(PAUSE_RETENTION_US)
     return tuple(
         pause.id
         for pause in state.pauses.values()

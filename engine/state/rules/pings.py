@@ -16,7 +16,7 @@ from msgspec import structs
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, execution_id
 from engine.model.execution import (
-    ELSEWHERE,
+    EXTERNAL_EPOCH,
     AttemptOutcome,
     AttemptResult,
     Execution,
@@ -24,7 +24,7 @@ from engine.model.execution import (
     Trigger,
 )
 from engine.model.job import Job
-from engine.model.steps import steps_of
+from engine.model.steps import attempt_trace_json
 from engine.model.targets.heartbeat import UNREPORTED, heartbeat_of
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import AttemptBegun, AttemptEnded
@@ -33,7 +33,7 @@ from engine.state.rules.endings import claimable, end_execution, supersede
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
-SAID_MAX: Final = 10_000
+RUN_OUTPUT_MAX: Final = 10_000
 """Maximum number of characters of a run's output to store.
 
 The end is retained, because that is where the cause of a failure appears.
@@ -58,15 +58,15 @@ def record(state: State, command: RecordPings, context: Context) -> Decision:
             accepted += 1
             at = min(ping.at_us, context.at)
             if not (context.level >= 4 and _is_repeated_start(state, job, ping, at)):
-                yield from _take(state, job, ping, at)
+                yield from _apply_ping(state, job, ping, at)
     return Accepted(value=accepted)
 
 
-def _take(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, None, None]:
-    run = _run_of(state, job, ping)
+def _apply_ping(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Event, None, None]:
+    run = _find_run(state, job, ping)
     if ping.signal is Signal.LOG:
         if run is not None:
-            output = joined(run.said, ping.text)
+            output = append_output(run.said, ping.text)
             yield RunReported(execution=structs.replace(run, said=output), text=ping.text)
     elif ping.signal is Signal.OVERDUE:
         if run is not None:
@@ -87,7 +87,7 @@ def _is_repeated_start(state: State, job: Job, ping: Ping, at: Instant) -> bool:
 
     It starts a new run only if it is closer to the next fire time than to the open run's start.
     """
-    run = _run_of(state, job, ping) if ping.signal is Signal.START else None
+    run = _find_run(state, job, ping) if ping.signal is Signal.START else None
     if run is None:
         return False
     if ping.fire is None:
@@ -96,7 +96,7 @@ def _is_repeated_start(state: State, job: Job, ping: Ping, at: Instant) -> bool:
     return state.next_us.get(job.id) != due_us or at - run.attempt_started_us < due_us - at
 
 
-def _run_of(state: State, job: Job, ping: Ping) -> Execution | None:
+def _find_run(state: State, job: Job, ping: Ping) -> Execution | None:
     """Return the open run that a ping refers to: the one with its run name, or the latest."""
     if ping.signal is Signal.OVERDUE:
         return state.executions.get(ping.execution_id)
@@ -125,7 +125,7 @@ def _begin(
         status=Status.RUNNING,
         started_us=at if started else 0,
         attempt_started_us=at,
-        epoch=ELSEWHERE,
+        epoch=EXTERNAL_EPOCH,
         node=ping.source,
         run=ping.run,
     )
@@ -138,7 +138,7 @@ def _end(
 ) -> Generator[Event, None, None]:
     if run.attempt_started_us > at:  # the time has been set back since the run started
         run = structs.replace(run, started_us=min(run.started_us, at), attempt_started_us=at)
-    outcome, outcome_error = _judged(job, run, ping, at)
+    outcome, outcome_error = _evaluate_outcome(job, run, ping, at)
     error = error or outcome_error
     result = AttemptResult(
         execution_id=run.id,
@@ -147,14 +147,16 @@ def _end(
         started_us=run.started_us,
         finished_us=at,
         error=error,
-        response=joined(run.said, ping.text),
-        trace=steps_of(run, (), at - run.attempt_started_us, error),
+        response=append_output(run.said, ping.text),
+        trace=attempt_trace_json(run, (), at - run.attempt_started_us, error),
     )
     yield AttemptEnded(execution=run, job=job, result=result)
     yield end_execution(job, run, _STATUS[outcome], "", at, result)
 
 
-def _judged(job: Job, run: Execution, ping: Ping, at: Instant) -> tuple[AttemptOutcome, str]:
+def _evaluate_outcome(
+    job: Job, run: Execution, ping: Ping, at: Instant
+) -> tuple[AttemptOutcome, str]:
     """Return the outcome of an external run and its error message."""
     heartbeat, took_us = heartbeat_of(job.spec), at - run.started_us
     if ping.signal is Signal.OVERDUE:
@@ -172,9 +174,9 @@ def _judged(job: Job, run: Execution, ping: Ping, at: Instant) -> tuple[AttemptO
     return AttemptOutcome.SUCCESS, ""
 
 
-def joined(before: str, text: str) -> str:
-    """Append text to a run's output, retaining only the last `SAID_MAX` characters."""
-    return "\n".join(filter(None, [before, text]))[-SAID_MAX:]
+def append_output(before: str, text: str) -> str:
+    """Append text to a run's output, retaining only the last `RUN_OUTPUT_MAX` characters."""
+    return "\n".join(filter(None, [before, text]))[-RUN_OUTPUT_MAX:]
 
 
 @evolves(RunReported)

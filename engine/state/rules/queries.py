@@ -26,7 +26,7 @@ def save(state: State, command: SaveQuery, context: Context) -> Decision:
     if stored is None and len(state.queries) >= QUERIES_MAX:
         message = f"the limit of {QUERIES_MAX} saved queries has been reached"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
-    stale = _stale(query.name, stored.version if stored else 0, command.if_version)
+    stale = _reject_stale_version(query.name, stored.version if stored else 0, command.if_version)
     if stale:
         return stale
     if stored and context.level >= 3:
@@ -57,7 +57,7 @@ def delete(state: State, command: DeleteQuery, context: Context) -> Decision:
     if stored is None:
         message = f"there is no saved query {command.name[:80]!r}"
         return Rejected(code="NOT_FOUND", message=message, field="query")
-    stale = _stale(command.name, stored.version, command.if_version)
+    stale = _reject_stale_version(command.name, stored.version, command.if_version)
     if stale:
         return stale
     yield QueryDeleted(name=command.name)
@@ -70,7 +70,7 @@ def deleted(state: State, event: QueryDeleted) -> None:
     del state.queries[event.name]
 
 
-def _stale(name: str, version: int, expected: int | None) -> Rejected | None:
+def _reject_stale_version(name: str, version: int, expected: int | None) -> Rejected | None:
     """Return a rejection if an edit expects a different version. Version 0 means absent."""
     if expected is None or expected == version:
         return None

@@ -20,9 +20,9 @@ from engine.state.messages.redrives import (
     RedriveStarted,
     StartRedrive,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import paced
+from engine.state.rules.shares import apply_rate_quota
 from engine.state.state import State
 
 RUNNING_MAX: Final = 20
@@ -31,7 +31,7 @@ KEPT_MAX: Final = 100
 
 Beyond it the oldest finished ones are removed; their runs stay in the history.
 """
-BEHIND_US: Final = 2 * SECOND_US
+CATCH_UP_US: Final = 2 * SECOND_US
 """How far a redrive may fall behind its rate and still catch up."""
 
 
@@ -68,7 +68,7 @@ def started(state: State, event: RedriveStarted) -> None:
 @decides(BeginRedrive)
 def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
     """Create the replays that a redrive's rate and their jobs' concurrency allow, each once."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     redrive = state.redrives.get(command.id)
     if redrive is None or redrive.state is not RedriveState.RUNNING:
@@ -95,21 +95,21 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
             replay_of=run,
         )
         yield RedriveAdvanced(
-            id=redrive.id, run=run, begun=True, next_us=_next(redrive, context.at)
+            id=redrive.id, run=run, begun=True, next_us=_next_start(redrive, context.at)
         )
-        yield ExecutionAdded(execution=paced(state, execution, context.at))
+        yield ExecutionAdded(execution=apply_rate_quota(state, execution, context.at))
         begun += 1
     redrive = state.redrives[command.id]
     if not redrive.runs:
-        yield _over(redrive, RedriveState.DONE, context.at)
+        yield _end_event(redrive, RedriveState.DONE, context.at)
     return Accepted(value=begun)
 
 
-def _next(redrive: Redrive, at: Instant) -> Instant:
-    return max(redrive.next_us, at - BEHIND_US) + redrive.every_us
+def _next_start(redrive: Redrive, at: Instant) -> Instant:
+    return max(redrive.next_us, at - CATCH_UP_US) + redrive.every_us
 
 
-def _over(redrive: Redrive, state: RedriveState, at: Instant) -> RedriveEnded:
+def _end_event(redrive: Redrive, state: RedriveState, at: Instant) -> RedriveEnded:
     return RedriveEnded(redrive=replace(redrive, state=state, ended_us=at))
 
 
@@ -135,7 +135,7 @@ def cancel(state: State, command: CancelRedrive, context: Context) -> Decision:
         message = f"there is no redrive {command.id}"
         return Rejected(code="NOT_FOUND", message=message, field="id")
     if redrive.state is RedriveState.RUNNING:
-        yield _over(redrive, RedriveState.CANCELLED, context.at)
+        yield _end_event(redrive, RedriveState.CANCELLED, context.at)
     return Accepted(value=command.id)
 
 

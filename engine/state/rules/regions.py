@@ -15,7 +15,7 @@ from engine.state.messages.regions import (
     NoteRegister,
     RegisterNoted,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -23,7 +23,7 @@ from engine.state.state import State
 @decides(NoteRegister)
 def note(state: State, command: NoteRegister, context: Context) -> Decision:
     """Record this region's consensus state. A former leader can no longer make promises."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     if command.register != state.register:
         yield RegisterNoted(register=command.register)
@@ -42,7 +42,7 @@ def change_handoffs(state: State, command: ChangeHandoffs, context: Context) -> 
 
     The change takes effect at each job's next undecided fire time, so that none falls in between.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     yield HandoffsChanged(
         handoffs={
@@ -76,7 +76,7 @@ def _changed(
 @decides(ClearHandoffs)
 def clear_handoffs(state: State, command: ClearHandoffs, context: Context) -> Decision:
     """Delete all of this region's handoff records."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     yield HandoffsChanged(handoffs=dict.fromkeys(state.replicas.handoffs))
     return Accepted()

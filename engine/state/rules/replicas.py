@@ -16,12 +16,12 @@ from engine.state.replicas import (
     DECIDED,
     OPEN,
     Conflict,
-    Notes,
     Replicas,
-    mark_of,
-    thing_in,
+    ReplicationUpdate,
+    document_by_key,
+    edit_fingerprint,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -29,10 +29,10 @@ CONFLICTS_MAX: Final = 1_000
 FAULTS_MAX: Final = 1_000
 
 
-def with_notes(state: State, notes: Notes, decision: Decision) -> Decision:
+def with_notes(state: State, notes: ReplicationUpdate, decision: Decision) -> Decision:
     """Apply a decision and its replication update, unless a document was edited meanwhile."""
     for key, mark in notes.before.items():
-        if mark_of(thing_in(state, key)) != mark:
+        if edit_fingerprint(document_by_key(state, key)) != mark:
             message = f"{key} was edited meanwhile"
             return Rejected(code="CONFLICT", message=message, field="version")
     result = yield from decision
@@ -44,13 +44,13 @@ def with_notes(state: State, notes: Notes, decision: Decision) -> Decision:
 @decides(NoteReplicas)
 def note(state: State, command: NoteReplicas, context: Context) -> Decision:
     """Record replication updates, except for documents that were edited meanwhile."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     notes, before = command.notes, command.notes.before
     unchanged = {
         key: replica
         for key, replica in notes.things.items()
-        if key not in before or mark_of(thing_in(state, key)) == before[key]
+        if key not in before or edit_fingerprint(document_by_key(state, key)) == before[key]
     }
     yield ReplicasNoted(notes=structs.replace(notes, things=unchanged))
     return Accepted(value=len(unchanged))
@@ -64,7 +64,7 @@ def decide(state: State, command: DecideConflict, context: Context) -> Decision:
         message = f"there is no conflict {command.conflict}"
         return Rejected(code="NOT_FOUND", message=message, field="conflict")
     decided = structs.replace(conflict, state=DECIDED)
-    yield ReplicasNoted(notes=Notes(conflicts=(decided,)))
+    yield ReplicasNoted(notes=ReplicationUpdate(conflicts=(decided,)))
     return Accepted()
 
 
@@ -75,24 +75,24 @@ def noted(state: State, event: ReplicasNoted) -> None:
     for key, replica in notes.things.items():
         replicas.known.pop(key, None)
         if replica is not None:
-            mark = mark_of(thing_in(state, key))
+            mark = edit_fingerprint(document_by_key(state, key))
             replicas.known[key] = structs.replace(replica, mark=mark, entry=entry)
             replicas.latest = max(replicas.latest, *replica.known.values())
     for conflict in notes.conflicts:
-        _keep(replicas, structs.replace(conflict, entry=entry))
+        _store_conflict(replicas, structs.replace(conflict, entry=entry))
     for key, error in notes.faults.items():
         replicas.faults.pop(key, None)
         if error and len(replicas.faults) < FAULTS_MAX:
             replicas.faults[key] = error
 
 
-def _keep(replicas: Replicas, conflict: Conflict) -> None:
+def _store_conflict(replicas: Replicas, conflict: Conflict) -> None:
     """Store a conflict if it is new or more advanced than the stored one.
 
     Beyond the limit, conflicts that need no user action are dropped first, and then the oldest.
     """
     conflicts = replicas.conflicts
-    if not conflict.is_news(conflicts.get(conflict.id)):
+    if not conflict.supersedes(conflicts.get(conflict.id)):
         return
     conflicts.pop(conflict.id, None)
     conflicts[conflict.id] = conflict

@@ -5,10 +5,10 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.model.resource import key_of
-from engine.model.synced import Synced
+from engine.model.synced import RepositorySyncState
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.repositories import AskSync, NoteSync, RepositorySynced
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
@@ -16,11 +16,11 @@ from engine.state.state import State
 @decides(NoteSync)
 def note(state: State, command: NoteSync, context: Context) -> Decision:
     """Record the result of syncing a commit, unless the repository has been deleted."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     if key_of("repository", "", command.repository) not in state.resources:
         return Accepted()
-    previous = state.repositories.get(command.repository, Synced())
+    previous = state.repositories.get(command.repository, RepositorySyncState())
     managed = previous.things
     if command.kept or command.gone:
         managed = {name: held for name, held in managed.items() if name not in command.gone}
@@ -46,7 +46,7 @@ def ask(state: State, command: AskSync, context: Context) -> Decision:
     if key_of("repository", "", command.repository) not in state.resources:
         message = f"there is no repository {command.repository}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
-    previous = state.repositories.get(command.repository, Synced())
+    previous = state.repositories.get(command.repository, RepositorySyncState())
     if command.agreed and command.agreed != previous.tried:
         message = f"the repository's latest commit is now {previous.tried[:12] or 'not known'}"
         hint = "review what the latest commit deletes, and approve that commit"

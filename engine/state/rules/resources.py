@@ -11,7 +11,7 @@ from operator import attrgetter
 from typing import Final
 
 from engine.model.job import JobSpec
-from engine.model.references import in_vault, is_local
+from engine.model.references import is_local, parse_vault_reference
 from engine.model.resource import (
     BACKUP,
     CONNECTION,
@@ -40,12 +40,12 @@ from engine.state.rules.subscriptions import LISTENERS, follow
 from engine.state.state import State, full_name
 
 RESOURCES_MAX: Final = 10_000
-NAMED_BY_JOBS: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
+JOB_REFERENCES: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
     SECRET: attrgetter("secrets"),
     SEMAPHORE: semaphores_of,
     CONNECTION: lambda spec: filter(None, (spec.connection,)),
     VAULT: lambda spec: {
-        f"/{reference.vault}" for reference in map(in_vault, spec.secrets) if reference
+        f"/{reference.vault}" for reference in map(parse_vault_reference, spec.secrets) if reference
     },
 }
 """For each resource kind, a function that lists a job's references as `namespace/name`."""
@@ -67,10 +67,10 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
             and draft.own in (None, stored.own)
         )
         if stored is None or not is_equal or command.comment:
-            resource = _resource(stored, draft, context)
+            resource = _next_version(stored, draft, context)
             yield ResourceSaved(
                 resource=resource,
-                fields=_differing(stored, resource),
+                fields=_changed_fields(stored, resource),
                 comment=command.comment,
                 before=stored,
             )
@@ -90,7 +90,7 @@ def _refusal(
         stored = state.resources.get(key)
         version = stored.version if stored else 0
         if draft.if_version is not None and draft.if_version != version:
-            return _stale(draft, version)
+            return _version_conflict(draft, version)
         if missing_ref := next((ref for ref in draft.refs if ref not in remaining_keys), None):
             return _conflict(
                 f"{draft.key} names {missing_ref}, which does not exist",
@@ -99,7 +99,7 @@ def _refusal(
     for key in command.delete:
         if key not in state.resources:
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
-        if user := next(_users(state, key, set(command.delete)), None):
+        if user := next(_referrers(state, key, set(command.delete)), None):
             return _conflict(f"{user} names {key}", "remove that reference first")
     if len(remaining_keys) > RESOURCES_MAX and saved:
         return _conflict(
@@ -108,7 +108,7 @@ def _refusal(
     return None
 
 
-def _users(state: State, key: str, going: Collection[str]) -> Iterator[str]:
+def _referrers(state: State, key: str, going: Collection[str]) -> Iterator[str]:
     """Yield the jobs and resources that refer to a resource and are not being deleted."""
     for resource in state.resources.values():
         if key in resource.refs and resource.key not in going:
@@ -117,14 +117,14 @@ def _users(state: State, key: str, going: Collection[str]) -> Iterator[str]:
     if kind == NAMESPACE:
         for job_name in state.by_name.get(name.removeprefix("/"), ()):
             yield f"the job {full_name(name.removeprefix('/'), job_name)}"
-    elif kind in NAMED_BY_JOBS:
+    elif kind in JOB_REFERENCES:
         tried = (state.proven(state.jobs[key]) for key in state.canaries)
         for job in chain(state.jobs.values(), tried):
-            if name in NAMED_BY_JOBS[kind](job.spec):
+            if name in JOB_REFERENCES[kind](job.spec):
                 yield f"the job {full_name(job.namespace, job.name)}"
 
 
-def _resource(stored: Resource | None, draft: Draft, context: Context) -> Resource:
+def _next_version(stored: Resource | None, draft: Draft, context: Context) -> Resource:
     """Build a resource's next version, recording who last changed each field."""
     before = stored.body | stored.sealed if stored else {}
     after = draft.body | draft.sealed
@@ -150,7 +150,7 @@ def _resource(stored: Resource | None, draft: Draft, context: Context) -> Resour
     )
 
 
-def _differing(stored: Resource | None, resource: Resource) -> tuple[str, ...]:
+def _changed_fields(stored: Resource | None, resource: Resource) -> tuple[str, ...]:
     """Return the names of the fields that an edit changed or reset to their defaults."""
     before = stored.body | stored.sealed if stored else {}
     after = resource.body | resource.sealed
@@ -191,11 +191,11 @@ def deleted(state: State, event: ResourceDeleted) -> None:
         state.trials.pop(event.resource.key.partition("/")[2], None)
 
 
-def missing_named(state: State, spec: JobSpec) -> Rejected | None:
+def reject_missing_references(state: State, spec: JobSpec) -> Rejected | None:
     """Return a rejection if a job uses a missing secret, vault, connection or semaphore."""
     for name in spec.secrets:
-        if reference := in_vault(name):
-            if refusal := _closed(state, reference.vault, spec.namespace):
+        if reference := parse_vault_reference(name):
+            if refusal := _reject_unusable_vault(state, reference.vault, spec.namespace):
                 return refusal
         elif not is_local(name) and f"{SECRET}/{name}" not in state.resources:
             return _conflict(f"there is no secret {name}", f"chronosctl secret set {name}")
@@ -208,7 +208,7 @@ def missing_named(state: State, spec: JobSpec) -> Rejected | None:
     return None
 
 
-def _closed(state: State, name: str, namespace: str) -> Rejected | None:
+def _reject_unusable_vault(state: State, name: str, namespace: str) -> Rejected | None:
     """Return a rejection if a vault does not exist or is not available to a namespace."""
     vault = state.resources.get(key_of(VAULT, "", name))
     if vault is None:
@@ -223,7 +223,7 @@ def _closed(state: State, name: str, namespace: str) -> Rejected | None:
     )
 
 
-def _stale(draft: Draft, version: int) -> Rejected:
+def _version_conflict(draft: Draft, version: int) -> Rejected:
     message = f"{draft.key} is at version {version}, not {draft.if_version}"
     if draft.if_version == 0:
         message = f"the {draft.kind} {draft.name} already exists"

@@ -27,7 +27,7 @@ RESUMED_MAX: Final = 1_000
 """Maximum number of resumed runs stored in the state. The API finds older ones in the history."""
 
 
-def resumed_before(state: State, command: TriggerJob) -> Rejected | None:
+def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None:
     """Return a rejection if the run was already resumed and `force` is not set."""
     first = state.resumed.get(command.replay_of)
     if first is None or command.checkpoint is None or command.force:
@@ -38,7 +38,7 @@ def resumed_before(state: State, command: TriggerJob) -> Rejected | None:
     )
 
 
-def preparation(
+def flow_prepared_event(
     state: State,
     job: Job,
     run: ExecutionId,

@@ -11,7 +11,7 @@ from collections.abc import Generator, Mapping
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import Begun, EventBatch, Intake
+from engine.model.event_batch import EventBatch, Intake, PartialSequence
 from engine.model.job import Job
 from engine.state.event_batches import PLACES_MAX, EventBatches
 from engine.state.messages import Event
@@ -26,11 +26,11 @@ from engine.state.messages.events import (
 from engine.state.rules.registry import Context, evolves
 from engine.state.state import State
 
-PART: Final = "-"
+PARTIAL_MATCH_MARKER: Final = "-"
 """Placeholder for the run id of an event that only partly matches a sequence."""
 
 
-def growing(batches: EventBatches, group_key: str, at: Instant) -> EventBatch | None:
+def open_batch(batches: EventBatches, group_key: str, at: Instant) -> EventBatch | None:
     """Return the batch for a grouping key if it is not due yet, else None."""
     batch = batches.waiting.get(batches.growing.get(group_key, ""))
     return batch if batch is not None and batch.due_us > at else None
@@ -52,25 +52,25 @@ def follow(
     for number, event in events.items():
         if event.mark in state.batches.taken:
             continue
-        runs[number] = PART
-        waiting = growing(state.batches, group_key, context.at)
+        runs[number] = PARTIAL_MATCH_MARKER
+        waiting = open_batch(state.batches, group_key, context.at)
         if event.fits >> intake.steps:
-            yield _left(intake, job, event, "it calls off what came before", context)
+            yield _no_run_event(intake, job, event, "it calls off what came before", context)
             if waiting is not None:
                 yield BatchLeft(id=waiting.id)
             if group_key in state.batches.begun:
                 yield SequenceMoved(place=group_key, until_us=0, begun=())
             continue
         if waiting is not None:
-            yield _left(intake, job, event, "the sequence is complete already", context)
+            yield _no_run_event(intake, job, event, "the sequence is complete already", context)
             continue
-        begun = _begun(state, intake, group_key, event, context.at)
+        begun = _partial_matches(state, intake, group_key, event, context.at)
         full_match = begun[-1]
         if full_match is None:
             matched_steps = max(
                 (step for step, partial in enumerate(begun, 1) if partial), default=0
             )
-            yield _left(
+            yield _no_run_event(
                 intake, job, event, f"{matched_steps} of {intake.steps} steps have come", context
             )
             until_us = (
@@ -82,14 +82,14 @@ def follow(
             )
             continue
         runs[number] = full_match.run
-        yield _taken(intake, group_key, job, event, full_match, context)
+        yield _batch_event(intake, group_key, job, event, full_match, context)
         if group_key in state.batches.begun:
             yield SequenceMoved(place=group_key, until_us=0, begun=())
 
 
-def _begun(
+def _partial_matches(
     state: State, intake: Intake, group_key: str, event: TakenEvent, at: Instant
-) -> list[Begun | None]:
+) -> list[PartialSequence | None]:
     """Return the partial matches of each length after one more event has arrived."""
     _, stored = state.batches.begun.get(group_key, (0, ()))
     begun = [
@@ -99,21 +99,26 @@ def _begun(
     begun += [None] * (intake.steps - len(begun))
     for step in reversed(range(intake.steps)):  # so that one event cannot match two steps
         if event.fits >> step & 1:
-            before = begun[step - 1] if step else Begun(event.run, at, ())
+            before = begun[step - 1] if step else PartialSequence(event.run, at, ())
             if before is not None:
                 begun[step] = before._replace(events=(*before.events, event.event))
     return begun
 
 
-def _left(
+def _no_run_event(
     intake: Intake, job: Job, incoming: TakenEvent, reason: str, context: Context
 ) -> EventsLeft:
     event = LeftEvent(0, incoming.event, reason, incoming.mark)
     return EventsLeft(trigger=intake.trigger, job=job, events=(event,), index=context.index)
 
 
-def _taken(
-    intake: Intake, group_key: str, job: Job, event: TakenEvent, full_match: Begun, context: Context
+def _batch_event(
+    intake: Intake,
+    group_key: str,
+    job: Job,
+    event: TakenEvent,
+    full_match: PartialSequence,
+    context: Context,
 ) -> EventsTaken:
     due_us = max(intake.from_us, context.at)
     if intake.waits:
@@ -153,5 +158,5 @@ def _forget(batches: EventBatches, group_key: str) -> None:
     batches.size -= _size(begun)
 
 
-def _size(begun: tuple[Begun | None, ...]) -> int:
+def _size(begun: tuple[PartialSequence | None, ...]) -> int:
     return sum(len(text) for partial in begun if partial for text in partial.events)

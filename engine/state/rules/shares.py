@@ -22,14 +22,14 @@ from engine.state.messages.executions import (
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.shares import (
     MINUTE_US,
-    Room,
+    Capacity,
+    capacity_for,
+    describe_slot,
+    earliest_quota_start,
+    first_unavailable_slot,
     is_slot,
-    lacking,
-    lines_at,
-    minute_for,
-    place_words,
-    places_for,
-    room_for,
+    queue_keys,
+    required_slots,
     takes_slot,
     with_loans,
 )
@@ -38,7 +38,7 @@ from engine.state.state import State
 # ---- decisions -----------------------------------------------------------------------------------
 
 
-def beyond_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | None:
+def reject_over_job_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | None:
     """Return a rejection if new jobs would exceed the job quota of their namespace."""
     if not state.shares.quotas:
         return None
@@ -57,11 +57,13 @@ def beyond_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | None:
     return None
 
 
-def within(room: Room, claim: AttemptBegun | ExecutionAdded) -> AttemptBegun | ExecutionAdded:
+def claim_with_slots(
+    room: Capacity, claim: AttemptBegun | ExecutionAdded
+) -> AttemptBegun | ExecutionAdded:
     """Adapt a fire time's claim to the available capacity: started with slots, or waiting."""
     execution = claim.execution
     if isinstance(claim, ExecutionAdded):  # it requests its slots at its random start time
-        return structs.replace(claim, execution=_paced(execution, room))
+        return structs.replace(claim, execution=_delay_for_quota(execution, room))
     if not room.lacks:
         return structs.replace(claim, execution=structs.replace(execution, permits=room.places))
     waiting = structs.replace(
@@ -75,44 +77,44 @@ def within(room: Room, claim: AttemptBegun | ExecutionAdded) -> AttemptBegun | E
         lease=None,
     )
     if room.from_us:
-        waiting = _paced(waiting, room)
+        waiting = _delay_for_quota(waiting, room)
     else:
         waiting = structs.replace(waiting, permits=room.places, waited=room.lacks)
     return ExecutionAdded(execution=waiting, claimed=True, next_us=claim.next_us)
 
 
-def paced(state: State, execution: Execution, at: Instant) -> Execution:
+def apply_rate_quota(state: State, execution: Execution, at: Instant) -> Execution:
     """Return a requested run, delayed if its namespace has used up this minute's quota."""
     if not state.shares.quotas:
         return execution
-    return _paced(execution, room_for(state, state.job_of(execution), at))
+    return _delay_for_quota(execution, capacity_for(state, state.job_of(execution), at))
 
 
-def _paced(execution: Execution, room: Room) -> Execution:
+def _delay_for_quota(execution: Execution, room: Capacity) -> Execution:
     if not room.from_us:
         return execution
     due_us = max(execution.due_us, room.from_us)
     return structs.replace(execution, due_us=due_us, waited=room.lacks, wants=())
 
 
-def admitted(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:
+def acquire_slots(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:
     """Return the run started with its slots, or queued for them if they are not free.
 
     If the run is already queued for them, return `waiting` itself.
     """
-    own_slots = places_for(state, job)
+    own_slots = required_slots(state, job)
     slots = with_loans(state, waiting, own_slots)
-    in_line = waiting.in_line and lines_at(slots) == lines_at(waiting.permits)
-    key = lacking(state, slots, in_line=in_line)
+    in_line = waiting.in_line and queue_keys(slots) == queue_keys(waiting.permits)
+    key = first_unavailable_slot(state, slots, in_line=in_line)
     if not key:
         return structs.replace(running, permits=slots)
     if in_line:
         return waiting
-    if slots != own_slots and not lacking(
+    if slots != own_slots and not first_unavailable_slot(
         state, own_slots
     ):  # the loan is in use, but another permit is free
         return structs.replace(running, permits=own_slots)
-    waited = place_words(state, key)
+    waited = describe_slot(state, key)
     if waiting.has_yielded:  # `due_us` was the end of its wait for the target
         waiting = structs.replace(waiting, due_us=min(waiting.due_us, state.now))
     return structs.replace(waiting, permits=slots, waited=waited, wants=(), awaits="")
@@ -121,11 +123,11 @@ def admitted(state: State, job: Job, waiting: Execution, running: Execution) -> 
 # ---- state updates -------------------------------------------------------------------------------
 
 
-def move(state: State, before: Execution | None, after: Execution | None) -> None:
+def update_slot_usage(state: State, before: Execution | None, after: Execution | None) -> None:
     """Update slot holders and queues when a run takes, waits for or releases its slots."""
     shares = state.shares
     if before is not None and before.permits:
-        slots = lines_at(before.permits) if before.in_line else before.permits
+        slots = queue_keys(before.permits) if before.in_line else before.permits
         having = shares.lines if before.in_line else shares.holders
         for key in slots:
             del having[key][before.id]
@@ -134,7 +136,7 @@ def move(state: State, before: Execution | None, after: Execution | None) -> Non
     if after is None or not after.permits:
         return
     if after.in_line:
-        for key in lines_at(after.permits):
+        for key in queue_keys(after.permits):
             shares.lines.setdefault(key, {})[after.id] = state.applied_index
     else:
         for key in after.permits:
@@ -149,7 +151,7 @@ def count_run(state: State, job_id: JobId) -> None:
 def count_start(state: State, namespace: str) -> None:
     """Count a run or a test request against the per-minute quota of a namespace."""
     if PER_MINUTE in state.shares.quotas.get(namespace, ()):
-        at = minute_for(state, namespace, state.now)
+        at = earliest_quota_start(state, namespace, state.now)
         minute = at - at % MINUTE_US
         counted_minute, count = state.shares.minutes.get(namespace, (minute, 0))
         state.shares.minutes[namespace] = minute, count + 1 if counted_minute == minute else 1
@@ -175,9 +177,9 @@ def set_quotas(state: State, resource: Resource, *, gone: bool = False) -> None:
             )
             if is_here and resource.key not in run.permits:
                 after = structs.replace(run, permits=(*run.permits, resource.key))
-                move(state, run, after)
+                update_slot_usage(state, run, after)
                 state.executions[run.id] = after
-    _spread_again(state, name, [run for run in runs if _is_paced(run)])
+    _reschedule_quota_waits(state, name, [run for run in runs if _waits_for_quota(run)])
 
 
 def release_workflow_slots(state: State) -> None:
@@ -187,15 +189,15 @@ def release_workflow_slots(state: State) -> None:
         if execution.started_us and not takes_slot(state, state.job_of(execution)):
             permits = tuple(key for key in execution.permits if not is_slot(key))
             state.executions[run] = structs.replace(execution, permits=permits)
-            move(state, execution, state.executions[run])
+            update_slot_usage(state, execution, state.executions[run])
 
 
-def _is_paced(execution: Execution) -> bool:
+def _waits_for_quota(execution: Execution) -> bool:
     """Return whether a run is delayed by its namespace's per-minute quota."""
-    return execution.is_timed and bool(execution.waits_for)
+    return execution.starts_at_due_time and bool(execution.waits_for)
 
 
-def _spread_again(state: State, namespace: str, waiting: Sequence[Execution]) -> None:
+def _reschedule_quota_waits(state: State, namespace: str, waiting: Sequence[Execution]) -> None:
     """Assign new start minutes to runs delayed by the per-minute quota.
 
     The current minute is treated as full, because it may be.
@@ -207,7 +209,7 @@ def _spread_again(state: State, namespace: str, waiting: Sequence[Execution]) ->
     elif waiting:
         shares.minutes[namespace] = state.now - state.now % MINUTE_US, most
     for run in waiting:
-        due_us = max(run.planned_us, minute_for(state, namespace, state.now))
+        due_us = max(run.planned_us, earliest_quota_start(state, namespace, state.now))
         state.executions[run.id] = structs.replace(run, due_us=due_us)
         count_run(state, run.job_id)
 
@@ -219,7 +221,7 @@ def _spread_again(state: State, namespace: str, waiting: Sequence[Execution]) ->
 def count_test_request(state: State, command: CountTestRequest, context: Context) -> Decision:
     """Accept a test request if the current minute has room. Unlike a run, it does not wait."""
     namespace = command.namespace
-    if minute_for(state, namespace, context.at) > context.at:
+    if earliest_quota_start(state, namespace, context.at) > context.at:
         limit = state.shares.quotas[namespace][PER_MINUTE]
         message = (
             f"the test was not sent, because the namespace {namespace} has used up its quota "

@@ -17,9 +17,9 @@ from engine.model.checkpoint import follow_ups
 from engine.model.execution import Execution, Status
 from engine.model.job import Job
 from engine.model.step_output import unavailable
-from engine.model.workflow import Beside, Graph, Step, StepStatus, graph_of, passes
+from engine.model.workflow import AdjacentStep, Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.broadcast import failure_summary
-from engine.state.flows import KEPT_BYTES_MAX, Flow, Items
+from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, Settled, StepSettled
@@ -33,9 +33,12 @@ _FAILED: Final = frozenset({StepStatus.FAILED, StepStatus.CANCELLED})
 _READY: Final = Step(status=StepStatus.READY)
 _SKIPPED: Final = Step(status=StepStatus.SKIPPED)
 _OVER_RUN_LIMIT: Final = unavailable(
-    f"was dropped because the outputs of this run exceed {KEPT_BYTES_MAX >> 20} MiB in total"
+    f"was dropped because the outputs of this run exceed {STEP_OUTPUT_BYTES_MAX >> 20} MiB in total"
 )
-_AS_ENDED: Final = {Status.SUCCESS: StepStatus.SUCCESS, Status.CANCELLED: StepStatus.CANCELLED}
+_STEP_STATUS_BY_RUN_STATUS: Final = {
+    Status.SUCCESS: StepStatus.SUCCESS,
+    Status.CANCELLED: StepStatus.CANCELLED,
+}
 
 
 def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
@@ -66,21 +69,21 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}
     for name in graph.first:
-        settle(flow, graph, name, _turn(flow, graph, name, at))
+        set_step(flow, graph, name, _initial_step(flow, graph, name, at))
 
 
-def _turn(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
+def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     """Return the state of a step whose turn has come: ready to start, or already finished."""
     if (reused := flow.known.pop(name, None)) is not None:
         return reused
     if flow.abort and name not in graph.cleanup:
         return structs.replace(_SKIPPED, error=flow.abort.reason)
-    if passes(graph.nodes[name]):
+    if is_instant_step(graph.nodes[name]):
         return Step(status=StepStatus.SUCCESS, started_us=at, ended_us=at)
     return _READY
 
 
-def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
+def set_step(flow: Flow, graph: Graph, name: str, step: Step) -> None:
     """Mark a step as finished or ready, and propagate that to the steps that follow it."""
     changed = [(name, step)]
     while changed:  # not recursive: a chain may exceed the recursion limit
@@ -89,7 +92,7 @@ def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
         flow.open += (step.status not in FINAL) - (
             previous is not None and previous.status not in FINAL
         )
-        flow.steps[name] = step = _kept(flow, graph, name, step)
+        flow.steps[name] = step = _retain_output(flow, graph, name, step)
         if step.status is StepStatus.READY:
             flow.ready[name] = None
             continue
@@ -99,14 +102,14 @@ def settle(flow: Flow, graph: Graph, name: str, step: Step) -> None:
             flow.left[after.node] -= 1
             # A step that waited for any one of several predecessors may already have started.
             if after.node not in flow.steps:
-                fate = _fate(flow, graph, after.node, Beside(name, after.when))
+                fate = _evaluate_successor(flow, graph, after.node, AdjacentStep(name, after.when))
                 if fate is _READY:
-                    fate = _turn(flow, graph, after.node, step.ended_us)
+                    fate = _initial_step(flow, graph, after.node, step.ended_us)
                 if fate is not None:
                     changed.append((after.node, fate))
 
 
-def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
+def _retain_output(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
     """Return a step without its output unless another step reads it, enforcing the size limit."""
     if not step.output or graph.nodes[name].type == "condition":
         return step
@@ -115,39 +118,41 @@ def _kept(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
     if step.output == _OVER_RUN_LIMIT:
         return step
     flow.kept += len(step.output)
-    if flow.kept <= KEPT_BYTES_MAX:
+    if flow.kept <= STEP_OUTPUT_BYTES_MAX:
         return step
     flow.kept -= len(step.output)
-    error = f"the steps of this run hand on more than {KEPT_BYTES_MAX >> 20} MiB"
+    error = f"the steps of this run hand on more than {STEP_OUTPUT_BYTES_MAX >> 20} MiB"
     return structs.replace(step, status=StepStatus.FAILED, output="", error=error)
 
 
-def _fate(flow: Flow, graph: Graph, name: str, over: Beside) -> Step | None:
+def _evaluate_successor(flow: Flow, graph: Graph, name: str, over: AdjacentStep) -> Step | None:
     """Return a step's state after a predecessor has ended, or None if it waits for others."""
     join, is_last = graph.nodes[name].condition, not flow.left[name]
     if join.startswith("all") and not is_last:
         return None
-    step = fate_by(join, graph.before[name] if is_last else [over], flow.steps)
+    step = evaluate_join(join, graph.before[name] if is_last else [over], flow.steps)
     return step if is_last or step is _READY else None
 
 
-def fate_by(join: str, edges: Sequence[Beside], steps_by_name: Mapping[str, Step]) -> Step:
+def evaluate_join(
+    join: str, edges: Sequence[AdjacentStep], steps_by_name: Mapping[str, Step]
+) -> Step:
     """Return whether a step is ready or skipped, given its finished predecessors."""
     steps = [steps_by_name[edge.node] for edge in edges]
     if join.endswith("complete"):
         begins = any(step.status is not StepStatus.SKIPPED or step.error for step in steps)
         return _READY if begins else _SKIPPED
-    ways = [_way(step, edge) for step, edge in zip(steps, edges, strict=True)]
+    ways = [_edge_state(step, edge) for step, edge in zip(steps, edges, strict=True)]
     is_blocked = False in ways
     if True in ways and not (is_blocked and join == "all_success"):
         return _READY
     if not is_blocked:
         return _SKIPPED
     index = ways.index(False)
-    return structs.replace(_SKIPPED, error=_why(edges[index].node, steps[index]))
+    return structs.replace(_SKIPPED, error=_skip_reason(edges[index].node, steps[index]))
 
 
-def _way(step: Step, edge: Beside) -> bool | None:
+def _edge_state(step: Step, edge: AdjacentStep) -> bool | None:
     """Return True if an edge is taken, False if blocked, or None if another branch was taken."""
     is_success = step.status is StepStatus.SUCCESS
     if step.status is StepStatus.SKIPPED:
@@ -161,13 +166,13 @@ def _way(step: Step, edge: Beside) -> bool | None:
     return True if edge.when in ("success", step.output) else None
 
 
-def _why(name: str, step: Step) -> str:
+def _skip_reason(name: str, step: Step) -> str:
     if step.status is StepStatus.SKIPPED:
         return step.error
     return f"{name} " + ("was cancelled" if step.status is StepStatus.CANCELLED else "failed")
 
 
-def step_over(state: State, event: ExecutionEnded) -> None:
+def finish_step(state: State, event: ExecutionEnded) -> None:
     """Update a workflow run when the run of one of its steps or fan-out entries has ended."""
     part = event.execution.part
     assert part is not None
@@ -175,7 +180,7 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     if flow is None or run is None or part.node not in flow.steps:
         return
     graph = graph_of(state.sent_by(run))
-    status = _AS_ENDED.get(event.status, StepStatus.FAILED)
+    status = _STEP_STATUS_BY_RUN_STATUS.get(event.status, StepStatus.FAILED)
     if status is not StepStatus.SUCCESS and state.level >= 4:
         remember_for_retry(state, flow, event)
         if event.execution.failed_by:
@@ -184,9 +189,9 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     output = result.response if result and status is StepStatus.SUCCESS else ""
     if event.execution.captures_output and result and status is StepStatus.SUCCESS:
         output = result.output or output
-        if flow.kept + len(output) > KEPT_BYTES_MAX:
+        if flow.kept + len(output) > STEP_OUTPUT_BYTES_MAX:
             output = _OVER_RUN_LIMIT
-        elif part.item >= 0:  # `settle` counts the output of a whole step
+        elif part.item >= 0:  # `set_step` counts the output of a whole step
             flow.kept += len(output)
     error = (result.error if result else "") or event.reason
     if part.item < 0:
@@ -197,7 +202,7 @@ def step_over(state: State, event: ExecutionEnded) -> None:
             output=output,
             error="" if status is StepStatus.SUCCESS else error,
         )
-        settle(flow, graph, part.node, step)
+        set_step(flow, graph, part.node, step)
         return
     items = flow.items[part.node]
     items.open.pop(part.item, None)
@@ -208,10 +213,15 @@ def step_over(state: State, event: ExecutionEnded) -> None:
     if items.left:
         flow.ready[part.node] = None
     elif not items.open:
-        settle(flow, graph, part.node, _of_items(flow.steps[part.node], items, event.completed_us))
+        set_step(
+            flow,
+            graph,
+            part.node,
+            _finish_fan_out(flow.steps[part.node], items, event.completed_us),
+        )
 
 
-def _of_items(step: Step, items: Items, at: Instant) -> Step:
+def _finish_fan_out(step: Step, items: Items, at: Instant) -> Step:
     """Return the final state of a fan-out step whose entries have all ended.
 
     Its output is assembled from the entries' outputs when it is read.
@@ -240,7 +250,7 @@ def abandon_step(
         yield StepSettled(job=job, settled=settled, started_us=step.started_us or at, at=at)
 
 
-def broken(flow: Flow, graph: Graph) -> list[str]:
+def unhandled_failures(flow: Flow, graph: Graph) -> list[str]:
     """Return the failed steps that fail the workflow run, because no edge handles them."""
     return [
         name
@@ -253,12 +263,12 @@ def failed_by_injection(flow: Flow, graph: Graph) -> bool:
     """Return whether a run has unhandled failures, all caused by chaos experiments."""
     failures = {
         name: len(flow.items[name].failed) if name in flow.items else 1
-        for name in broken(flow, graph)
+        for name in unhandled_failures(flow, graph)
     }
     return bool(failures) and all(flow.injected.get(name) == n for name, n in failures.items())
 
 
-def to_undo(flow: Flow, graph: Graph) -> str:
+def next_step_to_undo(flow: Flow, graph: Graph) -> str:
     """Return the latest step that can be undone and has not been yet, or "" if there is none."""
     done = [
         (step.ended_us, position, name)
@@ -268,7 +278,7 @@ def to_undo(flow: Flow, graph: Graph) -> str:
     return max(done)[2] if done else ""
 
 
-def undo(flow: Flow, graph: Graph, name: str) -> None:
+def start_compensation(flow: Flow, graph: Graph, name: str) -> None:
     """Start the compensating step that undoes the step `name`."""
     flow.undone[name] = None
-    settle(flow, graph, graph.undoing[name], _READY)
+    set_step(flow, graph, graph.undoing[name], _READY)

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec import structs
 
-from engine.model.event import WATCHED, is_wanted
+from engine.model.event import ON_DEMAND_EVENT_TYPES, matches_event_type
 from engine.model.resource import Resource
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.subscriptions import (
@@ -17,10 +17,10 @@ from engine.state.messages.subscriptions import (
     ResendEvents,
     SubscriptionMoved,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
-from engine.state.subscriptions import SEEN_MAX, Delivered
+from engine.state.subscriptions import SEEN_MAX, DeliveryPosition
 
 LISTENERS: Final = ("subscription", "trigger")
 """The resource kinds that declare which event types they want."""
@@ -50,7 +50,7 @@ def published(state: State, event: EventsPublished) -> None:
 @decides(MoveSubscriptions)
 def move(state: State, command: MoveSubscriptions, context: Context) -> Decision:
     """Record subscriptions' delivery progress, unless a user repositioned them meanwhile."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     positions = state.subscriptions.delivered
     current = [
@@ -74,7 +74,7 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
     return Accepted(value=len(current))
 
 
-def _turn(delivered: Delivered | None) -> int:
+def _turn(delivered: DeliveryPosition | None) -> int:
     """Return a subscription's turn number, or -1 if it was deleted, which no update matches."""
     return delivered.turn if delivered else -1
 
@@ -90,12 +90,12 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
     if command.after is None:
         now = structs.replace(now, again_upto=context.index)
     else:
-        now = structs.replace(now, entry=min(command.after, context.index), position=_END)
+        now = structs.replace(now, entry=min(command.after, context.index), position=_END_OF_ENTRY)
     yield SubscriptionMoved(subscription=command.subscription, delivered=now)
     return Accepted(value=now.turn)
 
 
-_END: Final = 2**31 - 1
+_END_OF_ENTRY: Final = 2**31 - 1
 """A position after all events of a log entry."""
 
 
@@ -120,14 +120,14 @@ def follow(state: State, resource: Resource, *, gone: bool = False) -> None:
         if gone:
             del subscriptions.delivered[resource.key]
         elif resource.key not in subscriptions.delivered:
-            subscriptions.delivered[resource.key] = Delivered(
-                entry=state.applied_index, position=_END, again=state.applied_index
+            subscriptions.delivered[resource.key] = DeliveryPosition(
+                entry=state.applied_index, position=_END_OF_ENTRY, again=state.applied_index
             )
     wanted_types = {
         type_
         for listener in state.resources.values()
         if listener.kind in LISTENERS
-        for type_ in WATCHED
-        if is_wanted(type_, listener.body.get("event_types", ()))
+        for type_ in ON_DEMAND_EVENT_TYPES
+        if matches_event_type(type_, listener.body.get("event_types", ()))
     }
     subscriptions.watched = tuple(sorted(wanted_types))

@@ -20,10 +20,10 @@ from engine.state.messages.targets import (
     SwitchTarget,
     TargetsChanged,
 )
-from engine.state.rules.cluster import fenced
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import move
+from engine.state.rules.shares import update_slot_usage
 from engine.state.state import State
 
 CIRCUITS_MAX: Final = 1_000
@@ -46,7 +46,7 @@ def switch(state: State, command: SwitchTarget, context: Context) -> Decision:
 @decides(RecordTargets)
 def record(state: State, command: RecordTargets, context: Context) -> Decision:
     """Record the breaker states that the leader detected. Manual ones stay until they expire."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     opened = [circuit for circuit in command.opened if circuit.target not in state.circuits]
     capacity = CIRCUITS_MAX - len(state.circuits)
@@ -58,14 +58,14 @@ def record(state: State, command: RecordTargets, context: Context) -> Decision:
     closed = tuple(
         name
         for name in command.closed
-        if (stored := state.circuits.get(name)) and not _holds(stored, context.at)
+        if (stored := state.circuits.get(name)) and not _is_manual_override(stored, context.at)
     )
     if circuits or closed:
         yield TargetsChanged(circuits=tuple(circuits), closed=closed)
     return Accepted(value=len(circuits) + len(closed))
 
 
-def _holds(circuit: Circuit, at: Instant) -> bool:
+def _is_manual_override(circuit: Circuit, at: Instant) -> bool:
     """Return whether a user set the circuit breaker and that setting has not expired."""
     return bool(circuit.by) and circuit.until_us > at
 
@@ -82,7 +82,7 @@ def changed(state: State, event: TargetsChanged) -> None:
 @decides(PutOffAttempts)
 def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision:
     """Make unsent attempts wait for their targets, unless they were restarted meanwhile."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     count = 0
     for deferred in command.attempts:
@@ -126,7 +126,7 @@ def waits(state: State, event: AttemptPutOff) -> None:
     execution = event.execution
     previous = state.executions[execution.id]
     if previous.permits:
-        move(state, previous, execution)
+        update_slot_usage(state, previous, execution)
     state.executions[execution.id] = execution
 
 
@@ -137,7 +137,7 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
     A run that was never sent is skipped if the next fire time replaces it, or if a user opened the
     target's circuit breaker. Every other run fails, so that it is reported and can be replayed.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     count = 0
     for identity in command.executions:

@@ -20,8 +20,8 @@ from engine.model.pause import Pause
 from engine.state.entry import Entry
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.time import AimJobs, JobsAimed, SetTimeBack, TimeSetBack
-from engine.state.rules.awaited import settle_all
-from engine.state.rules.cluster import fenced
+from engine.state.rules.awaited import recheck_all_dependents
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
@@ -33,7 +33,7 @@ OUTDATED: Final = Rejected(
     hint="try again",
 )
 
-_OF_LEASES: Final = ("until_us", "heard_us", "ask_us")
+_LEASE_TIME_FIELDS: Final = ("until_us", "heard_us", "ask_us")
 
 
 def is_outdated(state: State, entry: Entry) -> bool:
@@ -46,7 +46,7 @@ def is_outdated(state: State, entry: Entry) -> bool:
 @decides(SetTimeBack)
 def set_back(state: State, command: SetTimeBack, context: Context) -> Decision:
     """Set the log's time back. Deadlines set by the wrong time keep their remaining duration."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     if state.unaimed:
         return OUTDATED
@@ -79,10 +79,10 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
         state.workers.known[worker.name] = structs.replace(worker, heard_us=heard_us)
     ahead_us = event.from_us - event.to_us
     for execution in state.executions.values():
-        state.executions[execution.id] = _earlier(execution, event.to_us, ahead_us)
+        state.executions[execution.id] = _shift_execution(execution, event.to_us, ahead_us)
     for pause in state.pauses.values():
         if pause.changed_us > event.to_us:  # it was set by the wrong time, so shift it
-            state.pauses[pause.id] = _sooner(pause, event.to_us, ahead_us)
+            state.pauses[pause.id] = _shift_pause(pause, event.to_us, ahead_us)
     for circuit in state.circuits.values():
         if circuit.since_us > event.to_us:
             state.circuits[circuit.target] = structs.replace(
@@ -100,7 +100,7 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
             )
 
 
-def _earlier(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
+def _shift_execution(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
     """Return a run with its future timestamps shifted back. Its fire time does not change."""
     names = ["due_us", "planned_us", "started_us", "attempt_started_us"]
     if execution.trigger is not Trigger.SCHEDULE:
@@ -108,13 +108,13 @@ def _earlier(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
     moments = {name: getattr(execution, name) for name in names}
     moved: dict[str, Any] = {name: at - ahead_us for name, at in moments.items() if at > to_us}
     if execution.lease is not None:
-        times = {name: getattr(execution.lease, name) for name in _OF_LEASES}
+        times = {name: getattr(execution.lease, name) for name in _LEASE_TIME_FIELDS}
         earlier = {name: at - ahead_us for name, at in times.items() if at > to_us}
         moved["lease"] = structs.replace(execution.lease, **earlier)
     return structs.replace(execution, **moved) if moved else execution
 
 
-def _sooner(pause: Pause, to_us: Instant, ahead_us: int) -> Pause:
+def _shift_pause(pause: Pause, to_us: Instant, ahead_us: int) -> Pause:
     """Return a pause shifted back, so that its distance from now and its length are unchanged."""
 
     def moved(at: Instant) -> Instant:
@@ -134,7 +134,7 @@ def aim(state: State, command: AimJobs, context: Context) -> Decision:
 
     Nothing else is decided for these jobs until then, so the computed fire times stay valid.
     """
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     if command.left != len(state.unaimed):
         return OUTDATED
@@ -157,4 +157,4 @@ def aimed(state: State, event: JobsAimed) -> None:
         del state.unaimed[job_id]
     if not state.unaimed:
         state.clock = event.index
-        settle_all(state)
+        recheck_all_dependents(state)

@@ -9,16 +9,16 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.execution import (
-    ELSEWHERE,
+    EXTERNAL_EPOCH,
     AttemptOutcome,
     AttemptResult,
     Execution,
     Lease,
     Status,
 )
-from engine.model.steps import steps_until
+from engine.model.steps import interrupted_trace_json
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
@@ -36,29 +36,29 @@ from engine.state.messages.workers import (
     WorkerJoined,
     WorkersHeard,
 )
-from engine.state.rules.attempts import conclude, lose_attempt
+from engine.state.rules.attempts import finish_attempt, lose_attempt
 from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
-from engine.state.rules.pings import SAID_MAX, joined
+from engine.state.rules.pings import RUN_OUTPUT_MAX, append_output
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import admitted
+from engine.state.rules.shares import acquire_slots
 from engine.state.shares import is_bounded
 from engine.state.state import State
 from engine.state.workers import (
-    FORGOTTEN_US,
+    WORKER_EXPIRY_US,
     Worker,
     exceeded_timeout,
-    forsaken,
-    lines_for,
-    next_for,
-    overdue,
+    lease_expiry_reason,
+    matching_queues,
+    next_run_for_worker,
+    reassignable_runs,
     runs_by_worker,
 )
 
 WORKERS_MAX: Final = 10_000
 OVERRUN_US: Final = 30 * SECOND_US
 """How long after a job's timeout its worker has to report that timeout."""
-_WAITED_US: Final = SECOND_US
+_MIN_REPORTED_WAIT_US: Final = SECOND_US
 """A wait for a worker that is shorter than this is not recorded on the run."""
 
 
@@ -106,25 +106,27 @@ def joined_in(state: State, event: WorkerJoined) -> None:
 @decides(ClaimAttempts)
 def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     """Assign waiting runs to a worker. A run whose slots are taken is queued for them instead."""
-    if refusal := _stranger(state, command.worker, command.session):
+    if refusal := _reject_unknown_session(state, command.worker, command.session):
         return refusal
     worker = state.workers.known[command.worker]
-    scope = Places(frozenset(command.namespaces), command.others)
+    scope = NamespaceSet(frozenset(command.namespaces), command.others)
     if context.level >= 4 and scope != worker.scope:
         worker = structs.replace(worker, namespaces=command.namespaces, others=command.others)
         yield WorkerJoined(worker=worker)
     if command.turn <= worker.turn:  # a retry; earlier claims are no longer awaited
         return Accepted(value=list(worker.given) if command.turn == worker.turn else [])
-    lines = lines_for(state, worker.all_labels)
+    lines = matching_queues(state, worker.all_labels)
     assigned: list[str] = []
     while len(assigned) < command.most:
-        execution = next_for(state, lines, scope)
+        execution = next_run_for_worker(state, lines, scope)
         if execution is None:
             break
         job = state.job_of(execution)
-        running = _begun_by(worker, execution, job.version, job.spec.timeout_us, context.at)
+        running = _started_on_worker(
+            worker, execution, job.version, job.spec.timeout_us, context.at
+        )
         if not execution.is_admitted and not execution.permits and is_bounded(state, job):
-            running = admitted(state, job, execution, running)
+            running = acquire_slots(state, job, execution, running)
             if running.status is Status.PENDING:
                 yield ExecutionQueued(execution=running)
                 continue
@@ -137,7 +139,7 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     return Accepted(value=assigned)
 
 
-def _begun_by(
+def _started_on_worker(
     worker: Worker, execution: Execution, version: int, timeout_us: int, at: Instant
 ) -> Execution:
     return structs.replace(
@@ -146,16 +148,16 @@ def _begun_by(
         status=Status.RUNNING,
         started_us=execution.started_us or at,
         attempt_started_us=at,
-        epoch=ELSEWHERE,
+        epoch=EXTERNAL_EPOCH,
         node=worker.name,
         wants=(),
         has_yielded=False,
-        waited=execution.waited if at - execution.due_us >= _WAITED_US else "",
+        waited=execution.waited if at - execution.due_us >= _MIN_REPORTED_WAIT_US else "",
         lease=Lease(worker=worker.name, until_us=at + timeout_us + OVERRUN_US, heard_us=at),
     )
 
 
-def _stranger(state: State, name: str, session: str) -> Rejected | None:
+def _reject_unknown_session(state: State, name: str, session: str) -> Rejected | None:
     """Return a rejection unless the session belongs to the registered worker of that name."""
     worker = state.workers.known.get(name)
     if worker is None:
@@ -185,33 +187,37 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
     """
     late = []
     for position, result in enumerate(command.results):
-        execution = _reported(state, command.worker, result.execution_id, result.attempt, context)
+        execution = _find_reported_run(
+            state, command.worker, result.execution_id, result.attempt, context
+        )
         if execution is None:
             late.append(position)
             continue
-        reported = result if command.worker else _at_target(execution, result, context.at)
+        reported = result if command.worker else _merge_target_result(execution, result, context.at)
         # The time may have been set back since the result was recorded.
         reported = structs.replace(reported, finished_us=min(reported.finished_us, context.at))
         if reported.outcome is AttemptOutcome.LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, reported.error, reported=reported)
         else:
-            yield from conclude(state, execution, reported, context)
+            yield from finish_attempt(state, execution, reported, context)
     for position, output in enumerate(command.said, len(command.results)):
-        execution = _reported(state, command.worker, output.execution_id, output.attempt, context)
+        execution = _find_reported_run(
+            state, command.worker, output.execution_id, output.attempt, context
+        )
         if execution is None:
             late.append(position)
             continue
         lease = execution.lease and structs.replace(execution.lease, heard_us=context.at)
         if command.worker:  # a chunk may end in the middle of a line
-            text = (execution.said + output.text)[-SAID_MAX:]
+            text = (execution.said + output.text)[-RUN_OUTPUT_MAX:]
         else:
-            text = joined(execution.said, output.text)
+            text = append_output(execution.said, output.text)
         updated = structs.replace(execution, said=text, lease=lease)
         yield RunReported(execution=updated, text=output.text)
     return Accepted(value=late)
 
 
-def _reported(
+def _find_reported_run(
     state: State, worker: str, execution_id: str, attempt: int, context: Context
 ) -> Execution | None:
     """Return the run that a report refers to, if the reporter holds that running attempt."""
@@ -227,14 +233,14 @@ def _reported(
     return execution if not worker or (registered and registered.by == context.actor) else None
 
 
-def _at_target(execution: Execution, result: AttemptResult, at: Instant) -> AttemptResult:
+def _merge_target_result(execution: Execution, result: AttemptResult, at: Instant) -> AttemptResult:
     """Combine a result that a target reported with what is already known about the attempt."""
     return structs.replace(
         result,
         started_us=execution.attempt_started_us,
         finished_us=max(at, execution.attempt_started_us),
-        response=joined(execution.said, result.response),
-        trace=steps_until(execution, at, result.error),
+        response=append_output(execution.said, result.response),
+        trace=interrupted_trace_json(execution, at, result.error),
     )
 
 
@@ -258,7 +264,7 @@ def heard(state: State, event: WorkersHeard) -> None:
 @decides(DismissWorker)
 def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
     """Deregister a worker. Its unfinished attempts are retried immediately."""
-    if refusal := _stranger(state, command.worker, command.session):
+    if refusal := _reject_unknown_session(state, command.worker, command.session):
         return refusal
     error = f"the worker {command.worker} was ended"
     yield from _lose(state, _runs_of(state, command.worker), error, context)
@@ -275,8 +281,8 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         worker = state.workers.known.get(name)
         if worker is None or not worker.is_silent(at):
             continue
-        is_over = at - worker.heard_us > FORGOTTEN_US
-        lost_runs = runs[name] if is_over else forsaken(state, runs[name], at)
+        is_over = at - worker.heard_us > WORKER_EXPIRY_US
+        lost_runs = runs[name] if is_over else reassignable_runs(state, runs[name], at)
         ended += yield from _lose(state, lost_runs, f"the worker {name} was silent", context)
         if is_over or not worker.is_lost:
             yield WorkerGone(worker=structs.replace(worker, is_lost=True), is_over=is_over)
@@ -289,7 +295,7 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
             yield end_execution(job, execution, Status.FAILED, reason, at)
             ended += 1
             continue
-        if not (error := overdue(execution, at)):
+        if not (error := lease_expiry_reason(execution, at)):
             continue
         ended += 1
         if context.level >= 4 and is_node_command(execution, state.sent_by(execution)):

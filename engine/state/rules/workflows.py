@@ -32,14 +32,20 @@ from engine.state.messages.workflows import (
     StepSettled,
     StepSpread,
 )
-from engine.state.rules.attempts import conclude
-from engine.state.rules.cluster import fenced
+from engine.state.rules.attempts import finish_attempt
+from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.deadlocks import resolve_deadlocks
 from engine.state.rules.endings import end_execution, ends_when_disabled, stop
 from engine.state.rules.executions import begin_attempt
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resumes import preparation, reuse_entries, sub_run_checkpoint
-from engine.state.rules.steps import abandon_step, broken, settle, to_undo, undo
+from engine.state.rules.resumes import flow_prepared_event, reuse_entries, sub_run_checkpoint
+from engine.state.rules.steps import (
+    abandon_step,
+    next_step_to_undo,
+    set_step,
+    start_compensation,
+    unhandled_failures,
+)
 from engine.state.state import State
 from engine.state.step_overlap import blockers
 
@@ -50,7 +56,7 @@ NESTED_MAX: Final = 20
 @decides(AdvanceWorkflows)
 def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decision:
     """Apply the leader's workflow updates, ignoring those that a run no longer waits for."""
-    if refusal := fenced(state, command.epoch):
+    if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     begun: list[str] = []
     for spread in command.spreads:
@@ -66,33 +72,37 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
         flow = state.flows.get(settled.run)
         if flow is None or not (settled.node in flow.ready or settled.node in flow.waits):
             continue
-        yield from _settle(state, settled, context)
+        yield from _apply_step_result(state, settled, context)
     for going in command.going:
-        begun += yield from _go(state, going, context)
+        begun += yield from _start_step(state, going, context)
     for run in command.over:
-        yield from _end(state, run, context)
+        yield from _finish_run(state, run, context)
     if command.deadlocked and context.level >= 4:
         yield from resolve_deadlocks(state, context)
     return Accepted(value=begun)
 
 
-def _settle(state: State, settled: Settled, context: Context) -> Generator[Event, None, None]:
+def _apply_step_result(
+    state: State, settled: Settled, context: Context
+) -> Generator[Event, None, None]:
     """End a step as the leader reports it. A fan-out step first waits for its open entries."""
     run, node = settled.run, settled.node
     if context.level >= 4 and node in state.flows[run].items:
         yield from abandon_step(state, run, node, settled.status, settled.error, context.at)
     else:
-        yield _settled(state, settled, context)
+        yield _step_settled_event(state, settled, context)
 
 
-def _settled(state: State, settled: Settled, context: Context, by: str = "") -> StepSettled:
+def _step_settled_event(
+    state: State, settled: Settled, context: Context, by: str = ""
+) -> StepSettled:
     step = state.flows[settled.run].steps[settled.node]
     job = state.sent_by(state.executions[settled.run])
     started_us = step.started_us or context.at
     return StepSettled(job=job, settled=settled, started_us=started_us, at=context.at, by=by)
 
 
-def _go(state: State, going: Going, context: Context) -> Generator[Event, None, list[str]]:
+def _start_step(state: State, going: Going, context: Context) -> Generator[Event, None, list[str]]:
     """Start a workflow step as a run of its job, if the job's concurrency allows it."""
     flow, run = state.flows.get(going.run), state.executions.get(going.run)
     if flow is None or run is None or going.node not in flow.ready:
@@ -107,7 +117,7 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     if job is None or _is_too_deep(state, run):
         error = "workflows run each other too deep" if job else f"there is no job {going.job_id}"
         lost = Settled(going.run, going.node, StepStatus.FAILED, error=error)
-        yield from _settle(state, lost, context)
+        yield from _apply_step_result(state, lost, context)
         return []
     open_ids = state.open_by_job.get(job.id, ())
     if blockers(state, job, run):
@@ -136,7 +146,7 @@ def _go(state: State, going: Going, context: Context) -> Generator[Event, None, 
     yield StepBegun(part=part, execution=identity, at=context.at)
     yield ExecutionAdded(execution=execution)
     if going.inputs or checkpoint:
-        yield preparation(state, job, identity, going.inputs or {}, checkpoint=checkpoint)
+        yield flow_prepared_event(state, job, identity, going.inputs or {}, checkpoint=checkpoint)
     event = begin_attempt(state, execution, context)
     if event is not None:
         yield event
@@ -151,14 +161,18 @@ def _is_too_deep(state: State, run: Execution) -> bool:
     return len(state.lineage(run)) - 1 > NESTED_MAX
 
 
-def _end(state: State, run: str, context: Context) -> Generator[Event, None, None]:
+def _finish_run(state: State, run: str, context: Context) -> Generator[Event, None, None]:
     """End a workflow run that has no open steps, after undoing what must be undone."""
     flow, execution = state.flows.get(run), state.executions.get(run)
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:
         return
     graph = graph_of(state.sent_by(execution))
-    failed = broken(flow, graph)
-    if (failed or flow.abort) and _is_last_attempt(state, execution) and to_undo(flow, graph):
+    failed = unhandled_failures(flow, graph)
+    if (
+        (failed or flow.abort)
+        and _is_last_attempt(state, execution)
+        and next_step_to_undo(flow, graph)
+    ):
         yield FlowUndone(run=run)
         return
     outcome, error = AttemptOutcome.SUCCESS, ""
@@ -177,7 +191,7 @@ def _end(state: State, run: str, context: Context) -> Generator[Event, None, Non
         error=error,
         reached=False,
     )
-    yield from conclude(state, execution, result, context)
+    yield from finish_attempt(state, execution, result, context)
 
 
 def _first_error(flow: Flow, failed: list[str]) -> str:
@@ -217,7 +231,7 @@ def answer(state: State, command: AnswerStep, context: Context) -> Decision:
         output=command.note,
         error="" if command.is_approved else f"{context.actor} did not approve{note_suffix}",
     )
-    yield _settled(state, settled, context, by=context.actor)
+    yield _step_settled_event(state, settled, context, by=context.actor)
     return Accepted(value=command.run)
 
 
@@ -234,7 +248,7 @@ def spread(state: State, event: StepSpread) -> None:
     graph = graph_of(state.sent_by(state.executions[run]))
     reuse_entries(flow, node, is_read=flow.keeps_output(graph, node))
     if values and not flow.items[node].left:
-        settle(flow, graph, node, Step(status=StepStatus.SUCCESS, ended_us=state.now))
+        set_step(flow, graph, node, Step(status=StepStatus.SUCCESS, ended_us=state.now))
 
 
 @evolves(StepBegun)
@@ -285,11 +299,11 @@ def step_settled(state: State, event: StepSettled) -> None:
         output=settled.output,
         error=settled.error,
     )
-    settle(flow, graph_of(event.job), settled.node, step)
+    set_step(flow, graph_of(event.job), settled.node, step)
 
 
 @evolves(FlowUndone)
 def undone(state: State, event: FlowUndone) -> None:
     """Start undoing the latest step of a workflow run that can be undone."""
     flow, graph = state.flows[event.run], graph_of(state.sent_by(state.executions[event.run]))
-    undo(flow, graph, to_undo(flow, graph))
+    start_compensation(flow, graph, next_step_to_undo(flow, graph))

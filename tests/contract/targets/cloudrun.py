@@ -102,7 +102,7 @@ class CloudRunTarget:
 def target(folder: Path) -> Iterator[CloudRunTarget]:
     made = CloudRunTarget(folder)
     try:
-        with patch.object(followed, "GONE_S", 1.0):  # whose end the suite waits for
+        with patch.object(followed, "UNREACHABLE_TIMEOUT_S", 1.0):  # whose end the suite waits for
             yield made
     finally:
         made.close()

@@ -96,7 +96,9 @@ def target(folder: Path) -> Iterator[ContainerTarget]:
     made = ContainerTarget(folder)
     try:
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(followed, "GONE_S", 1.0)  # the suite has servers that stay away
+            patch.setattr(
+                followed, "UNREACHABLE_TIMEOUT_S", 1.0
+            )  # the suite has servers that stay away
             yield made
     finally:
         made.close()

@@ -127,7 +127,9 @@ class KubernetesTarget:
 def target(folder: Path) -> Iterator[KubernetesTarget]:
     made = KubernetesTarget(folder)
     try:
-        with patch.object(followed, "GONE_S", 2.0):  # nobody waits longer for one that was killed
+        with patch.object(
+            followed, "UNREACHABLE_TIMEOUT_S", 2.0
+        ):  # nobody waits longer for one that was killed
             yield made
     finally:
         made.cluster.stop()

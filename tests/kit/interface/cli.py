@@ -7,9 +7,9 @@ import typer
 from pydantic import BaseModel
 
 from app.cli.main import app as chronosctl
-from app.cli.mcp.server import TOOLS, described
+from app.cli.mcp.server import TOOLS, describe_tool
 from app.cli.serve import app as chronos
-from app.cli.serve import shown
+from app.cli.serve import displayable_settings
 from app.config import PREFIX, Config
 from tests.kit.compatibility import ACCEPTS, RETURNS
 
@@ -73,7 +73,7 @@ def _json_value(value):
 
 def settings():
     """Each setting's type, default and environment variable, by its dotted key."""
-    return dict(_settings(Config, shown(Config().model_dump(mode="json")), ()))
+    return dict(_settings(Config, displayable_settings(Config().model_dump(mode="json")), ()))
 
 
 def _settings(section, defaults, path):
@@ -98,5 +98,5 @@ def _settings(section, defaults, path):
 def mcp_tools():
     return {
         tool.name: {ACCEPTS: tool.input_schema, RETURNS: tool.output_schema}
-        for tool in map(described, TOOLS.values())
+        for tool in map(describe_tool, TOOLS.values())
     }

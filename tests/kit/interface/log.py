@@ -9,21 +9,21 @@ import json
 import msgspec
 from msgspec import inspect as types
 
-from app.leases.exchange import Held
+from app.leases.exchange import HeldAttempt
 from engine.proof.record import AuditRecord
 from engine.raft.replica import _Pending
 from engine.state.entry import _Envelope
 from engine.state.messages import COMMANDS, EVENTS
-from engine.state.snapshot import _Kept
+from engine.state.snapshot import _JobRow
 from engine.state.state import State
 
 RECORDS = {
     "log entry": _Envelope,
     "snapshot head": State,
-    "snapshot job": _Kept,
+    "snapshot job": _JobRow,
     "snapshot pending entry": _Pending,
     "audit record": AuditRecord,
-    "worker lease": Held,
+    "worker lease": HeldAttempt,
 }
 
 

@@ -13,13 +13,13 @@ import httpx
 import msgspec
 
 from app.current_jobs import CurrentJobs
-from app.operate.balancing import NOTE
-from app.operate.report_dispatch import ReportRecord, wanted_of
+from app.operate.balancing import COMMENT_PREFIX
+from app.operate.report_dispatch import ReportRecord, report_request_for
 from app.plugins.compiling import compile_into
 from engine.model.execution import AttemptOutcome
 from engine.model.incident import AlertKind, Incident
 from engine.model.kinds import KINDS
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.models import RecordModels
@@ -53,7 +53,7 @@ class Data:
             "$address": target.removeprefix("http://"),
         }
         self._numbers = itertools.count()
-        self._steps = StepsDue(door.store.view)
+        self._steps = DueWorkflowRuns(door.store.view)
         door.replica.subscribe(self._steps.take)
 
     async def fill(self, value: Any) -> Any:
@@ -205,7 +205,9 @@ class Data:
     async def new_batch(self) -> str:
         """A batch of the load balancer, which is recorded in the comment of a version."""
         batch = f"bal_{next(self._numbers):012}"
-        await self._call(f"jobs/$new_job?comment={NOTE}{batch}: moved", {"window": "5m"}, "PATCH")
+        await self._call(
+            f"jobs/$new_job?comment={COMMENT_PREFIX}{batch}: moved", {"window": "5m"}, "PATCH"
+        )
         return batch
 
     async def report_run(self) -> str:
@@ -214,7 +216,9 @@ class Data:
         run, store = await self._create(f"jobs/{identity}/trigger"), self._door.store
         job, now = store.view.job(identity), store.now_us()
         assert job is not None
-        record = ReportRecord(kind="weekly", asked=wanted_of(job, now).asked, title="", summary="")
+        record = ReportRecord(
+            kind="weekly", asked=report_request_for(job, now).asked, title="", summary=""
+        )
         self._door.begin(run)
         self._door.finish(run, response=msgspec.json.encode(record).decode())
         self.wait_for_history()

@@ -63,7 +63,7 @@ class MqttBroker:
             self._subscribe()
             self._server.stop(signal.SIGTERM)  # it writes down its sessions then
             self._server.start()
-        wait_for(self._reader.is_connected, what="the subscriber is back")
+        wait_for(self._reader.mark_connected, what="the subscriber is back")
 
     def _subscribe(self) -> None:
         lasting = Properties(PacketTypes.CONNECT)

@@ -16,7 +16,7 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request
 from engine.model.execution import Execution, Status
-from engine.model.incident import AlertKind, Incident, Message, News
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.job import Guarantee, Job
 from engine.model.workflow import graph_of, is_step
 from engine.state.messages import Committed, Event, Rejected
@@ -290,7 +290,7 @@ class Alerting(Check):
                 hold(job in covered, f"alerts: {incident.key} is resolved while {job} still fails")
 
     def on_message(self, incident: Incident, message: Message) -> None:
-        if incident.kind in _FAILURES and message.news is not News.RESOLVED:
+        if incident.kind in _FAILURES and message.news is not NotificationReason.RESOLVED:
             namespace = message.channel.split("/")[1]
             for job in incident.jobs:
                 self._announced[job, namespace].add((incident.id, incident.openings))

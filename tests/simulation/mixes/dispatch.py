@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 from engine.core.clock import Clock
 from engine.dispatch import worker
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.reached import reached_by
+from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.execution import AttemptOutcome, AttemptResult
@@ -89,7 +89,7 @@ class VirtualHttp:
         self._ended: dict[tuple[str, int], AttemptResult] = {}
 
     def target(self, request: Request) -> str:
-        return reached_by(request.job.spec)
+        return job_target_name(request.job.spec)
 
     def begin(self, request: Request) -> None:
         response, loop = self._send(request), asyncio.get_running_loop()

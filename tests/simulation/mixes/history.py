@@ -11,7 +11,7 @@ from typing import Any
 
 from engine.core.clock import rfc3339
 from engine.history.recent_failures import PastFailure
-from engine.history.rows import empty, project
+from engine.history.rows import empty_rows, project
 from engine.history.schema import STORED
 from engine.state.messages import Committed
 
@@ -24,7 +24,7 @@ class MemoryHistory:
     def __init__(self, log: list[Committed]):
         self._log = log
         self._projected = 0
-        self._rows = empty()
+        self._rows = empty_rows()
 
     def execution(self, execution_id: str) -> dict[str, Any] | None:
         for row in self._select("executions", "id", execution_id):

@@ -12,7 +12,7 @@ from app.keyring import Keyring
 from app.notify.notifier import Notifier
 from engine.core.supervisor import Work
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.guards.keeper import TargetKeeper
+from engine.dispatch.guards.keeper import TargetCoordinator
 from engine.history.recent_failures import PastFailure
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
@@ -93,7 +93,7 @@ class MixNode(SimNode):
             send=self._world.deliver,
             past_failures=self._past_failures,
         )
-        guards = TargetKeeper(self.id, store, self.worker.guards, epoch=epoch, level=level)
+        guards = TargetCoordinator(self.id, store, self.worker.guards, epoch=epoch, level=level)
         events = EventRuns(self.id, store, epoch)
         self.replica.subscribe(notifier.take)
         self.replica.subscribe(events.take)

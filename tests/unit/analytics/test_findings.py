@@ -7,7 +7,7 @@ from collections import Counter
 import numpy as np
 import pytest
 
-from analytics.findings import NEAR, OVER, findings
+from analytics.findings import EPISODE_GAP_RUNS, RUNS_TO_RESOLVE, findings
 from analytics.models.detector import detectors
 from analytics.models.runs import Runs
 from analytics.models.selection import back_test, best_detector, detectors_for
@@ -34,7 +34,7 @@ def test_near_flags_are_one_episode_with_its_worst_run() -> None:
 
 def test_flags_far_apart_are_two_episodes_with_ids_of_their_own() -> None:
     runs = noise(1, 400)
-    runs.duration_ms[[300, 302 + NEAR]] *= 20
+    runs.duration_ms[[300, 302 + EPISODE_GAP_RUNS]] *= 20
     assert len({one.id for one in found(runs)}) == 2
 
 
@@ -50,10 +50,10 @@ def test_the_same_episode_seen_later_has_the_same_id() -> None:
 
 def test_an_episode_is_over_after_enough_usual_runs() -> None:
     runs = noise(1, 400)
-    runs.duration_ms[400 - OVER] *= 20
+    runs.duration_ms[400 - RUNS_TO_RESOLVE] *= 20
     assert found(runs)[0].state is FindingState.OPEN
     runs = noise(1, 400)
-    runs.duration_ms[399 - OVER] *= 20
+    runs.duration_ms[399 - RUNS_TO_RESOLVE] *= 20
     (one,) = found(runs)
     assert (one.state, one.by) == (FindingState.RESOLVED, "analyst")
 

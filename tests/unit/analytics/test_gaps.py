@@ -8,7 +8,7 @@ import numpy as np
 
 from analytics.gaps import shared_gaps
 from analytics.models.runs import Runs
-from analytics.watch import watch, words_of
+from analytics.watch import describe_detector, watch
 from engine.model.finding import Finding, FindingState
 from tests.kit.runs import MINUTE_US, MONDAY_US, noise
 
@@ -40,7 +40,7 @@ def test_one_gap_of_eleven_jobs_is_one_finding() -> None:
     assert one.value == 11.0
     assert one.evidence.startswith("11 jobs missed their runs for 8.")
     assert BEGIN - 11 * MINUTE_US <= one.first_us < one.last_us <= END + 11 * MINUTE_US
-    assert words_of(one.detector)[0] == "Scheduler gap"
+    assert describe_detector(one.detector)[0] == "Scheduler gap"
 
 
 def test_jobs_that_are_seen_later_join_it() -> None:

@@ -6,7 +6,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from app.backups.pieces import LOG, ROWS, STATE, NotThere, Piece, Way, chain_name, chains_of
+from app.backups.pieces import (
+    LOG,
+    ROWS,
+    STATE,
+    NotInBackup,
+    Piece,
+    RestorePlan,
+    chain_name,
+    chains_of,
+)
 
 DAY_US = 86_400_000_000
 steps = st.lists(st.tuples(st.sampled_from(["log", "point", "gap"]), st.integers(1, 9)), min_size=1)
@@ -39,8 +48,8 @@ def test_every_moment_that_was_copied_is_reached_without_a_hole(
 ) -> None:
     files, spans = kept(steps)
     try:
-        way = Way.to(chains_of([("notes.txt", 1), *files]), at)
-    except NotThere:
+        way = RestorePlan.to(chains_of([("notes.txt", 1), *files]), at)
+    except NotInBackup:
         assert not any(first <= at <= last for first, last in spans)
         return
     assert any(first <= at <= last for first, last in spans)
@@ -53,7 +62,7 @@ def test_every_moment_that_was_copied_is_reached_without_a_hole(
 def test_files_that_are_gone_are_said() -> None:
     files, _ = kept([("point", 3), ("log", 2)])
     without = [one for one in files if "/rows-" not in one[0]]
-    with pytest.raises(NotThere, match="is missing files"):
-        Way.to(chains_of(without))
-    with pytest.raises(NotThere, match="there is no backup"):
-        Way.to([])
+    with pytest.raises(NotInBackup, match="is missing files"):
+        RestorePlan.to(chains_of(without))
+    with pytest.raises(NotInBackup, match="there is no backup"):
+        RestorePlan.to([])

@@ -10,7 +10,7 @@ from pydantic import ValidationError
 from app.config import client_environment, is_loopback, load_config
 from app.room_settings import retention
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.retention import in_words
+from engine.history.retention import describe_retention
 
 CONTRACT = """
 cluster:
@@ -288,12 +288,12 @@ history:
     rules: [{job: shop/beat, keep: 168h}, {namespace: audit, keep: forever}]
 """
     kept = retention(load(tmp_path, text))
-    assert in_words(kept) == [
+    assert describe_retention(kept) == [
         "job shop/beat for 7 days",
         "namespace audit for ever",
         "all others for 90 days",
     ]
-    assert in_words(retention(load_config())) == ["all runs for ever"]
+    assert describe_retention(retention(load_config())) == ["all runs for ever"]
     wrong = text.replace("90d", "90").replace("shop/beat", "beat")
     assert set(problems_of(tmp_path, wrong)) == {
         "history.retention.keep",

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from app.keyring import Keyring, Locked
+from app.keyring import Keyring, KeyringError
 from engine.core.errors import CorruptData, NotReady
 
 
@@ -24,11 +24,11 @@ async def test_a_secret_is_read_by_who_has_the_key_and_as_what_it_is(tmp_path: P
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     again = Keyring(path)
     assert again.open(sealed, "secret/default/a.value") == "s3cret"
-    with pytest.raises(Locked, match="was encrypted for another purpose"):
+    with pytest.raises(KeyringError, match="was encrypted for another purpose"):
         again.open(sealed, "secret/default/b.value")
     stranger = await made(tmp_path / "other.key")
     assert stranger.lacks([sealed])
-    with pytest.raises(Locked, match="not on this node"):
+    with pytest.raises(KeyringError, match="not on this node"):
         stranger.open(sealed, "secret/default/a.value")
 
 
@@ -36,11 +36,11 @@ async def test_keys_travel_between_nodes_that_share_a_secret(tmp_path: Path) -> 
     one = await made(tmp_path / "1.key", secrets=("new", "old"))
     sealed = one.seal("s3cret", "a")
     other = Keyring(tmp_path / "2.key", secrets=("newer", "new"))
-    assert other.wrapped() == b""
-    other.learn(one.wrapped())
+    assert other.export_keys() == b""
+    other.learn(one.export_keys())
     assert other.open(sealed, "a") == "s3cret"
-    with pytest.raises(Locked, match="does not share the secret"):
-        Keyring(tmp_path / "3.key", secrets=("else",)).learn(one.wrapped())
+    with pytest.raises(KeyringError, match="does not share the secret"):
+        Keyring(tmp_path / "3.key", secrets=("else",)).learn(one.export_keys())
 
 
 async def test_no_secret_is_sealed_by_a_key_that_a_minority_has(tmp_path: Path) -> None:

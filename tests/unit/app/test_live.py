@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from app import live
-from app.live import KINDS, LiveHub, Place, describe
+from app.live import KINDS, EventPosition, LiveHub, describe
 from engine.model.job import Job
 from engine.state.messages import Committed
 from engine.state.messages.cluster import LeadershipClaimed, NodeRegistered
@@ -74,11 +74,11 @@ def test_the_ring_keeps_the_newest_and_says_what_is_gone(hub: LiveHub) -> None:
     for index in range(1, 10):
         hub.take(created(index))
     wait_for(lambda: told(hub, 9))
-    happenings, missed = hub.after(Place(2, 0))
+    happenings, missed = hub.after(EventPosition(2, 0))
     assert [one.place.entry for one in happenings] == [5, 6, 7, 8, 9]
     assert missed
-    assert hub.after(Place(4, 0)) == (happenings, False)
-    happenings, missed = hub.after(Place(8, 0))
+    assert hub.after(EventPosition(4, 0)) == (happenings, False)
+    happenings, missed = hub.after(EventPosition(8, 0))
     assert [str(one.place) for one in happenings] == ["9-0"]
     assert not missed
 
@@ -87,14 +87,14 @@ def test_an_entry_larger_than_the_ring_is_a_gap(hub: LiveHub) -> None:
     hub.take(created(1))
     hub.take(created(2, 8))
     wait_for(lambda: told(hub, 2))
-    happenings, missed = hub.after(Place(1, 0))
+    happenings, missed = hub.after(EventPosition(1, 0))
     assert [str(one.place) for one in happenings] == [f"2-{number}" for number in range(3, 8)]
     assert missed
 
 
 def test_what_a_snapshot_stands_for_is_a_gap_once(hub: LiveHub) -> None:
     hub.restored(40)
-    assert hub.after(Place(12, 0)) == ([], True)
+    assert hub.after(EventPosition(12, 0)) == ([], True)
     assert hub.newest == hub.horizon
     assert hub.after(hub.horizon) == ([], False)
     hub.take(created(41))
@@ -102,14 +102,14 @@ def test_what_a_snapshot_stands_for_is_a_gap_once(hub: LiveHub) -> None:
     happenings, missed = hub.after(hub.horizon)
     assert [one.place.entry for one in happenings] == [41]
     assert not missed
-    assert not hub.after(Place(41, 0))[1]
+    assert not hub.after(EventPosition(41, 0))[1]
 
 
 def test_entries_that_changed_nothing_are_no_events(hub: LiveHub) -> None:
     hub.take(committed(1, "Barrier"))
     hub.take(created(2))
     wait_for(lambda: told(hub, 2))
-    assert [one.place.entry for one in hub.after(Place(0, 0))[0]] == [2]
+    assert [one.place.entry for one in hub.after(EventPosition(0, 0))[0]] == [2]
 
 
 async def test_a_follower_wakes_when_something_happens_and_only_then(hub: LiveHub) -> None:
@@ -119,7 +119,7 @@ async def test_a_follower_wakes_when_something_happens_and_only_then(hub: LiveHu
         waiting = asyncio.create_task(follower.wait(30))
         hub.take(created(1))
         assert await waiting
-        assert hub.newest == Place(1, 0)
+        assert hub.newest == EventPosition(1, 0)
     assert hub.followers == 0
 
 
@@ -135,7 +135,7 @@ async def test_a_stopped_hub_wakes_who_waits() -> None:
 @pytest.mark.parametrize("text", ["", "7", "a-b", "7-0-1"])
 def test_what_is_no_place_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
-        Place.parse(text)
+        EventPosition.parse(text)
 
 
 def test_the_examples_in_the_docstrings_are_true() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 
-from app.ports import free_ports, refused
+from app.ports import free_ports, listen_error
 from tests.kit.cluster import free_ports as unused
 
 
@@ -14,7 +14,7 @@ def test_the_usual_port_is_taken_while_it_is_free_and_passed_over_else() -> None
     assert free_ports(usual) == [usual]
     with socket.create_server(("127.0.0.1", port)):
         (chosen,) = free_ports(usual)
-        assert not refused(chosen)
+        assert not listen_error(chosen)
         assert chosen != usual
 
 

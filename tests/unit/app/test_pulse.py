@@ -6,17 +6,17 @@ import asyncio
 import subprocess
 import sys
 
-from app.observe.pulse import EXIT_CODE, LOOKS_MAX, LoopBeat, Pulse
+from app.observe.pulse import EXIT_CODE, STALLED_CHECKS_MAX, LoopBeat, ThreadWatchdog
 
 
 def test_only_a_row_of_looks_without_a_beat_is_a_hang() -> None:
     hangs: list[str] = []
     beats = {"slow": 0, "dead": 0}
-    pulse = Pulse(
+    pulse = ThreadWatchdog(
         {name: lambda n=name: beats[n] for name in beats},  # type: ignore[misc]  # a default binds
         on_hang=lambda: hangs.append("hang"),
     )
-    for look in range(LOOKS_MAX):
+    for look in range(STALLED_CHECKS_MAX):
         beats["slow"] += look % 3 == 0
         pulse.look()
         assert not hangs

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from app.cli.serve import shown
+from app.cli.serve import displayable_settings
 from app.config import load_config
 from app.room_settings import command_settings, http_settings
 from engine.core.errors import InvalidDocument
@@ -39,7 +39,7 @@ def test_a_setting_that_cannot_work_is_refused_at_start(
 def test_a_proxy_with_a_password_is_used_and_not_shown() -> None:
     config = load(proxy="http://ops:s3cret@proxy.example:3128", no_proxy="10.0.0.0/8")
     assert http_settings(config).proxy == "http://ops:s3cret@proxy.example:3128"
-    told = shown(config.model_dump(mode="json"))["dispatcher"]["http"]
+    told = displayable_settings(config.model_dump(mode="json"))["dispatcher"]["http"]
     assert (told["proxy"], told["no_proxy"]) == ("http://***@proxy.example:3128", "10.0.0.0/8")
     assert "s3cret" not in repr(config)
 

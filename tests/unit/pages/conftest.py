@@ -10,7 +10,7 @@ from streamlit.components.v2.component_manager import BidiComponentManager
 from streamlit.testing.v1 import AppTest
 
 from app.client.errors import ApiError, Unreachable
-from app.console.writing import Writing
+from app.console.writing import YamlDraft
 from tests.unit.pages.answers.calls import ANSWERS
 from tests.unit.pages.answers.jobs import JOB
 
@@ -149,6 +149,6 @@ def write(at: AppTest, text: str) -> None:
     at.run(timeout=30)
 
 
-def _writing(at: AppTest) -> Writing:
-    (found,) = (one for one in at.session_state.values() if isinstance(one, Writing))
+def _writing(at: AppTest) -> YamlDraft:
+    (found,) = (one for one in at.session_state.values() if isinstance(one, YamlDraft))
     return found

@@ -683,7 +683,7 @@ def test_leadership_goes_to_the_node_of_choice(pages: Any, client: Any) -> None:
 def test_a_handover_that_did_not_come_to_be_says_so(
     pages: Any, client: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pages.platform.cluster.HANDOVER_LOOK_S", 0)
+    monkeypatch.setattr("pages.platform.cluster.HANDOVER_POLL_S", 0)
     at = pages.open_part("platform.cluster", "hand_over", "chronos-1", ["chronos-2"])
     at = press(at, "Hand over")
     assert client.called("transfer") == [((None,), {})]

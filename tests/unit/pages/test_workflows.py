@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from app.client.errors import ApiError
-from app.console.widgets.schema_form import MUST
+from app.console.widgets.schema_form import REQUIRED_MARK
 from app.console.workflows.editor import TYPES
-from app.files.workflow_text import document_of, text_of
+from app.files.workflow_text import workflow_document_from_text, workflow_source_text
 from tests.unit.pages.answers.workflows import PLAN, RUN, SOURCE, workflow
 from tests.unit.pages.conftest import Pages, RecordingClient, write, written
 
@@ -62,7 +62,7 @@ def chosen(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
-    return next(one for one in elements if one.label.removesuffix(MUST) == label)
+    return next(one for one in elements if one.label.removesuffix(REQUIRED_MARK) == label)
 
 
 @pytest.mark.usefixtures("chosen")
@@ -138,12 +138,12 @@ def test_a_run_is_given_what_it_takes(pages: Pages, client: RecordingClient) -> 
 
 
 def test_the_text_says_what_is_kept() -> None:
-    assert text_of(workflow()) == SOURCE
-    changed = text_of(workflow(schedule="0 3 * * *"))
+    assert workflow_source_text(workflow()) == SOURCE
+    changed = workflow_source_text(workflow(schedule="0 3 * * *"))
     assert changed.startswith(SOURCE)
     assert "schedule: 0 3 * * *" in changed
-    assert document_of(changed)["schedule"] == "0 3 * * *"
-    plain = text_of(workflow(source=""))
+    assert workflow_document_from_text(changed)["schedule"] == "0 3 * * *"
+    plain = workflow_source_text(workflow(source=""))
     assert "  load:" in plain
     assert "- load -> sign" in plain
     assert "source" not in plain

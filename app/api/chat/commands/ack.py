@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from app.api.chat.answers import Answer, At, say
+from app.api.chat.answers import ChatReply, ChatTime, chat_reply
 from app.api.chat.asking import Asked, command
 from app.api.problems import not_found
 
 
 @command("ack", "INCIDENT")
-async def acknowledge(asked: Asked, identity: str) -> Answer:
+async def acknowledge(asked: Asked, identity: str) -> ChatReply:
     """Acknowledge an incident, so that nobody else is paged."""
     matches = [
         candidate
@@ -19,11 +19,11 @@ async def acknowledge(asked: Asked, identity: str) -> Answer:
         raise not_found("incident", identity, "type status to list the open incidents")
     incident = matches[0]
     if not incident.is_open:
-        return say(f"{incident.title}: over")
+        return chat_reply(f"{incident.title}: over")
     if incident.acknowledged_us:
         prefix = f"{incident.title}: acknowledged by {incident.by} at "
-        return say((prefix, At(incident.acknowledged_us)))
+        return chat_reply((prefix, ChatTime(incident.acknowledged_us)))
     await asked.services.gate.incidents.answer(
         incident.id, "", is_over=False, actor=asked.caller, request_id=asked.request_id
     )
-    return say(f"{incident.title}: acknowledged by you; nobody else will be paged")
+    return chat_reply(f"{incident.title}: acknowledged by you; nobody else will be paged")

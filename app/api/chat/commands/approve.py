@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from starlette.concurrency import run_in_threadpool
 
-from app.api.chat.answers import Answer, say
+from app.api.chat.answers import ChatReply, chat_reply
 from app.api.chat.asking import Asked, command
 from app.api.problems import not_found
 from engine.core.ids import ExecutionId
@@ -15,18 +15,20 @@ from engine.model.workflow import StepStatus, graph_of
 
 
 @command("approve", "RUN STEP")
-async def approve(asked: Asked, run: str, step: str) -> Answer:
+async def approve(asked: Asked, run: str, step: str) -> ChatReply:
     """Approve a waiting workflow step, so that the workflow continues."""
-    return await _settle(asked, run, step, is_approved=True)
+    return await _answer_approval(asked, run, step, is_approved=True)
 
 
 @command("reject", "RUN STEP")
-async def reject(asked: Asked, run: str, step: str) -> Answer:
+async def reject(asked: Asked, run: str, step: str) -> ChatReply:
     """Reject a workflow step that is waiting for approval, so that it fails."""
-    return await _settle(asked, run, step, is_approved=False)
+    return await _answer_approval(asked, run, step, is_approved=False)
 
 
-async def _settle(context: Asked, begun: str, step: str, *, is_approved: bool) -> Answer:
+async def _answer_approval(
+    context: Asked, begun: str, step: str, *, is_approved: bool
+) -> ChatReply:
     runs = await run_in_threadpool(context.services.view.flows)
     matches = [run_id for run_id in runs if run_id.startswith(begun)]
     flow = context.services.view.flow(matches[0]) if len(matches) == 1 else None
@@ -40,12 +42,12 @@ async def _settle(context: Asked, begun: str, step: str, *, is_approved: bool) -
         actor=context.caller,
         request_id=context.request_id,
     )
-    return say(
+    return chat_reply(
         (context.link(flow.workflow), f": {step} {'approved' if is_approved else 'rejected'}")
     )
 
 
-def awaited(context: Asked, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
+def pending_approvals(context: Asked, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
     """Yield the run ID, step name and message of each workflow step awaiting approval."""
     view = context.services.view
     for run in view.open_executions(job.id) if job.spec.is_workflow else ():

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from app.api.chat.answers import Answer, say
+from app.api.chat.answers import ChatReply, chat_reply
 from app.api.chat.asking import COMMANDS, Asked, command
 
 
 @command("help")
-async def tell(_asked: Asked, *_about: str) -> Answer:
+async def tell(_asked: Asked, *_about: str) -> ChatReply:
     """List the available commands."""
     commands = map(COMMANDS.get, COMMANDS.names())
-    return say(*(f"{entry.usage}: {entry.about}" for entry in commands))
+    return chat_reply(*(f"{entry.usage}: {entry.about}" for entry in commands))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from app.api.chat.answers import Answer, At, say
+from app.api.chat.answers import ChatReply, ChatTime, chat_reply
 from app.api.chat.asking import SHOWN_MAX, Asked, command
 from app.api.chat.telling import run_line
 from app.api.deps import instant
@@ -10,16 +10,16 @@ from app.api.routes.executions import page_of_job
 
 
 @command("history", "JOB")
-async def history(asked: Asked, ref: str) -> Answer:
+async def history(asked: Asked, ref: str) -> ChatReply:
     """Show the results of a job's latest runs."""
     job = await asked.job(ref)
     page = await page_of_job(asked.services, job.id, None, SHOWN_MAX, None, 0)
     runs = [
-        (At(instant(run["scheduled_time"], "scheduled_time")), ": ", *run_line(asked, run))
+        (ChatTime(instant(run["scheduled_time"], "scheduled_time")), ": ", *run_line(asked, run))
         for run in page["executions"]
     ]
     remaining = page["total"] - len(runs)
-    return say(
+    return chat_reply(
         (asked.link(job), "" if runs else " has not run"),
         *runs,
         *([f"and {remaining:,} earlier"] if remaining else []),

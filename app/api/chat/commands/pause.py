@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from app.api.chat.answers import Answer, Button, say
+from app.api.chat.answers import Button, ChatReply, chat_reply
 from app.api.chat.asking import Asked, command
-from app.api.chat.telling import held_line
+from app.api.chat.telling import pause_status_line
 from engine.model.pause import ScopeKind
 
 
 @command("pause", "JOB [for 2h]")
-async def pause(asked: Asked, ref: str, *length: str) -> Answer:
+async def pause(asked: Asked, ref: str, *length: str) -> ChatReply:
     """Pause a job for a given time, or until it is resumed."""
     job = await asked.job(ref)
     services, name = asked.services, f"{job.namespace}/{job.name}"
@@ -24,5 +24,5 @@ async def pause(asked: Asked, ref: str, *length: str) -> Answer:
             actor=asked.caller,
             request_id=asked.request_id,
         )
-    line = (asked.link(job), ": ", *held_line(asked, job))
-    return say(line, buttons=(Button("Resume", f"resume {name}"),))
+    line = (asked.link(job), ": ", *pause_status_line(asked, job))
+    return chat_reply(line, buttons=(Button("Resume", f"resume {name}"),))

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.api.chat.answers import Answer, say
+from app.api.chat.answers import ChatReply, chat_reply
 from app.api.chat.asking import Asked, command
-from app.api.chat.telling import held_line
-from engine.core.ids import part_of
+from app.api.chat.telling import pause_status_line
+from engine.core.ids import sub_request_id
 from engine.model.pause import Scope, ScopeKind
 
 
 @command("resume", "JOB")
-async def resume(asked: Asked, ref: str) -> Answer:
+async def resume(asked: Asked, ref: str) -> ChatReply:
     """Resume a paused job."""
     job = await asked.job(ref)
     services = asked.services
@@ -20,7 +20,7 @@ async def resume(asked: Asked, ref: str) -> Answer:
     ]
     for pause in job_pauses:
         await services.gate.pauses.resume(
-            pause.id, actor=asked.caller, request_id=part_of(asked.request_id, pause.id)
+            pause.id, actor=asked.caller, request_id=sub_request_id(asked.request_id, pause.id)
         )
     wider = services.view.pause_at(job, now) if not job_pauses else None
     notes = (
@@ -28,4 +28,4 @@ async def resume(asked: Asked, ref: str) -> Answer:
         if wider
         else []
     )
-    return say((asked.link(job), ": ", *held_line(asked, job)), *notes)
+    return chat_reply((asked.link(job), ": ", *pause_status_line(asked, job)), *notes)

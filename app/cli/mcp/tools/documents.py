@@ -21,7 +21,7 @@ TIMING: Final = (
 """The fields of a job that determine when it fires."""
 _GAP: Final = re.compile(" {3,}")
 FIRES: Final = 5
-TIMED: Final = 10
+TIMED_JOBS_MAX: Final = 10
 """Maximum number of jobs in a plan whose fire times are shown."""
 
 Kind = Annotated[str, Field(description="Kind of the object, such as job, channel or rota.")]
@@ -119,7 +119,7 @@ def plan_documents(client: Client, documents: Documents) -> Plan:
         lines = difference(plan.name, result["before"], result["after"], ("before", "after"))
         plan.difference = "\n".join(lines)
         after = result["after"]
-        if plan.kind in (*JOB, *WORKFLOW) and after.get("schedule") and timed < TIMED:
+        if plan.kind in (*JOB, *WORKFLOW) and after.get("schedule") and timed < TIMED_JOBS_MAX:
             timed += 1
             job_id = (result["before"] or {}).get("id", "")
             preview = client.preview_schedule({name: after[name] for name in TIMING}, FIRES, job_id)
@@ -147,11 +147,11 @@ def apply_documents(client: Client, documents: Documents) -> Change:
         f"{verbs[planned.result]} {planned.kind} {planned.name}" for planned in changed
     )
     differences = "\n\n".join(planned.difference for planned in changed)
-    details = "\n\n".join(part for part in (differences, *map(_fires, changed)) if part)
+    details = "\n\n".join(part for part in (differences, *map(_describe_timing, changed)) if part)
     return Change(summary, carry_out, details, basis=differences)
 
 
-def _fires(plan: Planned) -> str:
+def _describe_timing(plan: Planned) -> str:
     """Describe for the user when a planned job would fire."""
     if (timing := plan.timing) is None:
         return ""

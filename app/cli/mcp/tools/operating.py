@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import Field
 
-from analytics.reports.wording import counted
+from analytics.reports.wording import count_with_noun
 from app.cli.documents import job_ref
 from app.cli.mcp.tool import Change, Json, tool
 from app.cli.mcp.tools.jobs import Ref
@@ -69,7 +69,9 @@ def pause_jobs(
         return client.pause_jobs({k: v for k, v in document.items() if v}, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'somebody resumes'}"
-    return Change(f"Pause {api_scope} ({counted(jobs, 'job')}) {end}", carry_out, note, basis=jobs)
+    return Change(
+        f"Pause {api_scope} ({count_with_noun(jobs, 'job')}) {end}", carry_out, note, basis=jobs
+    )
 
 
 def _scope(client: Client, scope: str) -> tuple[str, int]:

@@ -17,20 +17,20 @@ from engine.core.clock import Clock
 from engine.core.supervisor import spawn
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import (
-    Answered,
     MaySend,
     Request,
+    TargetRejection,
     Unsendable,
     WorkerLimits,
     dispatchers,
 )
-from engine.dispatch.followed import follow
+from engine.dispatch.followed import run_remote_work
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.container.engine import SOCKET, Engine
-from engine.dispatch.protocols.container.run import Run, tidy
+from engine.dispatch.protocols.container.run import ContainerRun, remove_finished_containers
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.replies import Progress, Refusal, Reply
-from engine.dispatch.reports import Attempt
+from engine.dispatch.replies import AttemptProgress, Refusal, Reply
+from engine.dispatch.reports import AttemptKey
 from engine.model.connection import Connection
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.container import Container as Options
@@ -38,10 +38,10 @@ from engine.model.targets.line import OUTPUT_MAX
 
 log = structlog.get_logger(__name__)
 
-KEPT: Final = timedelta(minutes=10)
+CONTAINER_RETENTION: Final = timedelta(minutes=10)
 """How long finished containers are retained, so that a new leader can read their result."""
-TIDY_S: Final = 30.0
-_NONE_HERE: Final = (
+CLEANUP_INTERVAL_S: Final = 30.0
+_NO_LOCAL_ENGINE: Final = (
     "this node has no container engine; specify a connection, or set "
     "dispatcher.containers.socket in the node's configuration"
 )
@@ -71,7 +71,7 @@ class ContainerDispatcher(Carrier[Options]):
         self._socket = socket
         self._is_alone = is_alone
         self._on_live = on_live
-        self._runs: dict[Attempt, Run] = {}
+        self._runs: dict[AttemptKey, ContainerRun] = {}
         # Each job sets its own limit for stored output.
         super().__init__(reactor, replace(limits, response_bytes_max=OUTPUT_MAX), clock, may_send)
 
@@ -79,7 +79,7 @@ class ContainerDispatcher(Carrier[Options]):
         """Start an attempt, using this node's engine if the job specifies no connection."""
         if request.server is None:
             if self._socket is None:
-                raise Unsendable(_NONE_HERE, is_final=True)
+                raise Unsendable(_NO_LOCAL_ENGINE, is_final=True)
             server = Connection(f"{SOCKET}:///{self._socket}")
             request = structs.replace(request, server=server, reach=None)
         super().begin(request)
@@ -88,7 +88,7 @@ class ContainerDispatcher(Carrier[Options]):
         """Connect to a container engine and negotiate its API version."""
         engine = Engine(server, self.limits.ca_file)
         try:
-            await engine.greet()
+            await engine.negotiate_version()
         except BaseException:
             await engine.close()
             raise
@@ -101,10 +101,12 @@ class ContainerDispatcher(Carrier[Options]):
         def show(text: str) -> None:
             self._on_live(execution.id, execution.attempt, text)
 
-        run = self._runs[execution.id, execution.attempt] = Run(engine, options, request, show)
+        run = self._runs[execution.id, execution.attempt] = ContainerRun(
+            engine, options, request, show
+        )
         is_found = self._is_alone or options.has_server
         try:
-            return await follow(run, execution, lambda: self.is_leaving and is_found)
+            return await run_remote_work(run, execution, lambda: self.is_leaving and is_found)
         finally:
             await run.close()
 
@@ -115,15 +117,15 @@ class ContainerDispatcher(Carrier[Options]):
         finally:
             self._runs.pop((request.execution.id, request.execution.attempt), None)
 
-    def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
+    def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result of a timeout, which does not count against the container engine."""
         run = self._runs.get((request.execution.id, request.execution.attempt))
         if run is None:
             return super().overdue(request, attempt)
         attempt.reached = run.has_begun
         reason = run.overdue(request.job.spec.timeout_us)
-        result = attempt.ended(run.so_far(), reason, AttemptOutcome.TIMEOUT)
-        return Answered(**structs.asdict(result))
+        result = attempt.ended(run.current_reply(), reason, AttemptOutcome.TIMEOUT)
+        return TargetRejection(**structs.asdict(result))
 
 
 class _Client:
@@ -133,7 +135,7 @@ class _Client:
         self._engine = engine
         self._run = run
         self._sending: set[asyncio.Task[Any]] = set()
-        self._tidying = spawn("container-cleanup", self._tidy)
+        self._cleanup_task = spawn("container-cleanup", self._remove_old_containers)
 
     @property
     def is_open(self) -> bool:
@@ -149,15 +151,15 @@ class _Client:
             self._sending.discard(task)
 
     async def close(self) -> None:
-        self._tidying.cancel()
+        self._cleanup_task.cancel()
         if self._sending:  # they may still need to stop their containers
             await asyncio.wait(self._sending)
         await self._engine.close()
 
-    async def _tidy(self) -> None:
+    async def _remove_old_containers(self) -> None:
         while True:
-            await asyncio.sleep(TIDY_S)
+            await asyncio.sleep(CLEANUP_INTERVAL_S)
             try:
-                await tidy(self._engine, KEPT)
+                await remove_finished_containers(self._engine, CONTAINER_RETENTION)
             except (OSError, Refusal) as error:
                 log.debug("failed to remove finished containers", error=str(error))

@@ -16,24 +16,24 @@ from typing import Any, Final
 import httpx
 import msgspec
 
-from engine.dispatch.replies import Refusal, reason_of
+from engine.dispatch.replies import Refusal, describe_error
 from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
 from engine.model.targets.server import hosts_of
 
 SOCKET: Final = "unix"
 """The URL scheme of a container engine on this machine."""
-NEWEST: Final = (1, 51)
+API_VERSION_MAX: Final = (1, 51)
 """The newest API version that is requested. An older engine is called with its own."""
 CONNECT_S: Final = 10.0
 NOT_FOUND: Final = 404
-AWAY: Final = (502, 503, 504)
+GATEWAY_ERRORS: Final = (502, 503, 504)
 """Statuses that a proxy in front of the engine returns while the engine is down."""
 RUNNING: Final = ("running", "paused", "restarting", "stopping")
-_NEVER: Final = "0001-"
-_HEAD: Final = 8
+_ZERO_TIME_PREFIX: Final = "0001-"
+_FRAME_HEADER_BYTES: Final = 8
 """Size of the header of each log frame: the stream, three zero bytes and the length."""
-_ALIVE: Final = [
+_KEEPALIVE_OPTIONS: Final = [
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
     (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 30),
     (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 10),
@@ -69,7 +69,7 @@ class Container(msgspec.Struct, frozen=True):
     @property
     def has_ended(self) -> bool:
         """Whether the container ran and has finished, as opposed to running or never started."""
-        return not self.is_running and not self.finished.startswith(_NEVER)
+        return not self.is_running and not self.finished.startswith(_ZERO_TIME_PREFIX)
 
     @property
     def idle_since(self) -> datetime:
@@ -94,7 +94,7 @@ class Engine:
     def __init__(self, server: Connection, ca_file: Path | None):
         self._is_lost = False
         client_options = dict[str, Any](base_url="http://localhost")
-        transport_options = dict[str, Any](socket_options=_ALIVE)
+        transport_options = dict[str, Any](socket_options=_KEEPALIVE_OPTIONS)
         if server.scheme == SOCKET:
             transport_options = {"uds": server.path, "verify": False}
         else:
@@ -125,9 +125,9 @@ class Engine:
         """Whether no request to the engine has failed with a connection error."""
         return not self._is_lost
 
-    async def greet(self) -> None:
+    async def negotiate_version(self) -> None:
         """Check that the engine responds, and choose the API version to use."""
-        async with self._asked("GET", "/_ping") as response:
+        async with self._request("GET", "/_ping") as response:
             header = response.headers.get("api-version", "")
         try:
             engine_version = tuple(int(part) for part in header.split("."))
@@ -135,7 +135,7 @@ class Engine:
             raise Refused(
                 0, "the server at this address is not a Docker or Podman engine"
             ) from None
-        self._version = "/v" + ".".join(map(str, min(engine_version, NEWEST)))
+        self._version = "/v" + ".".join(map(str, min(engine_version, API_VERSION_MAX)))
 
     async def create(self, name: str, config: dict[str, Any]) -> None:
         """Create a container without starting it."""
@@ -151,7 +151,7 @@ class Engine:
         path = f"{self._version}/containers/{container}/attach"
         params = {"stream": "true", "stdin": "true", "detachKeys": ""}
         headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
-        async with self._asked("POST", path, params=params, headers=headers) as response:
+        async with self._request("POST", path, params=params, headers=headers) as response:
             stream = response.extensions["network_stream"]
             await stream.write(text.encode())
             stream.get_extra_info("socket").shutdown(socket.SHUT_WR)
@@ -209,7 +209,7 @@ class Engine:
 
     async def ended_before(self, label: str, ago: timedelta) -> list[str]:
         """Return the labelled containers that have been idle for `ago`, by the engine's clock."""
-        async with self._asked("GET", "/_ping") as response:
+        async with self._request("GET", "/_ping") as response:
             now = parsedate_to_datetime(response.headers["date"])
         return [
             container.name
@@ -225,7 +225,7 @@ class Engine:
         login = msgspec.json.encode({"username": user, "password": password})
         headers = {"X-Registry-Auth": urlsafe_b64encode(login).decode()} if user else {}
         path, params = f"{self._version}/images/create", {"fromImage": image}
-        async with self._asked("POST", path, params=params, headers=headers) as response:
+        async with self._request("POST", path, params=params, headers=headers) as response:
             async for line in response.aiter_lines():
                 event = msgspec.json.decode(line) if line.strip() else {}
                 if error := event.get("error"):
@@ -237,8 +237,8 @@ class Engine:
         """Stream a container's standard output, and by default standard error, until it ends."""
         path = f"{self._version}/containers/{container}/logs"
         params = {"follow": "true", "stdout": "true", "stderr": str(stderr).lower()}
-        pieces = Pieces()
-        async with self._asked("GET", path, params=params) as response:
+        pieces = LogDemultiplexer()
+        async with self._request("GET", path, params=params) as response:
             async for data in response.aiter_raw():
                 if output := pieces.take(data):
                     yield output
@@ -250,26 +250,28 @@ class Engine:
     async def _call(
         self, method: str, path: str, params: dict[str, Any] | None = None, **options: Any
     ) -> Any:
-        async with self._asked(method, self._version + path, params=params, **options) as response:
+        async with self._request(
+            method, self._version + path, params=params, **options
+        ) as response:
             body = await response.aread()
         return msgspec.json.decode(body) if body.strip() else None
 
     @asynccontextmanager
-    async def _asked(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
+    async def _request(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
         try:
             async with self._client.stream(method, path, **how) as response:
                 if response.status_code >= 400:
-                    reason = _said(await response.aread())
-                    if response.status_code in AWAY:
+                    reason = _error_message(await response.aread())
+                    if response.status_code in GATEWAY_ERRORS:
                         raise ConnectionError(reason or f"HTTP {response.status_code}")
                     raise Refused(response.status_code, reason)
                 yield response
         except httpx.TransportError as error:
             self._is_lost = True
-            raise ConnectionError(_beneath(error)) from None
+            raise ConnectionError(_root_cause(error)) from None
 
 
-class Pieces:
+class LogDemultiplexer:
     """Strips the frame headers from a container's multiplexed log stream."""
 
     def __init__(self) -> None:
@@ -279,7 +281,7 @@ class Pieces:
     def take(self, data: bytes) -> bytes:
         r"""Return the container output that the next bytes of the log stream contain.
 
-        >>> pieces = Pieces()
+        >>> pieces = LogDemultiplexer()
         >>> pieces.take(b"\x01\0\0\0\0\0\0\x03on"), pieces.take(b"e\x02\0\0\0\0\0\0\x01!")
         (b'on', b'e!')
         """
@@ -292,14 +294,14 @@ class Pieces:
             offset += len(piece)
             self._left -= len(piece)
             yield piece
-            if self._left or len(data) - offset < _HEAD:
+            if self._left or len(data) - offset < _FRAME_HEADER_BYTES:
                 break
-            self._left = int.from_bytes(data[offset + 4 : offset + _HEAD])
-            offset += _HEAD
+            self._left = int.from_bytes(data[offset + 4 : offset + _FRAME_HEADER_BYTES])
+            offset += _FRAME_HEADER_BYTES
         self._held = data[offset:]
 
 
-def _said(body: bytes) -> str:
+def _error_message(body: bytes) -> str:
     """Extract the error message from a response of Docker, Podman or a proxy."""
     try:
         document = msgspec.json.decode(body)
@@ -310,11 +312,11 @@ def _said(body: bytes) -> str:
     )[:500]
 
 
-def _beneath(error: BaseException) -> str:
+def _root_cause(error: BaseException) -> str:
     """Return the underlying OS or TLS error that an httpx exception wraps, as text."""
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, ssl.SSLError) or (isinstance(cause, OSError) and cause.errno):
-            return reason_of(cause)
+            return describe_error(cause)
         cause = cause.__cause__ or cause.__context__
-    return reason_of(error)
+    return describe_error(error)

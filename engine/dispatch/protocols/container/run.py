@@ -14,7 +14,7 @@ from engine.dispatch.commands import OnOutput, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.followed import AGAIN_S, Work, name_of
+from engine.dispatch.followed import RETRY_DELAY_S, RemoteWork, remote_work_name
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
 from engine.dispatch.replies import Refusal, Reply
@@ -27,13 +27,13 @@ log = structlog.get_logger(__name__)
 LABEL: Final = "chronos.execution"
 GRACE_S: Final = 2
 """Seconds between SIGTERM and SIGKILL when a container is stopped."""
-MEASURED_S: Final = (0.5, 30.0)
+MEMORY_POLL_S: Final = (0.5, 30.0)
 """The first and the longest interval between samples of a container's memory use."""
-LAST_WORDS_S: Final = 3.0
+OUTPUT_DRAIN_S: Final = 3.0
 """How long a container's remaining output is read after it has exited."""
 
 
-class Run(Work[str]):
+class ContainerRun(RemoteWork[str]):
     """The container of one attempt. Its handle is the container's name.
 
     Args:
@@ -49,16 +49,16 @@ class Run(Work[str]):
         self._request = request
         self._show = show
         self._output = Output(options.output, show, request.secrets.values())
-        self._gate = _Gate()
+        self._gate = _FlowControl()
         self._output.connection_made(self._gate)
-        self._name = name_of(request.execution)
-        self._log_fault = ""
+        self._name = remote_work_name(request.execution)
+        self._log_error = ""
         self._memory = 0
         self._is_pulling = self._is_read = self._is_stopped = False
         self.has_begun = False
         """Whether the container may have started running."""
         self._starting: asyncio.Task[None] | None = None
-        self._giving = AsyncExitStack()
+        self._stdin_stack = AsyncExitStack()
 
     async def find(self) -> str | None:
         """Return the run's running or successful container, after any pending start."""
@@ -73,7 +73,7 @@ class Run(Work[str]):
         """Create and start the container, pulling its image if necessary."""
         if self._options.pull == "always":
             await self._pull()
-        config = config_of(self._options, self._request)
+        config = container_config(self._options, self._request)
         try:
             await self._engine.create(self._name, config)
         except Refused as refusal:
@@ -102,7 +102,7 @@ class Run(Work[str]):
 
     async def _begin(self) -> None:
         if text := self._options.input:
-            await self._giving.enter_async_context(self._engine.given(self._name, text))
+            await self._stdin_stack.enter_async_context(self._engine.given(self._name, text))
         self.has_begun = True
         await self._engine.start(self._name)
 
@@ -117,7 +117,7 @@ class Run(Work[str]):
             except Refused as refusal:
                 if refusal.status != NOT_FOUND:
                     raise
-            await asyncio.wait((reading,), timeout=LAST_WORDS_S)
+            await asyncio.wait((reading,), timeout=OUTPUT_DRAIN_S)
             container = await self._engine.look(handle)
         finally:
             reading.cancel()
@@ -128,16 +128,16 @@ class Run(Work[str]):
                 "the container engine stopped waiting while the container was still running"
             )
         if not self._is_read:
-            self._log_fault = self._log_fault or "the container's log was not read to the end"
+            self._log_error = self._log_error or "the container's log was not read to the end"
         if container is None:
             reason = "the container was removed before its exit status could be read"
-            raise Refusal(reason, self.so_far(), is_doubtful=True)
-        reply = self.so_far(container.exit_status)
+            raise Refusal(reason, self.current_reply(), is_doubtful=True)
+        reply = self.current_reply(container.exit_status)
         if self._is_success(container):
             if self._request.execution.captures_output:
                 return reply._replace(output=await self._step_output(handle))
             return reply
-        raise Refusal(self._fault_of(container), reply, is_doubtful=True)
+        raise Refusal(self._error_of(container), reply, is_doubtful=True)
 
     async def _step_output(self, container: str) -> str:
         """Read the standard output of a container that has ended."""
@@ -160,11 +160,11 @@ class Run(Work[str]):
 
     async def close(self) -> None:
         """Release the container's input stream, whether or not it has finished."""
-        await self._giving.aclose()
+        await self._stdin_stack.aclose()
 
-    def so_far(self, exit_status: int = 0) -> Reply:
+    def current_reply(self, exit_status: int = 0) -> Reply:
         """Return the container's output so far and its exit status. Call this only once."""
-        detail = {"container": self._name, "log": self._log_fault, "memory": self._memory}
+        detail = {"container": self._name, "log": self._log_error, "memory": self._memory}
         present: dict[str, Any] = {name: value for name, value in detail.items() if value}
         return Reply(self._output.over(), exit_status, present | {"bytes": self._output.written})
 
@@ -181,7 +181,7 @@ class Run(Work[str]):
     def _is_success(self, container: Container) -> bool:
         return container.exit_status in self._options.success_codes
 
-    def _fault_of(self, container: Container) -> str:
+    def _error_of(self, container: Container) -> str:
         ran = Ran(began=True, exit_status=container.exit_status, error=container.error)
         error = error_of(ran, self._options.success_codes, 0)
         if container.is_out_of_memory:
@@ -210,15 +210,15 @@ class Run(Work[str]):
                     self._is_read = True
                     break
             except Refused as refusal:  # some logging drivers do not support reading
-                self._log_fault = str(refusal)
+                self._log_error = str(refusal)
                 break
             except OSError as error:
                 log.debug("container log stream was interrupted", error=str(error))
-            await asyncio.sleep(AGAIN_S)
+            await asyncio.sleep(RETRY_DELAY_S)
 
     async def _measure(self, container: str) -> None:
         """Record the container's peak memory use in MiB, to detect oversized memory limits."""
-        pause, seldom = MEASURED_S
+        pause, seldom = MEMORY_POLL_S
         # the container has exited, or its engine has no statistics
         with suppress(Refused, OSError):
             while True:
@@ -236,7 +236,7 @@ class Run(Work[str]):
                 await self._gate.opened()
 
 
-class _Gate(asyncio.ReadTransport):
+class _FlowControl(asyncio.ReadTransport):
     """A transport stub through which `Output` pauses a container that writes too fast."""
 
     def __init__(self) -> None:
@@ -257,14 +257,14 @@ class _Gate(asyncio.ReadTransport):
         await self._is_open.wait()
 
 
-async def tidy(engine: Engine, kept: timedelta) -> None:
+async def remove_finished_containers(engine: Engine, kept: timedelta) -> None:
     """Remove the containers of runs that ended more than `kept` ago."""
     for name in await engine.ended_before(LABEL, kept):
         with suppress(Refused):  # another node removed it first
             await engine.remove(name)
 
 
-def config_of(options: Options, request: Request) -> dict[str, Any]:
+def container_config(options: Options, request: Request) -> dict[str, Any]:
     """Return the engine's configuration for an attempt's container."""
     execution, spec = request.execution, request.job.spec
     env = options.env | order_of(request).variables()

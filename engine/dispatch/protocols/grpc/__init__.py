@@ -23,7 +23,7 @@ from engine.dispatch.protocols.grpc.methods import (
     find_method,
 )
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import authorities
+from engine.dispatch.tls import trusted_ca_pem
 from engine.model.connection import Connection
 from engine.model.job import WebhookAuth
 from engine.model.targets.grpc import Grpc as Options
@@ -84,7 +84,7 @@ class GrpcClient:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + request.job.spec.timeout_us / 1e6
         reflection = Reflection(self._channel, _metadata(self._login | options.headers))
-        method, message = await self._packed(options, reflection)
+        method, message = await self._serialize_request(options, reflection)
         call = self._channel.unary_unary(f"/{options.method}")
         try:
             response = await call(
@@ -127,7 +127,9 @@ class GrpcClient:
         passed = [path for path in calls if await probe(path, self._login) in _PASSED_LOGIN]
         return any([await probe(path, {}) in _DENIED for path in passed])
 
-    async def _packed(self, options: Options, reflection: Reflection) -> tuple[Method, bytes]:
+    async def _serialize_request(
+        self, options: Options, reflection: Reflection
+    ) -> tuple[Method, bytes]:
         """Look up the method, and return it with the serialized request message."""
         key = options.method, options.descriptors or self._descriptors
         cached = self._methods.get(key)
@@ -162,7 +164,7 @@ class GrpcDispatcher(Carrier[Options]):
         address = f"ipv6:[{host}]:{port}" if ":" in host else f"dns:///{host}:{port}"
         if Options.is_encrypted(server):
             credentials = grpc.ssl_channel_credentials(
-                authorities(server, self.limits.ca_file).encode(),
+                trusted_ca_pem(server, self.limits.ca_file).encode(),
                 server.private_key.encode() or None,
                 server.certificate.encode() or None,
             )
@@ -176,7 +178,7 @@ class GrpcDispatcher(Carrier[Options]):
             raise
         return GrpcClient(channel, server)
 
-    async def _looked_at(self, server: Connection) -> str:
+    async def _test_login(self, server: Connection) -> str:
         client = await self._connected(server)
         assert isinstance(client, GrpcClient)
         try:

@@ -35,7 +35,7 @@ TYPES_MAX: Final = 100
 INLINE_MAX: Final = 16 * 1024
 """A larger response is converted in a thread, so that other calls do not wait for it."""
 _DENIED: Final = (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
-_GIVE: Final = "add the service's descriptors to the connection"
+_DESCRIPTORS_HINT: Final = "add the service's descriptors to the connection"
 
 Metadata: TypeAlias = tuple[tuple[str, Any], ...]
 
@@ -108,7 +108,7 @@ class Method:
                 f"the message's Any fields contain more than {TYPES_MAX} types", is_final=True
             )
         try:
-            files = await _asked(reflection, name)
+            files = await _fetch_descriptors(reflection, name)
             self._extra[name] = _pool_of(files).FindMessageTypeByName(name)
         except (Refusal, KeyError, TypeError) as error:
             raise Refusal(f"the type {name} is unknown: {error}", is_final=True) from None
@@ -122,7 +122,7 @@ async def find_method(reflection: Reflection, name: str, descriptors: str) -> Me
         NotSent: the server's reflection service could not be reached.
     """
     service, _, short = name.partition("/")
-    files = _files_in(descriptors) if descriptors else await _asked(reflection, service)
+    files = _files_in(descriptors) if descriptors else await _fetch_descriptors(reflection, service)
     try:
         pool = _pool_of(files)
         method = pool.FindServiceByName(service).methods_by_name.get(short)
@@ -140,12 +140,12 @@ async def find_method(reflection: Reflection, name: str, descriptors: str) -> Me
 
 def _pool_of(files: list[FileDescriptorProto]) -> DescriptorPool:
     database = DescriptorDatabase()
-    for file in _linked(files):
+    for file in _add_missing_imports(files):
         database.Add(file)
     return DescriptorPool(database)
 
 
-def _linked(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
+def _add_missing_imports(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
     """Add the imports that some servers omit from their file descriptors."""
     homes = {
         f"{file.package}.{definition.name}": file.name
@@ -153,7 +153,7 @@ def _linked(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
         for definition in (*file.message_type, *file.enum_type)
     }
     for file in files:
-        for used in _used(file.message_type):
+        for used in _referenced_types(file.message_type):
             name = used.removeprefix(".")
             while name and name not in homes:  # a type nested in another message
                 name = name.rpartition(".")[0]
@@ -163,10 +163,10 @@ def _linked(files: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
     return files
 
 
-def _used(messages: Iterable[DescriptorProto]) -> Iterator[str]:
+def _referenced_types(messages: Iterable[DescriptorProto]) -> Iterator[str]:
     for message in messages:
         yield from (field.type_name for field in message.field)
-        yield from _used(message.nested_type)
+        yield from _referenced_types(message.nested_type)
 
 
 def _files_in(descriptors: str) -> list[FileDescriptorProto]:
@@ -177,21 +177,21 @@ def _files_in(descriptors: str) -> list[FileDescriptorProto]:
         raise Refusal(reason, is_final=True) from None
 
 
-async def _asked(reflection: Reflection, service: str) -> list[FileDescriptorProto]:
+async def _fetch_descriptors(reflection: Reflection, service: str) -> list[FileDescriptorProto]:
     """Fetch the descriptors of a service and its dependencies by server reflection."""
     for version in VERSIONS:
         try:
-            return await _reflected(reflection, version, service)
+            return await _fetch_with_version(reflection, version, service)
         except grpc.aio.AioRpcError as error:
             reason = f"the reflection request failed: {error.code().name}: {error.details()}"
             if error.code() in _DENIED:
                 raise Refusal(reason, is_final=True) from None
             if error.code() is not StatusCode.UNIMPLEMENTED:
                 raise NotSent(reason) from None
-    raise Refusal(f"the server has no reflection; {_GIVE}", is_final=True)
+    raise Refusal(f"the server has no reflection; {_DESCRIPTORS_HINT}", is_final=True)
 
 
-async def _reflected(
+async def _fetch_with_version(
     reflection: Reflection, version: str, service: str
 ) -> list[FileDescriptorProto]:
     # Reflection is a bidirectional stream, but each request is sent as its own unary call.

@@ -9,15 +9,15 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.carrier import Carrier
-from engine.dispatch.dispatcher import Answered, MaySend, Request, WorkerLimits, dispatchers
+from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits, dispatchers
 from engine.dispatch.egress import Route
-from engine.dispatch.followed import follow
+from engine.dispatch.followed import run_remote_work
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.kubernetes.api import Api
-from engine.dispatch.protocols.kubernetes.run import Run
+from engine.dispatch.protocols.kubernetes.run import KubernetesRun
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.replies import Progress, Refusal, Reply
-from engine.dispatch.reports import Attempt
+from engine.dispatch.replies import AttemptProgress, Refusal, Reply
+from engine.dispatch.reports import AttemptKey
 from engine.model.connection import Connection
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.kubernetes import Kubernetes as Options
@@ -41,7 +41,7 @@ class KubernetesDispatcher(Carrier[Options]):
         on_live: OnLive = lambda _execution, _attempt, _text: None,
     ):
         self._on_live = on_live
-        self._runs: dict[Attempt, Run] = {}
+        self._runs: dict[AttemptKey, KubernetesRun] = {}
         # Each job sets its own limit for stored output.
         super().__init__(reactor, replace(limits, response_bytes_max=OUTPUT_MAX), clock, may_send)
 
@@ -59,17 +59,21 @@ class KubernetesDispatcher(Carrier[Options]):
     async def run(self, api: Api, options: Options, request: Request) -> Reply:
         """Create an attempt's Kubernetes Job unless its run has one, and wait for it to end."""
         if not options.has_valid_namespace:  # it becomes part of the API's paths
-            reason = f"the manifest's namespace {options.space[:60]!r} is not a valid name"
+            reason = (
+                f"the manifest's namespace {options.effective_namespace[:60]!r} is not a valid name"
+            )
             raise Refusal(reason, is_final=True)
         execution = request.execution
 
         def show(text: str) -> None:
             self._on_live(execution.id, execution.attempt, text)
 
-        run = self._runs[execution.id, execution.attempt] = Run(api, options, request, show)
-        return await follow(run, execution, self._is_followed_on)
+        run = self._runs[execution.id, execution.attempt] = KubernetesRun(
+            api, options, request, show
+        )
+        return await run_remote_work(run, execution, self._is_handing_over)
 
-    def _is_followed_on(self) -> bool:
+    def _is_handing_over(self) -> bool:
         """Return whether another leader will take over the Jobs that this node abandons."""
         return self.is_leaving or not self._may_send()
 
@@ -80,11 +84,11 @@ class KubernetesDispatcher(Carrier[Options]):
             result = await super().carry(request)
             run = self._runs.get(key)
             is_own = run is not None and run.is_over
-            return Answered(**structs.asdict(result)) if is_own else result
+            return TargetRejection(**structs.asdict(result)) if is_own else result
         finally:
             self._runs.pop(key, None)
 
-    def overdue(self, request: Request, attempt: Progress) -> AttemptResult:
+    def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result of a timeout, with the Job's output and why its pods are pending."""
         run = self._runs.get((request.execution.id, request.execution.attempt))
         if run is None or not run.is_there:
@@ -94,7 +98,7 @@ class KubernetesDispatcher(Carrier[Options]):
             "terminated"
         )
         reason += f"; {run.waits_for}" if run.waits_for else ""
-        return attempt.ended(run.so_far(), reason, AttemptOutcome.TIMEOUT)
+        return attempt.ended(run.current_reply(), reason, AttemptOutcome.TIMEOUT)
 
 
 class _Client:

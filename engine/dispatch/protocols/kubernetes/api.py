@@ -14,7 +14,7 @@ from engine.dispatch.egress import Route
 from engine.dispatch.headers import USER_AGENT, auth_header
 from engine.dispatch.http_client import http_client
 from engine.dispatch.replies import Refusal, Reply
-from engine.dispatch.through import auth_of
+from engine.dispatch.through import static_auth_of
 from engine.model.connection import Connection
 from engine.model.targets.kubernetes import Json
 
@@ -22,10 +22,10 @@ CALL_S: Final = 10.0
 CLOSE_S: Final = 1.8
 WATCH_S: Final = 300
 """Maximum duration of a watch. The object is then re-read, in case the connection died."""
-SHOWN: Final = 1_000
-LATER: Final = frozenset({408, 409, 410, 429})
+ERROR_CHARS_MAX: Final = 1_000
+RETRYABLE_STATUSES: Final = frozenset({408, 409, 410, 429})
 """Statuses below 500 that may succeed on retry, such as a conflict or an expired watch."""
-FULL: Final = "exceeded quota"
+QUOTA_EXCEEDED: Final = "exceeded quota"
 """Text of a Forbidden error that is temporary, because other Jobs will free the quota."""
 
 T = TypeVar("T")
@@ -35,7 +35,7 @@ class NotFound(Refusal):
     """The requested Kubernetes object does not exist."""
 
 
-class Exists(Refusal):
+class AlreadyExists(Refusal):
     """A Kubernetes object with that name already exists."""
 
 
@@ -63,7 +63,7 @@ class Api:
         return await self._call("GET", path, params=asked)
 
     async def create(self, path: str, thing: Json) -> Json:
-        """Create an object in a collection, or raise `Exists` if its name is taken."""
+        """Create an object in a collection, or raise `AlreadyExists` if its name is taken."""
         return await self._call("POST", path, json=thing)
 
     async def delete(self, path: str) -> None:
@@ -98,7 +98,7 @@ class Api:
             "resourceVersion": version,
         }
         timeout = httpx.Timeout(CALL_S, read=within_s + CALL_S)
-        async with self._asked(
+        async with self._request(
             "GET", path, params=selectors | watch_params, timeout=timeout
         ) as response:
             async for line in lines_of(response):
@@ -113,7 +113,7 @@ class Api:
     async def text(self, path: str, **asked: str) -> AsyncIterator[bytes]:
         """Stream a text response, such as a log, which may continue for hours."""
         timeout = httpx.Timeout(CALL_S, read=None)
-        async with self._asked("GET", path, params=asked, timeout=timeout) as response:
+        async with self._request("GET", path, params=asked, timeout=timeout) as response:
             async for part in response.aiter_bytes():
                 yield part
 
@@ -124,7 +124,7 @@ class Api:
         await self._client.aclose()
 
     async def _call(self, method: str, path: str, **options: Any) -> Json:
-        async with self._asked(method, path, **options) as response:
+        async with self._request(method, path, **options) as response:
             try:
                 return msgspec.json.decode(await response.aread(), type=Json)
             except msgspec.DecodeError:
@@ -133,22 +133,22 @@ class Api:
                 ) from None
 
     @asynccontextmanager
-    async def _asked(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
+    async def _request(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
         try:
-            response = await self._sent(self._client.build_request(method, path, **how))
+            response = await self._send_shielded(self._client.build_request(method, path, **how))
             try:
                 if not response.is_success:
                     await response.aread()
-                    raise _fault_of(response)
+                    raise _error_for_response(response)
                 yield response
             finally:
                 await response.aclose()
         except httpx.HTTPError as error:
             raise ConnectionError(str(error) or type(error).__name__) from None
 
-    async def _sent(self, request: httpx.Request) -> httpx.Response:
+    async def _send_shielded(self, request: httpx.Request) -> httpx.Response:
         """Send a request, shielded because cancelling during connect would leak a socket."""
-        sending = self._begun(self._client.send(request, stream=True))
+        sending = self._start_task(self._client.send(request, stream=True))
         try:
             return await asyncio.shield(sending)
         except asyncio.CancelledError:
@@ -158,9 +158,9 @@ class Api:
     def _drop(self, sending: asyncio.Task[httpx.Response]) -> None:
         """Close the response to a request whose caller was cancelled."""
         if not sending.cancelled() and sending.exception() is None:
-            self._begun(sending.result().aclose())
+            self._start_task(sending.result().aclose())
 
-    def _begun(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def _start_task(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -185,11 +185,11 @@ def _login(server: Connection) -> dict[str, str]:
         raise ConnectionError(
             f"auth {server.auth} is not supported for Kubernetes; use {supported}"
         )
-    auth = auth_of(server) if server.password else None
+    auth = static_auth_of(server) if server.password else None
     return dict([auth_header(auth).split(": ", 1)]) if auth else {}
 
 
-def _fault_of(response: httpx.Response) -> Exception:
+def _error_for_response(response: httpx.Response) -> Exception:
     """Return the exception for an unsuccessful Kubernetes API response."""
     try:
         body: Any = msgspec.json.decode(response.content)
@@ -198,11 +198,11 @@ def _fault_of(response: httpx.Response) -> Exception:
     body = body if isinstance(body, dict) else {}
     status, reason = (
         response.status_code,
-        str(body.get("message") or response.reason_phrase)[:SHOWN],
+        str(body.get("message") or response.reason_phrase)[:ERROR_CHARS_MAX],
     )
     if body.get("reason") == "AlreadyExists":
-        return Exists(reason)
-    if status in LATER or status >= 500:
+        return AlreadyExists(reason)
+    if status in RETRYABLE_STATUSES or status >= 500:
         return ConnectionError(f"the API server returned {status}: {reason}")
     kind = NotFound if status == 404 else Refusal
-    return kind(reason, Reply(status_code=status), is_final=FULL not in reason)
+    return kind(reason, Reply(status_code=status), is_final=QUOTA_EXCEEDED not in reason)

@@ -13,9 +13,9 @@ from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
 RUN: Final = "chronos/execution-id"
 """The label that identifies all Kubernetes Jobs of a run."""
-KEPT_S: Final = 3600
+DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
-SPARE_S: Final = 10
+DEADLINE_MARGIN_S: Final = 10
 """Kubernetes ends a Job this long after its timeout, in case Chronos has not done so."""
 EMPTY: Final[Json] = {"spec": {"template": {"spec": {"containers": [{"name": "job"}]}}}}
 GENERATED: Final = frozenset(
@@ -24,19 +24,19 @@ GENERATED: Final = frozenset(
     for name in ("controller-uid", "job-name")
 )
 """Labels that Kubernetes generates for each Job's pods. They are removed from templates."""
-SELECTS: Final = frozenset({"selector", "manualSelector"})
+SELECTOR_FIELDS: Final = frozenset({"selector", "manualSelector"})
 """Selector fields, removed because a manifest copied from a Job would select its pods."""
 
 
-def job_of(template: Json, options: Kubernetes, request: Request, name: str) -> Json:
+def job_manifest(template: Json, options: Kubernetes, request: Request, name: str) -> Json:
     """Build a Job manifest from a template, applying the overrides in the options."""
     job, execution = deepcopy(template), request.execution
-    spec = {part: value for part, value in job["spec"].items() if part not in SELECTS}
+    spec = {part: value for part, value in job["spec"].items() if part not in SELECTOR_FIELDS}
     order = order_of(request)
     labels = {RUN: execution.id, "chronos/job-id": execution.job_id}
     notes = {"chronos/job": f"{order.namespace}/{order.name}"}
     pod = spec["template"]["spec"]
-    _describe(next(containers_of(job)), options)
+    _apply_options(next(containers_of(job)), options)
     for container in containers_of(job):
         _add_env(container, order.variables())
     if options.service_account:
@@ -46,15 +46,15 @@ def job_of(template: Json, options: Kubernetes, request: Request, name: str) -> 
         pod["restartPolicy"] = "Never"
     if options.keep:
         spec["ttlSecondsAfterFinished"] = _seconds(parse_duration(options.keep))
-    spec.setdefault("ttlSecondsAfterFinished", KEPT_S)
-    latest = _seconds(order.timeout_us) + SPARE_S
+    spec.setdefault("ttlSecondsAfterFinished", DEFAULT_TTL_S)
+    latest = _seconds(order.timeout_us) + DEADLINE_MARGIN_S
     spec["activeDeadlineSeconds"] = min(spec.get("activeDeadlineSeconds") or latest, latest)
-    spec["template"]["metadata"] = _about(spec["template"], labels, notes)
-    about = _about(job, labels, notes) | {"name": name}
+    spec["template"]["metadata"] = _merged_metadata(spec["template"], labels, notes)
+    about = _merged_metadata(job, labels, notes) | {"name": name}
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": about, "spec": spec}
 
 
-def _describe(container: Json, options: Kubernetes) -> None:
+def _apply_options(container: Json, options: Kubernetes) -> None:
     """Apply the options' image, command, arguments, resources and variables to a container."""
     if options.image:
         container["image"] = options.image
@@ -86,7 +86,7 @@ def _env(variables: dict[str, str]) -> list[Json]:
     return [{"name": name, "value": value} for name, value in variables.items()]
 
 
-def _about(resource: Json, labels: dict[str, str], notes: dict[str, str]) -> Json:
+def _merged_metadata(resource: Json, labels: dict[str, str], notes: dict[str, str]) -> Json:
     """Return an object's labels and annotations, merged with those that Chronos adds."""
     metadata = resource.get("metadata") or {}
     existing_labels = {

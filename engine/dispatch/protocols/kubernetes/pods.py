@@ -6,10 +6,17 @@ from typing import Final, NamedTuple
 
 from engine.model.targets.kubernetes import Json
 
-ORDINARY: Final = (None, "", "Error", "Completed", "ContainerCreating", "PodInitializing")
+UNINFORMATIVE_REASONS: Final = (
+    None,
+    "",
+    "Error",
+    "Completed",
+    "ContainerCreating",
+    "PodInitializing",
+)
 """Status reasons that are too generic to include in an error message."""
 DEFAULT: Final = "kubectl.kubernetes.io/default-container"
-SHOWN: Final = 500
+MESSAGE_CHARS_MAX: Final = 500
 
 
 class Pod(NamedTuple):
@@ -36,30 +43,32 @@ def pod_of(resource: Json) -> Pod:
     pod = Pod(metadata["name"], first)
     for entry in status.get("conditions") or ():
         if entry["type"] == "PodScheduled" and entry["status"] == "False":
-            return pod._replace(waits_for=said(entry))
+            return pod._replace(waits_for=describe_condition(entry))
     containers = status.get("containerStatuses") or []
     for entry in (*containers, *(status.get("initContainerStatuses") or ())):
         state = entry.get("state") or {}
         starts = entry["restartCount"] + ("waiting" not in state)
         ended = state.get("terminated") or (entry.get("lastState") or {}).get("terminated") or {}
         if code := ended.get("exitCode"):
-            error = said(ended, f"exit status {code}")
+            error = describe_condition(ended, f"exit status {code}")
             return pod._replace(
                 container=entry["name"], starts=starts, exit_status=code, fault=error
             )
-        if reason := said(state.get("waiting") or {}):
+        if reason := describe_condition(state.get("waiting") or {}):
             pod = pod._replace(waits_for=reason)
         if entry["name"] == first:
             pod = pod._replace(starts=starts)
-    return pod._replace(fault=said(status)) if status.get("phase") == "Failed" else pod
+    return (
+        pod._replace(fault=describe_condition(status)) if status.get("phase") == "Failed" else pod
+    )
 
 
-def said(status: Json, first: str = "") -> str:
+def describe_condition(status: Json, first: str = "") -> str:
     """Format a Kubernetes status's reason and message on one line, after `first`.
 
-    >>> said({"reason": "OOMKilled"}, "exit status 137"), said({"message": "it is gone"})
+    >>> describe_condition({"reason": "OOMKilled"}, "exit status 137"), describe_condition({"message": "it is gone"})
     ('exit status 137, OOMKilled', 'it is gone')
     """
-    reason = "" if status.get("reason") in ORDINARY else str(status["reason"])
-    message = " ".join(str(status.get("message") or "").split())[:SHOWN]
+    reason = "" if status.get("reason") in UNINFORMATIVE_REASONS else str(status["reason"])
+    message = " ".join(str(status.get("message") or "").split())[:MESSAGE_CHARS_MAX]
     return ": ".join(filter(None, [", ".join(filter(None, [first, reason])), message]))

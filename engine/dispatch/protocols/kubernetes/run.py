@@ -12,28 +12,28 @@ from engine.dispatch.commands import OnOutput
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.followed import AGAIN_S, Work, name_of
-from engine.dispatch.protocols.kubernetes.api import WATCH_S, Api, Exists, NotFound
-from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, job_of
-from engine.dispatch.protocols.kubernetes.pods import Pod, pod_of, said
+from engine.dispatch.followed import RETRY_DELAY_S, RemoteWork, remote_work_name
+from engine.dispatch.protocols.kubernetes.api import WATCH_S, AlreadyExists, Api, NotFound
+from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, job_manifest
+from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
 from engine.dispatch.replies import Refusal, Reply
 from engine.model.step_output import unavailable
 from engine.model.targets.kubernetes import Json, template_in
 from engine.model.targets.kubernetes import Kubernetes as Options
 
 _NO_LOG: Final = unavailable("could not be read from the log of its pod")
-LAST_WORDS_S: Final = 3.0
+OUTPUT_DRAIN_S: Final = 3.0
 """How long the pods' status and logs are read after a Job has finished."""
-WHY_S: Final = 2.0
+DIAGNOSIS_TIMEOUT_S: Final = 2.0
 """How long the pods' status is read for diagnosis before a Job is stopped."""
-NONE_S: Final = 2
+POD_POLL_INTERVAL_S: Final = 2
 """How often to check for a Job's pods while it has none."""
-LATE: Final = "DeadlineExceeded"
+DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
 """The Job failure reason that means Kubernetes killed the pods, whatever they report."""
 
 
 @dataclass
-class Known:
+class JobHandle:
     """A Kubernetes Job's name and UID. `is_left` is set if an earlier attempt created it."""
 
     name: str
@@ -41,7 +41,7 @@ class Known:
     is_left: bool = False
 
 
-class Run(Work[Known]):
+class KubernetesRun(RemoteWork[JobHandle]):
     """The Kubernetes Job of one attempt.
 
     Args:
@@ -59,12 +59,12 @@ class Run(Work[Known]):
         self._output = Output(options.output, show, request.secrets.values())
         self._logs: dict[tuple[str, str, int], StdoutBuffer] = {}
         """The log of each container, if a workflow step refers to the output."""
-        self._core = f"api/v1/namespaces/{options.space}"
-        self._batch = f"apis/batch/v1/namespaces/{options.space}"
+        self._core = f"api/v1/namespaces/{options.effective_namespace}"
+        self._batch = f"apis/batch/v1/namespaces/{options.effective_namespace}"
         self._pods: list[Pod] = []
-        self._read: dict[tuple[str, str, int], int] = {}
+        self._log_offsets: dict[tuple[str, str, int], int] = {}
         """The bytes read so far from each log, by pod, container and start count."""
-        self._whole: set[tuple[str, str, int]] = set()
+        self._finished_logs: set[tuple[str, str, int]] = set()
         """The logs that appear to have been read to the end."""
         self._detail: dict[str, Any] = {}
         self.is_there = False
@@ -74,23 +74,23 @@ class Run(Work[Known]):
         self.waits_for = ""
         """The reason why the Job's pods are not running, if any."""
 
-    async def find(self) -> Known | None:
+    async def find(self) -> JobHandle | None:
         """Return this run's Job if one exists that has not failed and is not being deleted."""
         run = f"{RUN}={self._request.execution.id}"
         for job in (await self._api.get(f"{self._batch}/jobs", labelSelector=run))["items"]:
-            if "deletionTimestamp" not in job["metadata"] and _ended(job)[0] != "Failed":
-                return Known(job["metadata"]["name"], job["metadata"]["uid"], is_left=True)
+            if "deletionTimestamp" not in job["metadata"] and _completion(job)[0] != "Failed":
+                return JobHandle(job["metadata"]["name"], job["metadata"]["uid"], is_left=True)
         return None
 
-    async def start(self) -> Known:
+    async def start(self) -> JobHandle:
         """Create the attempt's Job, or adopt an existing Job with the same name."""
-        name = name_of(self._request.execution)
-        job = job_of(await self._template(), self._options, self._request, name)
+        name = remote_work_name(self._request.execution)
+        job = job_manifest(await self._template(), self._options, self._request, name)
         try:
             created = await self._api.create(f"{self._batch}/jobs", job)
-        except Exists:
+        except AlreadyExists:
             created = await self._api.get(f"{self._batch}/jobs/{name}")
-        return Known(name, created["metadata"]["uid"])
+        return JobHandle(name, created["metadata"]["uid"])
 
     async def _template(self) -> Json:
         if self._options.manifest:
@@ -101,13 +101,13 @@ class Run(Work[Known]):
         template: Json = cronjob["spec"]["jobTemplate"]
         return template
 
-    async def outcome(self, handle: Known) -> Reply:
+    async def outcome(self, handle: JobHandle) -> Reply:
         """Wait for the Job to finish, and return its output or raise `Refusal`."""
         self.is_there = True
-        self._detail["job"] = f"{self._options.space}/{handle.name}"
-        reading = asyncio.create_task(self._accompany(handle))
+        self._detail["job"] = f"{self._options.effective_namespace}/{handle.name}"
+        reading = asyncio.create_task(self._stream_pods(handle))
         try:
-            end, end_reason = await self._end(handle.name)
+            end, end_reason = await self._wait_for_end(handle.name)
         except Refusal as refusal:  # such as an expired token; the next attempt finds the Job again
             # the API's status code is not the Job's exit status
             reply = refusal.reply._replace(status_code=0)
@@ -124,26 +124,28 @@ class Run(Work[Known]):
             return await self.outcome(handle)
         waited_for, has_logs = self.waits_for, False
         with suppress(ConnectionError, Refusal, TimeoutError):
-            async with asyncio.timeout(LAST_WORDS_S):
+            async with asyncio.timeout(OUTPUT_DRAIN_S):
                 await self._look(handle)
-                await self._take_logs(is_over=True)
+                await self._read_logs(is_over=True)
                 has_logs = bool(self._pods) and "log" not in self._detail
         if end == "Complete":
-            return self.so_far()._replace(output=self._step_output() if has_logs else _NO_LOG)
+            return self.current_reply()._replace(
+                output=self._step_output() if has_logs else _NO_LOG
+            )
         failed = next((pod for pod in self._pods if pod.fault), None)
-        if failed is None or end_reason.startswith(LATE):
+        if failed is None or end_reason.startswith(DEADLINE_EXCEEDED):
             reason = "; ".join(filter(None, (end_reason, waited_for)))
-            raise Refusal(reason, self.so_far(), is_doubtful=True)
-        raise Refusal(failed.fault, self.so_far(failed.exit_status), is_doubtful=True)
+            raise Refusal(reason, self.current_reply(), is_doubtful=True)
+        raise Refusal(failed.fault, self.current_reply(failed.exit_status), is_doubtful=True)
 
-    async def stop(self, handle: Known) -> None:
+    async def stop(self, handle: JobHandle) -> None:
         """Record the pods' status for diagnosis, then delete the Job."""
         with suppress(ConnectionError, Refusal, TimeoutError):
-            async with asyncio.timeout(WHY_S):
+            async with asyncio.timeout(DIAGNOSIS_TIMEOUT_S):
                 await self._look(handle)
         await self._api.delete(f"{self._batch}/jobs/{handle.name}")
 
-    def so_far(self, exit_status: int = 0) -> Reply:
+    def current_reply(self, exit_status: int = 0) -> Reply:
         """Mark the Job as finished, and return its pods' output."""
         self.is_over = True
         return Reply(self._output.over(), exit_status, self._detail)
@@ -153,7 +155,7 @@ class Run(Work[Known]):
         pod = self._pods[0]
         return self._logs.get((pod.name, pod.container, pod.starts), StdoutBuffer(())).step_output()
 
-    async def _end(self, name: str) -> tuple[str, str]:
+    async def _wait_for_end(self, name: str) -> tuple[str, str]:
         """Wait until a Job has finished, and return its final condition and the reason."""
         jobs_path = f"{self._batch}/jobs"
         while True:
@@ -161,36 +163,40 @@ class Run(Work[Known]):
                 job = await self._api.get(f"{jobs_path}/{name}")
             except NotFound:
                 return "", "the Kubernetes Job was deleted before its result could be read"
-            if not _ended(job)[0]:
+            if not _completion(job)[0]:
                 changed = await self._api.changed(
                     jobs_path,
                     job,
-                    lambda updated: bool(_ended(updated)[0]),
-                    fieldSelector=_named(name),
+                    lambda updated: bool(_completion(updated)[0]),
+                    fieldSelector=_name_selector(name),
                 )
                 job = changed or job
-            if (end := _ended(job))[0]:
+            if (end := _completion(job))[0]:
                 return end
 
-    async def _accompany(self, job: Known) -> None:
+    async def _stream_pods(self, job: JobHandle) -> None:
         """Stream the output and pending reasons of a Job's pods, until cancelled."""
         while True:
             try:
                 pods = await self._look(job)
-                await self._take_logs()
-                within_s = WATCH_S if pods["items"] else NONE_S
+                await self._read_logs()
+                within_s = WATCH_S if pods["items"] else POD_POLL_INTERVAL_S
                 await self._api.changed(
-                    f"{self._core}/pods", pods, lambda _: True, within_s, labelSelector=_of(job)
+                    f"{self._core}/pods",
+                    pods,
+                    lambda _: True,
+                    within_s,
+                    labelSelector=_pod_selector(job),
                 )
             except ConnectionError:
-                await asyncio.sleep(AGAIN_S)
+                await asyncio.sleep(RETRY_DELAY_S)
             except Refusal as refusal:  # RBAC forbids reading pods, so only the Job is visible
                 self._detail["pods"] = str(refusal)
                 return
 
-    async def _look(self, job: Known) -> Json:
+    async def _look(self, job: JobHandle) -> Json:
         """Fetch the current status of a Job's pods, and report why they are pending."""
-        listed = await self._api.get(f"{self._core}/pods", labelSelector=_of(job))
+        listed = await self._api.get(f"{self._core}/pods", labelSelector=_pod_selector(job))
         newest = sorted(listed["items"], key=_created, reverse=True)
         self._pods = [pod_of(item) for item in newest]
         waits_for = next((pod.waits_for for pod in self._pods if pod.waits_for), "")
@@ -201,39 +207,39 @@ class Run(Work[Known]):
         self.waits_for = waits_for
         return listed
 
-    async def _take_logs(self, *, is_over: bool = False) -> None:
+    async def _read_logs(self, *, is_over: bool = False) -> None:
         """Read the logs of the Job's started pods until they end."""
         for pod in reversed(self._pods):
             if pod.starts:
                 self._detail["pod"] = pod.name
                 try:
-                    await self._take_log(pod, is_over=is_over)
+                    await self._read_log(pod, is_over=is_over)
                 except Refusal as refusal:  # RBAC forbids it, or the log was lost with its node
                     self._detail["log"] = str(refusal)
 
-    async def _take_log(self, pod: Pod, *, is_over: bool) -> None:
+    async def _read_log(self, pod: Pod, *, is_over: bool) -> None:
         """Read a container's log, skipping the part that has already been read.
 
         A broken stream is not always reported, so each log is read once more after the Job has
         finished.
         """
         key = pod.name, pod.container, pod.starts
-        if key in self._whole and not is_over:
+        if key in self._finished_logs and not is_over:
             return
-        skip = self._read.get(key, 0)
+        skip = self._log_offsets.get(key, 0)
         params = {"container": pod.container} | ({} if is_over else {"follow": "true"})
         async for data in self._api.text(f"{self._core}/pods/{pod.name}/log", **params):
             new = data[skip:]
             skip -= len(data) - len(new)
             if new:
-                self._read[key] = self._read.get(key, 0) + len(new)
+                self._log_offsets[key] = self._log_offsets.get(key, 0) + len(new)
                 self._output.data_received(new)
                 if self._request.execution.captures_output:
                     secrets = self._request.secrets.values()
                     self._logs.setdefault(key, StdoutBuffer(secrets)).add(new)
-        self._whole.add(key)
+        self._finished_logs.add(key)
 
-    async def _warning(self, job: Known) -> str:
+    async def _warning(self, job: JobHandle) -> str:
         """Return why a Job has no pods, such as an exceeded quota or missing service account."""
         about = f"involvedObject.uid={job.uid},type=Warning"
         try:
@@ -241,14 +247,18 @@ class Run(Work[Known]):
         except Refusal:  # RBAC forbids reading events
             return ""
         # Remove the pod name, which differs on every try.
-        return re.sub(f' "{re.escape(job.name)}-[a-z0-9]+"', "", said(events[-1])) if events else ""
+        return (
+            re.sub(f' "{re.escape(job.name)}-[a-z0-9]+"', "", describe_condition(events[-1]))
+            if events
+            else ""
+        )
 
 
-def _ended(job: Json) -> tuple[str, str]:
+def _completion(job: Json) -> tuple[str, str]:
     """Return a Job's final condition, `Complete` or `Failed`, and why. Empty if unfinished."""
     for condition in job.get("status", {}).get("conditions") or ():
         if condition["type"] in ("Complete", "Failed") and condition["status"] == "True":
-            return condition["type"], said(condition)
+            return condition["type"], describe_condition(condition)
     return "", ""
 
 
@@ -256,10 +266,10 @@ def _created(pod: Json) -> str:
     return str(pod["metadata"]["creationTimestamp"])
 
 
-def _named(name: str) -> str:
+def _name_selector(name: str) -> str:
     return f"metadata.name={name}"
 
 
-def _of(job: Known) -> str:
+def _pod_selector(job: JobHandle) -> str:
     """Return the label selector for a Job's pods, by UID because names can be reused."""
     return f"controller-uid={job.uid}"

@@ -17,9 +17,9 @@ from asyncmy.constants import FIELD_TYPE
 from asyncmy.errors import Error
 
 from engine.core.clock import rfc3339
-from engine.dispatch.carrier import first_of
+from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.protocols.sql.outcome import Table, changed, refusal
+from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, json_value
 from engine.dispatch.replies import NotSent, Reply
 from engine.dispatch.tls import tls_context
@@ -63,7 +63,7 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlC
                 raise
             return await session(host, port, None)
 
-    return await first_of(hosts_of(server), reach, limits.connect_us_max)
+    return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)
 
 
 def _context(server: Connection, mode: str, limits: WorkerLimits) -> ssl.SSLContext | None:
@@ -100,7 +100,7 @@ class MysqlClient:
         }
         placed = for_mysql(options.statement, values)
         rows_max = OUTPUT_ROWS_MAX + 1 if run.captures_output else ROWS_MAX
-        await self._settle(options, request, rows_max)
+        await self._configure_session(options, request, rows_max)
         try:
             statement = await self._session.prepare(placed.text)
             self._is_running = True
@@ -108,10 +108,10 @@ class MysqlClient:
             self._is_running = False
         except Error as error:
             self._is_running = False
-            raise refusal(str(error.sqlstate or ""), _words(error)) from None
+            raise sql_refusal(str(error.sqlstate or ""), _error_text(error)) from None
         if result.rows is None:
-            return changed(result.affected_rows)
-        table = Table(self._kept_max)
+            return row_count_reply(result.affected_rows)
+        table = ResultTable(self._kept_max)
         table.name([column[0] for column in result.description])
         for row in result.rows:
             table.add([None if cell is None else _text(cell) for cell in row])
@@ -120,7 +120,7 @@ class MysqlClient:
             return reply._replace(output=await asyncio.to_thread(_step_output, result))
         return reply
 
-    async def _settle(self, options: Options, request: Request, rows_max: int) -> None:
+    async def _configure_session(self, options: Options, request: Request, rows_max: int) -> None:
         timeout_ms = max(1, request.job.spec.timeout_us // 1000)
         is_mariadb = "MariaDB" in self._session.get_server_info()
         bound = (
@@ -133,7 +133,7 @@ class MysqlClient:
             if options.read_only:
                 await self._session.query("SET SESSION TRANSACTION READ ONLY")
         except Error as error:
-            raise NotSent(f"cannot configure the database session: {_words(error)}") from None
+            raise NotSent(f"cannot configure the database session: {_error_text(error)}") from None
 
     async def close(self) -> None:
         """Kill the statement if it is still running, and close the MySQL session."""
@@ -168,6 +168,6 @@ def _text(cell: Any) -> str:
     return cell.decode(errors="replace") if isinstance(cell, bytes) else str(cell)
 
 
-def _words(error: Error) -> str:
+def _error_text(error: Error) -> str:
     """Return the message of a MySQL error, without its MySQL-specific error number."""
     return str(error.args[-1]) if error.args else type(error).__name__

@@ -11,32 +11,32 @@ from engine.dispatch.replies import Refusal, Reply
 WIDTH_MAX: Final = 40
 """Maximum width to which a column of a result table is padded, in characters."""
 
-FINAL: Final = ("0A", "21", "22", "23", "3F", "42")
+PERMANENT_SQLSTATE_CLASSES: Final = ("0A", "21", "22", "23", "3F", "42")
 """SQLSTATE classes for which a retry would fail again.
 
 The statement is invalid, is not permitted, or conflicts with existing data.
 """
-LOST: Final = ("08", "57P")
+CONNECTION_LOST_SQLSTATES: Final = ("08", "57P")
 """SQLSTATE prefixes for a lost server, where the statement may or may not have taken effect."""
 
 
-def refusal(state: str | None, message: str) -> Refusal:
+def sql_refusal(state: str | None, message: str) -> Refusal:
     """Convert a database error to a `Refusal`. No SQLSTATE means a broken connection."""
     if not state:
         return Refusal(message, is_doubtful=True)
     return Refusal(
         f"{state}: {message}",
         Reply(detail={"sqlstate": state}),
-        is_final=state.startswith(FINAL),
-        is_doubtful=state.startswith(LOST),
+        is_final=state.startswith(PERMANENT_SQLSTATE_CLASSES),
+        is_doubtful=state.startswith(CONNECTION_LOST_SQLSTATES),
     )
 
 
-class Table:
+class ResultTable:
     """Counts the rows of a SQL result and keeps the first ones, up to a character limit."""
 
     def __init__(self, kept_max: int):
-        self._room = kept_max
+        self._remaining_chars = kept_max
         self._columns: Sequence[str] = ()
         self._rows: list[list[str]] = []
         self._count = 0
@@ -48,14 +48,14 @@ class Table:
     @property
     def has_room(self) -> bool:
         """Whether another row would still be included in the result table."""
-        return self._room > 0
+        return self._remaining_chars > 0
 
     def add(self, row: Sequence[str | None]) -> None:
         """Count a result row, and keep it if the character limit has not been reached."""
         self._count += 1
         if self.has_room:
-            cells = ["NULL" if cell is None else cell[: self._room] for cell in row]
-            self._room -= sum(map(len, cells)) + 1
+            cells = ["NULL" if cell is None else cell[: self._remaining_chars] for cell in row]
+            self._remaining_chars -= sum(map(len, cells)) + 1
             self._rows.append(cells)
 
     def pass_over(self) -> None:
@@ -75,17 +75,22 @@ class Table:
         )
         return Reply(
             "\n".join(
-                [("the first " if is_cut else "") + rows(self._count), first, rule, *row_lines]
+                [
+                    ("the first " if is_cut else "") + format_row_count(self._count),
+                    first,
+                    rule,
+                    *row_lines,
+                ]
             ),
             detail={"rows": self._count},
         )
 
 
-def rows(count: int) -> str:
+def format_row_count(count: int) -> str:
     """Format a row count, such as "1 row" or "1,200 rows"."""
     return "1 row" if count == 1 else f"{count:,} rows"
 
 
-def changed(count: int) -> Reply:
+def row_count_reply(count: int) -> Reply:
     """Return the reply for a statement that changed `count` rows and returned none."""
-    return Reply(rows(count), detail={"rows": count}, output=count_output(count))
+    return Reply(format_row_count(count), detail={"rows": count}, output=count_output(count))

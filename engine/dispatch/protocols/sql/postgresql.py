@@ -14,12 +14,12 @@ from psycopg.pq.abc import PGconn, PGresult
 from psycopg.waiting import wait_async
 
 from engine.core.clock import rfc3339
-from engine.dispatch.carrier import CLOSE_S
+from engine.dispatch.carrier import CLOSE_TIMEOUT_S
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.protocols.sql.outcome import Table, changed, refusal
+from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, count_output, json_value
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import authorities, in_memory, path_of
+from engine.dispatch.tls import memory_file, memory_file_path, trusted_ca_pem
 from engine.model.connection import Connection
 from engine.model.placeholders import for_postgresql
 from engine.model.targets.server import hosts_of
@@ -27,7 +27,7 @@ from engine.model.targets.sql import Sql as Options
 
 TEXT, INTEGER, INSTANT, ANY = 25, 23, 1184, 0
 """PostgreSQL type OIDs for parameters. With `ANY`, the server infers the type."""
-LOOK_S: Final = 60.0
+POLL_INTERVAL_S: Final = 60.0
 """Interval in seconds at which psycopg wakes up during a statement. The value does not matter."""
 NO_FILE: Final = "/dev/null/none"
 
@@ -52,11 +52,15 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
     }
     with ExitStack() as files:
         if mode.startswith("verify"):
-            trusted = files.enter_context(in_memory(authorities(server, limits.ca_file)))
-            arguments["sslrootcert"] = path_of(trusted)
+            trusted = files.enter_context(memory_file(trusted_ca_pem(server, limits.ca_file)))
+            arguments["sslrootcert"] = memory_file_path(trusted)
         if server.certificate:
-            arguments["sslcert"] = path_of(files.enter_context(in_memory(server.certificate)))
-            arguments["sslkey"] = path_of(files.enter_context(in_memory(server.private_key)))
+            arguments["sslcert"] = memory_file_path(
+                files.enter_context(memory_file(server.certificate))
+            )
+            arguments["sslkey"] = memory_file_path(
+                files.enter_context(memory_file(server.private_key))
+            )
         connection = await AsyncConnection.connect(
             **{name: value for name, value in arguments.items() if value or name == "password"},
             autocommit=True,
@@ -76,7 +80,7 @@ class PostgresqlClient:
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Run the job's statement. The server aborts it at the job's timeout."""
-        await self._settle(options, request)
+        await self._configure_session(options, request)
         run = request.execution
         builtin_parameters = {
             "execution_id": (run.id, TEXT),
@@ -95,14 +99,16 @@ class PostgresqlClient:
         try:
             # Avoid `Connection.wait`, which waits for a cancelled statement to finish.
             return await wait_async(
-                _answer(session, placed.text, parameters, Table(self._kept_max), typed),
+                _run_statement(
+                    session, placed.text, parameters, ResultTable(self._kept_max), typed
+                ),
                 session.socket,
-                LOOK_S,
+                POLL_INTERVAL_S,
             )
         except Error as error:
-            raise refusal(error.sqlstate, str(error)) from None
+            raise sql_refusal(error.sqlstate, str(error)) from None
 
-    async def _settle(self, options: Options, request: Request) -> None:
+    async def _configure_session(self, options: Options, request: Request) -> None:
         settings = {
             "application_name": f"chronos {request.execution.id}",
             "statement_timeout": str(max(1, request.job.spec.timeout_us // 1000)),
@@ -122,7 +128,7 @@ class PostgresqlClient:
         """Cancel the statement if it is still running, and close the PostgreSQL session."""
         try:
             if self._connection.pgconn.transaction_status == TransactionStatus.ACTIVE:
-                await self._connection.cancel_safe(timeout=CLOSE_S)
+                await self._connection.cancel_safe(timeout=CLOSE_TIMEOUT_S)
         finally:
             await self._connection.close()
 
@@ -160,11 +166,11 @@ def _columns(result: PGresult) -> list[str]:
     return [(result.fname(column) or b"").decode() for column in range(result.nfields)]
 
 
-def _answer(
+def _run_statement(
     session: PGconn,
     statement: str,
     parameters: Sequence[tuple[str | None, int]],
-    table: Table,
+    table: ResultTable,
     typed: _TypedRows | None,
 ) -> PQGen[Reply]:
     """Send a SQL statement and read the whole result, keeping only the first rows.
@@ -181,25 +187,25 @@ def _answer(
     reply, error = Reply(), None
     while (result := (yield from generators.fetch(session))) is not None:
         if result.status in _ROWS:
-            _read(result, table)
+            _add_to_table(result, table)
             if typed is not None:
                 typed.read(result)
             if result.status == ExecStatus.TUPLES_OK:
                 reply = table.reply()._replace(output=typed.step_output() if typed else "")
         elif result.status == ExecStatus.COMMAND_OK:
-            reply = _told(result)
+            reply = _command_reply(result)
         elif result.status in _COPIES:
             raise Refusal(
                 "COPY FROM STDIN and COPY TO STDOUT are not supported in jobs", is_final=True
             )
         else:
-            error = error or _fault(result)
+            error = error or _refusal_from_result(result)
     if error:
         raise error
     return reply
 
 
-def _read(result: PGresult, table: Table) -> None:
+def _add_to_table(result: PGresult, table: ResultTable) -> None:
     if result.status == ExecStatus.TUPLES_OK:  # the final result, which also has the column names
         table.name(_columns(result))
     elif table.has_room:
@@ -209,17 +215,17 @@ def _read(result: PGresult, table: Table) -> None:
         table.pass_over()
 
 
-def _told(result: PGresult) -> Reply:
+def _command_reply(result: PGresult) -> Reply:
     """Return the reply for a statement without rows: its row count or its command tag."""
     if result.command_tuples is not None:
-        return changed(result.command_tuples)
+        return row_count_reply(result.command_tuples)
     return Reply((result.command_status or b"").decode(), output=count_output(0))
 
 
-def _fault(result: PGresult) -> Refusal:
+def _refusal_from_result(result: PGresult) -> Refusal:
     def said(field: DiagnosticField) -> str:
         return (result.error_field(field) or b"").decode()
 
     lines = [said(DiagnosticField.MESSAGE_PRIMARY), said(DiagnosticField.MESSAGE_DETAIL)]
     hint = said(DiagnosticField.MESSAGE_HINT)
-    return refusal(said(DiagnosticField.SQLSTATE), "; ".join(filter(None, [*lines, hint])))
+    return sql_refusal(said(DiagnosticField.SQLSTATE), "; ".join(filter(None, [*lines, hint])))

@@ -7,18 +7,18 @@ import logging
 from functools import partial
 
 from engine.core.clock import Clock
-from engine.dispatch.carrier import Keeper, first_of
+from engine.dispatch.carrier import PooledDispatcher, connect_to_first_host
 from engine.dispatch.commands import Order, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.protocols.command import OnLive, result_of_run
 from engine.dispatch.protocols.ssh.login import log_in
-from engine.dispatch.protocols.ssh.script import script_of
+from engine.dispatch.protocols.ssh.script import build_ssh_script
 from engine.dispatch.protocols.ssh.sessions import Session, SshClient
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.redactor import secrets_of
-from engine.dispatch.replies import NotSent, Refusal, reason_of
+from engine.dispatch.replies import NotSent, Refusal, describe_error
 from engine.model.connection import Connection
 from engine.model.execution import AttemptResult
 from engine.model.targets.server import hosts_of
@@ -28,7 +28,7 @@ logging.getLogger("asyncssh").setLevel(logging.CRITICAL)  # attempts already rep
 
 
 @dispatchers.register("ssh")
-class SshDispatcher(Keeper[SshClient]):
+class SshDispatcher(PooledDispatcher[SshClient]):
     """Dispatcher for jobs that run a command over SSH.
 
     Args:
@@ -49,7 +49,7 @@ class SshDispatcher(Keeper[SshClient]):
     async def connect(self, server: Connection) -> SshClient:
         """Log in to the first reachable SSH host of the connection."""
         reach = partial(log_in, server, self.limits.connect_us_max / 1e6)
-        enter = partial(first_of, hosts_of(server), reach, self.limits.connect_us_max)
+        enter = partial(connect_to_first_host, hosts_of(server), reach, self.limits.connect_us_max)
         return SshClient(enter, await enter())
 
     async def carry(self, request: Request) -> AttemptResult:
@@ -57,11 +57,11 @@ class SshDispatcher(Keeper[SshClient]):
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
-        ran = await self._ran(request, order, options)
+        ran = await self._run_command(request, order, options)
         took_us = self._clock.monotonic_us() - begun_us
         return result_of_run(request, order, options, ran, started_us, took_us)
 
-    async def _ran(self, request: Request, order: Order, options: Options) -> Ran:
+    async def _run_command(self, request: Request, order: Order, options: Options) -> Ran:
         assert request.server is not None
         secrets = secrets_of(request)
         output = Output(
@@ -72,10 +72,10 @@ class SshDispatcher(Keeper[SshClient]):
             async with (
                 asyncio.timeout(order.timeout_us / 1e6),
                 self.client(request) as client,
-                client.carrying(session),
+                client.open_session(session),
             ):
                 self.check_lease()  # opening another connection may have taken a while
-                script = script_of(
+                script = build_ssh_script(
                     options, order.variables(), separate_stdout=order.captures_output
                 )
                 await session.run(script)
@@ -89,5 +89,5 @@ class SshDispatcher(Keeper[SshClient]):
         except NotSent as error:
             return Ran(began=False, error=str(error))
         except Exception as error:  # such as a host name that does not resolve
-            return Ran(began=session.has_begun, error=reason_of(error))
+            return Ran(began=session.has_begun, error=describe_error(error))
         return session.came_to()

@@ -11,9 +11,9 @@ from engine.model.connection import Connection
 from engine.model.host_keys import HostKeys
 from engine.model.targets.ssh import host_keys_of
 
-ALIVE_S: Final = 15
+KEEPALIVE_INTERVAL_S: Final = 15
 """SSH keepalive interval in seconds. A host that misses three keepalives is considered down."""
-_KINDS: Final = {
+_ALGORITHMS_BY_KEY_TYPE: Final = {
     "ssh-ed25519": ("ssh-ed25519",),
     "ecdsa-": ("ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521"),
     "ssh-rsa": ("rsa-sha2-512", "rsa-sha2-256"),
@@ -21,10 +21,10 @@ _KINDS: Final = {
 """Host key algorithms by key prefix in known_hosts, in OpenSSH's order of preference."""
 _NO_SUCH_KEY: Final = (asyncssh.KeyExchangeFailed, asyncssh.ConnectionLost, OSError)
 """Errors from a host that has no key of the requested types. Some hosts just disconnect."""
-_CERTIFIED: Final = "-cert-v01@openssh.com"
+_CERTIFICATE_SUFFIX: Final = "-cert-v01@openssh.com"
 
 
-class _Doorkeeper(asyncssh.SSHClient):
+class _HostKeyValidator(asyncssh.SSHClient):
     """Verifies SSH host keys by fingerprint and remembers the first key that it rejected."""
 
     def __init__(self, fingerprints: frozenset[str]):
@@ -51,10 +51,10 @@ async def log_in(
     """
     host_keys = host_keys_of(server)
     key, password = await asyncio.to_thread(_credentials, server)  # decrypting a key is slow
-    validator = _Doorkeeper(host_keys.fingerprints)
+    validator = _HostKeyValidator(host_keys.fingerprints)
     reason = ""
     # A host presents only one of its keys, and a fingerprint does not reveal the key type.
-    for algorithms in _offers(host_keys):
+    for algorithms in _algorithm_lists(host_keys):
         try:
             return await asyncssh.connect(
                 host,
@@ -70,7 +70,7 @@ async def log_in(
                 agent_path=None,
                 gss_host=None,
                 login_timeout=within_s,
-                keepalive_interval=ALIVE_S,
+                keepalive_interval=KEEPALIVE_INTERVAL_S,
             )
         except asyncssh.HostKeyNotVerifiable as error:
             reason = error.reason
@@ -80,7 +80,9 @@ async def log_in(
             if isinstance(error, OSError):
                 raise
             raise ConnectionError(error.reason) from None
-    raise ConnectionError(_unknown(validator.refused, host_keys) if validator.refused else reason)
+    raise ConnectionError(
+        _rejected_key_message(validator.refused, host_keys) if validator.refused else reason
+    )
 
 
 def _credentials(server: Connection) -> tuple[asyncssh.SSHKey | None, str | None]:
@@ -102,20 +104,23 @@ def _credentials(server: Connection) -> tuple[asyncssh.SSHKey | None, str | None
         raise ConnectionError(f"cannot read the connection's private key: {error}") from None
 
 
-def _offers(host_keys: HostKeys) -> list[list[str]]:
+def _algorithm_lists(host_keys: HostKeys) -> list[list[str]]:
     """Return the host key algorithms to offer in each successive connection attempt.
 
     The first list has all algorithms, starting with those for which a key is known.
     """
     written = " ".join(host_keys.lines)
-    kinds = [_KINDS[name] for name in sorted(_KINDS, key=lambda name: name not in written)]
+    kinds = [
+        _ALGORITHMS_BY_KEY_TYPE[name]
+        for name in sorted(_ALGORITHMS_BY_KEY_TYPE, key=lambda name: name not in written)
+    ]
     offers = [[name for kind in kinds[start:] for name in kind] for start in range(len(kinds))]
     if "@cert-authority" in written:
-        offers[0] = [*(name + _CERTIFIED for name in offers[0]), *offers[0]]
+        offers[0] = [*(name + _CERTIFICATE_SUFFIX for name in offers[0]), *offers[0]]
     return offers if host_keys.fingerprints else offers[:1]
 
 
-def _unknown(key: asyncssh.SSHKey, host_keys: HostKeys) -> str:
+def _rejected_key_message(key: asyncssh.SSHKey, host_keys: HostKeys) -> str:
     """Return a message that explains why a host key was rejected and what to do."""
     text = key.export_public_key().decode().split()[1]
     if not host_keys.lines and not host_keys.fingerprints:

@@ -26,7 +26,7 @@ It works in every login shell, including csh and fish. It calls setsid because D
 start a process group for a command. A truncated script has no final newline and is not run.
 """
 
-_BREAK: Final = 'set -- "$(echo; echo x)"; set -- "${1%x}"'
+_DEFINE_NEWLINE: Final = 'set -- "$(echo; echo x)"; set -- "${1%x}"'
 """Shell code that sets `$1` to a newline, because the script must be a single line."""
 TREE_ID: Final = "CHRONOS_TREE_ID"
 """Environment variable with a random value that marks the descendants of a command."""
@@ -74,7 +74,7 @@ _WATCH: Final = (
 That happens on cancellation and when the connection is lost. SSH servers do not terminate commands
 that have no terminal, and refuse to send signals for root.
 """
-_FEED: Final = (
+_PIPE_INPUT: Final = (
     '{ case $(command -v printf) in /*) print -rn -- "$2";; *) printf %s "$2";; esac; } | '
 )
 """Shell code that pipes input to the command, using `print` if `printf` is not built in."""
@@ -85,7 +85,7 @@ _SAVE: Final = (
 """Shell code that saves a script to the private file `$3` for its shebang interpreter."""
 _RUN: Final = "(exec {} 3<&- 2>&{} 4>&-)"
 """Template that runs the command. Descriptor 4 is the session's standard error."""
-_LEAVE: Final = (
+_CLEAN_UP_AND_EXIT: Final = (
     'set -- "$?" "$3"; [ -z "$2" ] || PATH="$PATH:/usr/bin:/bin" rm -f -- "$2"; '
     'if [ -n "$chronos" ]; then wait "$!"; else kill "$!"; fi; exit "$1"'
 )
@@ -96,7 +96,9 @@ keep running.
 """
 
 
-def script_of(command: Line, variables: Mapping[str, str], *, separate_stdout: bool = False) -> str:
+def build_ssh_script(
+    command: Line, variables: Mapping[str, str], *, separate_stdout: bool = False
+) -> str:
     """Build the shell script for an SSH command, as one line that ends with a newline.
 
     Args:
@@ -110,13 +112,13 @@ def script_of(command: Line, variables: Mapping[str, str], *, separate_stdout: b
     program = f'{interpreter} "$3"' if interpreter else f'{_quoted(command.shell)} -c "$1"'
     run = _RUN.format(program, 4 if separate_stdout else 1)
     steps = [
-        _BREAK,
+        _DEFINE_NEWLINE,
         f"export {exported}",
         *([f"cd -- {_quoted(command.directory)} || exit 126"] if command.directory else []),
         f"set -- {_quoted(command.run)} {_quoted(command.input)}",
         *([_SAVE] if interpreter else []),
-        f"{_WATCH} {_FEED if command.input else ''}{run}",
-        _LEAVE,
+        f"{_WATCH} {_PIPE_INPUT if command.input else ''}{run}",
+        _CLEAN_UP_AND_EXIT,
     ]
     return "; ".join(steps) + "\n"
 

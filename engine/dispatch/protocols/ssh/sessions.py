@@ -14,23 +14,23 @@ from engine.dispatch.commands import Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.protocols.ssh.script import START
-from engine.dispatch.replies import NotSent, reason_of
+from engine.dispatch.replies import NotSent, describe_error
 from engine.model.step_output import unavailable
 
-SESSIONS: Final = 10
+SESSIONS_PER_CONNECTION: Final = 10
 """Maximum sessions per SSH connection. This is OpenSSH's default for MaxSessions."""
 WINDOW: Final = 256 * 1024
 """SSH flow control window: the bytes of output that a host may send unacknowledged."""
 GRACE_S: Final = 4.0
 """Seconds to wait for a cancelled command: three for the host to kill it, plus network time."""
-LAST_WORDS_S: Final = 2.0
+OUTPUT_DRAIN_TIMEOUT_S: Final = 2.0
 """Seconds to wait for output after a command exits. Its background processes may keep it open."""
 _INCOMPLETE: Final = unavailable(
     "may be truncated, because the host did not close it after the command had ended; "
     "redirect the output of background processes"
 )
 
-Enter: TypeAlias = Callable[[], Awaitable[SSHClientConnection]]
+SshConnector: TypeAlias = Callable[[], Awaitable[SSHClientConnection]]
 
 
 class Session(SSHClientSession[bytes]):
@@ -46,11 +46,11 @@ class Session(SSHClientSession[bytes]):
         self._stdout = stdout
         self._is_drained = False
         self._channel: SSHClientChannel[bytes]
-        self._over = asyncio.Event()
+        self._finished = asyncio.Event()
         self._status: int | None = None
         self._signal = 0
-        self._fault = ""
-        self._was_late = False
+        self._error = ""
+        self._timed_out = False
         self.has_begun = False
         """Whether any part of the command may have run."""
 
@@ -61,19 +61,19 @@ class Session(SSHClientSession[bytes]):
             # the account has no login shell; the exit status shows it
             with suppress(BrokenPipeError):
                 self._channel.write(script.encode())
-            await self._over.wait()
+            await self._finished.wait()
             with suppress(TimeoutError):
-                async with asyncio.timeout(LAST_WORDS_S):
+                async with asyncio.timeout(OUTPUT_DRAIN_TIMEOUT_S):
                     await self._output.closed.wait()
         except asyncio.CancelledError:
-            if not self._over.is_set():
-                self._was_late = True
+            if not self._finished.is_set():
+                self._timed_out = True
                 self._channel.write_eof()
                 try:
                     async with asyncio.timeout(GRACE_S):
-                        await self._over.wait()
+                        await self._finished.wait()
                 except TimeoutError:
-                    self._fault = "may still be running on the host"
+                    self._error = "may still be running on the host"
             raise
 
     def came_to(self) -> Ran:
@@ -87,8 +87,8 @@ class Session(SSHClientSession[bytes]):
             exit_status=self._status,
             signal=self._signal,
             output=self._output.over(),
-            error=self._fault,
-            timed_out=self._was_late,
+            error=self._error,
+            timed_out=self._timed_out,
             written=self._output.written,
             step_output=step_output,
         )
@@ -119,20 +119,20 @@ class Session(SSHClientSession[bytes]):
     def exit_status_received(self, status: int) -> None:
         """Record the command's exit status and mark it as finished."""
         self._status = status
-        self._over.set()
+        self._finished.set()
 
     def exit_signal_received(self, name: str, core_dumped: bool, msg: str, lang: str) -> None:
         """Record the signal that killed the command and mark it as finished."""
         self._signal = getattr(signal, f"SIG{name}", signal.SIGKILL)
-        self._over.set()
+        self._finished.set()
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Mark the command as finished, with an error if the connection closed before it exited."""
-        if not self._over.is_set() and not self._was_late:
+        if not self._finished.is_set() and not self._timed_out:
             reason = _reason(exc) if exc else "the host sent no exit status"
-            self._fault = f"was still running when the connection closed: {reason}"
+            self._error = f"was still running when the connection closed: {reason}"
         self._output.connection_lost(exc)
-        self._over.set()
+        self._finished.set()
 
 
 class _Login:
@@ -149,7 +149,11 @@ class _Login:
     @property
     def has_room(self) -> bool:
         """Whether another session can be opened on this SSH connection."""
-        return not self.is_full and self.sessions < SESSIONS and not self.connection.is_closed()
+        return (
+            not self.is_full
+            and self.sessions < SESSIONS_PER_CONNECTION
+            and not self.connection.is_closed()
+        )
 
 
 class SshClient:
@@ -160,8 +164,8 @@ class SshClient:
         connection: the first connection.
     """
 
-    def __init__(self, enter: Enter, connection: SSHClientConnection):
-        self._enter = enter
+    def __init__(self, enter: SshConnector, connection: SSHClientConnection):
+        self._connect = enter
         self._logins = [_Login(connection)]
         self._turn = asyncio.Lock()
 
@@ -171,29 +175,29 @@ class SshClient:
         return any(not login.connection.is_closed() for login in self._logins)
 
     @asynccontextmanager
-    async def carrying(self, session: Session) -> AsyncIterator[None]:
+    async def open_session(self, session: Session) -> AsyncIterator[None]:
         """Start a shell for a session on the host. The shell waits for its script.
 
         Raises:
             NotSent: the host did not start a shell.
         """
-        login = await self._started(session)
+        login = await self._start_shell(session)
         try:
             yield
         finally:
             session.close()
-            self._leave(login)
+            self._release_slot(login)
 
-    async def _started(self, session: Session) -> _Login:
+    async def _start_shell(self, session: Session) -> _Login:
         while True:
-            login, is_new = await self._with_room()
+            login, is_new = await self._acquire_slot()
             try:
                 await login.connection.create_session(
                     lambda: session, START, encoding=None, window=WINDOW
                 )
             except BaseException as error:
                 login.is_full = True  # possibly because of an abandoned session
-                self._leave(login)
+                self._release_slot(login)
                 if not isinstance(error, Exception):
                     raise
                 if is_new:
@@ -201,21 +205,21 @@ class SshClient:
             else:
                 return login
 
-    async def _with_room(self) -> tuple[_Login, bool]:
+    async def _acquire_slot(self) -> tuple[_Login, bool]:
         """Reserve a session slot, and return its connection and whether that is new."""
         async with self._turn:  # hosts reject too many simultaneous logins
             login = next((candidate for candidate in self._logins if candidate.has_room), None)
             is_new = login is None
             if login is None:
                 try:
-                    login = _Login(await self._enter())
+                    login = _Login(await self._connect())
                 except Exception as error:
-                    raise NotSent(f"not connected: {reason_of(error)}") from error
+                    raise NotSent(f"not connected: {describe_error(error)}") from error
                 self._logins.append(login)
             login.sessions += 1
             return login, is_new
 
-    def _leave(self, login: _Login) -> None:
+    def _release_slot(self, login: _Login) -> None:
         """Release a session slot, and close the SSH connection if it is no longer needed."""
         login.sessions -= 1
         if not login.sessions and (len(self._logins) > 1 or not login.has_room):
@@ -229,4 +233,4 @@ class SshClient:
 
 
 def _reason(error: Exception) -> str:
-    return error.reason if isinstance(error, Error) else reason_of(error)
+    return error.reason if isinstance(error, Error) else describe_error(error)

@@ -16,7 +16,7 @@ from aiormq.channel import Channel
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.rabbitmq import RabbitClient, client_of
-from engine.dispatch.source import PUSHED, Came, Wanted, arrived, kept, sources
+from engine.dispatch.source import PREFETCH_MAX, Came, Wanted, receive_batch, sources, truncate_body
 from engine.dispatch.sources.rabbitmq.offsets import OFFSET, OffsetStore, is_stream
 
 
@@ -34,24 +34,24 @@ class RabbitSource:
         self._queue = queue
         self._came: asyncio.Queue[tuple[int, Came]] = asyncio.Queue()
         self._tag = ""
-        self._last = 0
+        self._last_delivery_tag = 0
         """Delivery tag of the last message that was read on this channel."""
 
     async def begin(self) -> None:
         """Start consuming, so that the RabbitMQ server pushes messages."""
-        await self._channel.basic_qos(prefetch_count=PUSHED)
+        await self._channel.basic_qos(prefetch_count=PREFETCH_MAX)
         arguments: dict[str, Any] = {OFFSET: await self._offsets.load()} if self._offsets else {}
         begun = await self._channel.basic_consume(self._queue, self._take, arguments=arguments)
         self._tag = begun.consumer_tag or ""
 
     async def _take(self, message: DeliveredMessage) -> None:
-        await self._came.put((message.delivery_tag or 0, _came(message)))
+        await self._came.put((message.delivery_tag or 0, _source_message(message)))
 
     async def read(self) -> Sequence[Came]:
         """Return the next batch of messages from the RabbitMQ queue or stream."""
-        deliveries = await arrived(self._came)
+        deliveries = await receive_batch(self._came)
         if deliveries:
-            self._last, last = deliveries[-1]
+            self._last_delivery_tag, last = deliveries[-1]
             if self._offsets and OFFSET in last.headers:
                 self._next_offset = int(last.headers[OFFSET]) + 1
         elif self._channel.is_closed or not self._client.is_open:
@@ -64,7 +64,7 @@ class RabbitSource:
         """Acknowledge the RabbitMQ messages that were read, and save a stream's offset."""
         if self._offsets and self._next_offset is not None:
             await self._offsets.save(self._next_offset)
-        await self._channel.basic_ack(self._last, multiple=True)
+        await self._channel.basic_ack(self._last_delivery_tag, multiple=True)
 
     async def lag(self) -> int | None:
         """Return the number of unread messages in a RabbitMQ queue, or None for a stream.
@@ -81,13 +81,17 @@ class RabbitSource:
         await self._client.close()
 
 
-def _came(message: DeliveredMessage) -> Came:
+def _source_message(message: DeliveredMessage) -> Came:
     about = message.header.properties
     headers = {name: str(value) for name, value in (about.headers or {}).items()}
     time = about.timestamp
     written = rfc3339(int(time.timestamp() * 1e6)) if isinstance(time, datetime) else None
     return Came(
-        about.message_id or "", kept(message.body), headers, about.content_type or "", written
+        about.message_id or "",
+        truncate_body(message.body),
+        headers,
+        about.content_type or "",
+        written,
     )
 
 

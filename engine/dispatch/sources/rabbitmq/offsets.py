@@ -53,7 +53,7 @@ class OffsetStore:
 
     def __init__(self, channel: Channel, config: Wanted):
         self._channel = channel
-        self._wanted = config
+        self._config = config
 
     async def load(self) -> Position:
         """Return the stream position from which to start reading.
@@ -63,7 +63,7 @@ class OffsetStore:
         Raises:
             ConnectionError: the user lacks a permission that is needed to store the position.
         """
-        channel, config = self._channel, self._wanted
+        channel, config = self._channel, self._config
         try:
             await channel.queue_declare(
                 config.reader,
@@ -89,7 +89,7 @@ class OffsetStore:
         """Replace the stored stream position, and wait until RabbitMQ has confirmed it."""
         await self._channel.basic_publish(
             str(position).encode(),
-            routing_key=self._wanted.reader,
+            routing_key=self._config.reader,
             properties=aiormq.spec.Basic.Properties(delivery_mode=PERSISTENT),
             mandatory=True,
         )

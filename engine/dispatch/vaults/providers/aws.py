@@ -12,28 +12,28 @@ import msgspec
 
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch import sigv4
-from engine.dispatch.vaults.calls import SHOWN, NoSecret, Silent
+from engine.dispatch.vaults.calls import ERROR_LENGTH_MAX, NoSecret, VaultUnreachable
 from engine.dispatch.vaults.provider import (
     Found,
     Provider,
-    Tools,
+    ProviderContext,
     found_in,
-    found_in_base64,
     providers,
-    refusal,
+    secret_error,
+    secret_from_base64,
 )
-from engine.model.vault import Access
+from engine.model.vault import VaultAccess
 
 SERVICE: Final = "secretsmanager"
 MISSING: Final = "ResourceNotFoundException"
 DENIED: Final = "AccessDeniedException"
-PASSING: Final = ("ThrottlingException", "InternalServiceError", "ServiceUnavailable")
+TRANSIENT_ERRORS: Final = ("ThrottlingException", "InternalServiceError", "ServiceUnavailable")
 """AWS error types that are temporary, so a retry may succeed."""
-NOWHERE: Final = "chronos/none"
+PROBE_SECRET_NAME: Final = "chronos/none"
 ROLE: Final = "kubernetes"
-LENT_US: Final = 45 * 60 * SECOND_US
+ROLE_KEYS_REUSE_US: Final = 45 * 60 * SECOND_US
 """How long an assumed role's temporary keys are used. They are valid for an hour."""
-_LENT: Final = re.compile(
+_STS_FIELD: Final = re.compile(
     r"<(AccessKeyId|SecretAccessKey|SessionToken|Message)>\s*([^<]+?)\s*</\1>"
 )
 
@@ -54,9 +54,9 @@ class SecretsManager(Provider):
     Requests are signed with an access key, or with a role that a Kubernetes pod may assume.
     """
 
-    def __init__(self, access: Access, tools: Tools):
+    def __init__(self, access: VaultAccess, tools: ProviderContext):
         super().__init__(access, tools)
-        self._lent: _Keys | None = None
+        self._role_keys: _Keys | None = None
         self._lock = asyncio.Lock()
 
     async def read(self, path: str) -> Found:
@@ -66,7 +66,7 @@ class SecretsManager(Provider):
             raise NoSecret(error)
         text = body.get("SecretString")
         if text is None:
-            return found_in_base64(body.get("SecretBinary", ""), path)
+            return secret_from_base64(body.get("SecretBinary", ""), path)
         return found_in(text)
 
     async def check(self) -> None:
@@ -74,8 +74,8 @@ class SecretsManager(Provider):
 
         A valid login gets a "not found" or "access denied" error.
         """
-        error, body = await self._ask(NOWHERE)
-        if error and _kind_of(body) not in (MISSING, DENIED):
+        error, body = await self._ask(PROBE_SECRET_NAME)
+        if error and _error_type(body) not in (MISSING, DENIED):
             raise NoSecret(error)
 
     async def _ask(self, path: str) -> tuple[str, dict[str, Any]]:
@@ -91,7 +91,7 @@ class SecretsManager(Provider):
         keys = await self._keys()
         if keys.session:
             headers["x-amz-security-token"] = keys.session
-        credentials = sigv4.Access(keys.key_id, keys.secret, self.access.region, SERVICE)
+        credentials = sigv4.AwsCredentials(keys.key_id, keys.secret, self.access.region, SERVICE)
         digest = sha256(content).hexdigest()
         signature = sigv4.authorization(credentials, "POST", "/", "", headers, digest)
         response = await self.tools.calls.call(
@@ -103,23 +103,23 @@ class SecretsManager(Provider):
         body = response.body
         if response.is_good:
             return "", body
-        kind = _kind_of(body)
-        if kind in PASSING:
-            raise Silent(f"{kind}: {response.reason}")
+        kind = _error_type(body)
+        if kind in TRANSIENT_ERRORS:
+            raise VaultUnreachable(f"{kind}: {response.reason}")
         if kind == MISSING:
             return f"there is no {path}", body
-        return f"{refusal(response, path)} ({kind})", body
+        return f"{secret_error(response, path)} ({kind})", body
 
     async def _keys(self) -> _Keys:
         if self.access.auth != ROLE:
             return _Keys(self.access.username, self.tools.password())
         async with self._lock:
             now_us = self.tools.clock.monotonic_us()
-            if self._lent is None or now_us >= self._lent.ends_us:
-                self._lent = await self._lend(now_us)
-            return self._lent
+            if self._role_keys is None or now_us >= self._role_keys.ends_us:
+                self._role_keys = await self._assume_role(now_us)
+            return self._role_keys
 
-    async def _lend(self, now_us: int) -> _Keys:
+    async def _assume_role(self, now_us: int) -> _Keys:
         """Assume the AWS role with a web identity token, which needs no access keys."""
         url, region = self.access.url, self.access.region
         if (urlsplit(url).hostname or "").endswith(".amazonaws.com"):
@@ -132,15 +132,17 @@ class SecretsManager(Provider):
             "WebIdentityToken": self.tools.password(),
         }
         response = await self.tools.calls.call("POST", f"{url}/", form=form)
-        fields = dict(_LENT.findall(response.content.decode(errors="replace")))
+        fields = dict(_STS_FIELD.findall(response.content.decode(errors="replace")))
         if not response.is_good or "SessionToken" not in fields:
             detail = fields.get("Message") or f"HTTP {response.status}"
-            raise NoSecret(f"the role {self.access.username} is refused: {detail[:SHOWN]}")
-        ends_us = now_us + LENT_US
+            raise NoSecret(
+                f"the role {self.access.username} is refused: {detail[:ERROR_LENGTH_MAX]}"
+            )
+        ends_us = now_us + ROLE_KEYS_REUSE_US
         return _Keys(
             fields["AccessKeyId"], fields["SecretAccessKey"], fields["SessionToken"], ends_us
         )
 
 
-def _kind_of(body: dict[str, Any]) -> str:
+def _error_type(body: dict[str, Any]) -> str:
     return str(body.get("__type", "")).rpartition("#")[2]

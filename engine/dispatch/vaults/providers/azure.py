@@ -6,14 +6,21 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from engine.dispatch.vaults.bearer import Bearer
-from engine.dispatch.vaults.calls import Answer, NoSecret
-from engine.dispatch.vaults.provider import Found, Provider, Tools, found_in, providers, refusal
+from engine.dispatch.vaults.bearer import BearerToken
+from engine.dispatch.vaults.calls import NoSecret, StoreResponse
+from engine.dispatch.vaults.provider import (
+    Found,
+    Provider,
+    ProviderContext,
+    found_in,
+    providers,
+    secret_error,
+)
 from engine.model.connection import Connection
-from engine.model.vault import Access
+from engine.model.vault import VaultAccess
 
 VERSION: Final = "api-version=7.4"
-_SAID: Final = re.compile(r'(\w+)="([^"]*)"')
+_CHALLENGE_PARAMETER: Final = re.compile(r'(\w+)="([^"]*)"')
 
 
 @providers.register("azure")
@@ -24,25 +31,25 @@ class KeyVault(Provider):
     configured.
     """
 
-    def __init__(self, access: Access, tools: Tools):
+    def __init__(self, access: VaultAccess, tools: ProviderContext):
         super().__init__(access, tools)
-        self._bearer = Bearer(tools)
+        self._bearer = BearerToken(tools)
         self._server: Connection | None = None
 
     async def read(self, path: str) -> Found:
         """Return a secret from Azure Key Vault."""
         response = await self._get(f"secrets/{path}?{VERSION}")
         if not response.is_good:
-            raise refusal(response, path)
+            raise secret_error(response, path)
         return found_in(str(response.body.get("value") or ""))
 
     async def check(self) -> None:
         """Check the Azure login. Being forbidden to list secrets still shows that it is valid."""
         response = await self._get(f"secrets?{VERSION}&maxresults=1")
         if not response.is_good and response.status != 403:
-            raise refusal(response, "the login")
+            raise secret_error(response, "the login")
 
-    async def _get(self, path: str) -> Answer:
+    async def _get(self, path: str) -> StoreResponse:
         url = f"{self.access.url}/{path}"
         if self._server is not None:
             headers = await self._bearer.headers(self._server)
@@ -53,13 +60,13 @@ class KeyVault(Provider):
         response = await self.tools.calls.call("GET", url)
         if response.status != 401:
             return response
-        self._server = self._asked(response.headers.get("www-authenticate", ""))
+        self._server = self._connection_from_challenge(response.headers.get("www-authenticate", ""))
         headers = await self._bearer.headers(self._server)
         return await self.tools.calls.call("GET", url, headers=headers)
 
-    def _asked(self, challenge: str) -> Connection:
+    def _connection_from_challenge(self, challenge: str) -> Connection:
         """Return the token endpoint and scope named in the vault's authentication challenge."""
-        parameters = dict(_SAID.findall(challenge))
+        parameters = dict(_CHALLENGE_PARAMETER.findall(challenge))
         authority, resource = (
             parameters.get("authorization", ""),
             parameters.get("resource") or parameters.get("scope", ""),

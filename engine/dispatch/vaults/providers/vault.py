@@ -10,19 +10,19 @@ from urllib.parse import quote
 import msgspec
 
 from engine.core.clock import SECOND_US
-from engine.dispatch.vaults.calls import Answer, NoSecret, Silent
+from engine.dispatch.vaults.calls import NoSecret, StoreResponse, VaultUnreachable
 from engine.dispatch.vaults.provider import (
     Found,
     Provider,
-    Tools,
-    fields_of,
-    object_of,
+    ProviderContext,
+    fields_as_json,
     providers,
-    refusal,
+    secret_error,
+    stringify_fields,
 )
-from engine.model.vault import Access
+from engine.model.vault import VaultAccess
 
-RENEWED_AT: Final = 0.5
+LOGIN_RENEWAL_FRACTION: Final = 0.5
 """Fraction of a login's lifetime after which it is renewed. Its leases expire with it."""
 
 
@@ -35,34 +35,36 @@ class _Login(NamedTuple):
 
 
 @providers.register("vault")
-class HashiCorp(Provider):
+class HashiCorpVault(Provider):
     """Reads secrets from HashiCorp Vault or OpenBao."""
 
-    def __init__(self, access: Access, tools: Tools):
+    def __init__(self, access: VaultAccess, tools: ProviderContext):
         super().__init__(access, tools)
         self._login: _Login | None = None
         self._lock = asyncio.Lock()
 
     async def read(self, path: str) -> Found:
         """Return a secret, after querying the vault for the engine that is mounted at its path."""
-        body = await self._good("GET", f"sys/internal/ui/mounts/{path}", path)
+        body = await self._request_json("GET", f"sys/internal/ui/mounts/{path}", path)
         mount, options = body["data"]["path"], body["data"].get("options") or {}
         is_versioned = str(options.get("version")) == "2"
         data_path = f"{mount}data/{path.removeprefix(mount)}" if is_versioned else path
-        body = await self._good("GET", data_path, path)
+        body = await self._request_json("GET", data_path, path)
         data = body.get("data") or {}
         if is_versioned:
             data = data.get("data") or {}
-        fields = fields_of(data)
-        return self._lent(body, Found(object_of(fields), fields))
+        fields = stringify_fields(data)
+        return self._with_lease(body, Found(fields_as_json(fields), fields))
 
     async def renew(self, path: str, found: Found) -> Found:
         """Renew a secret's lease, or read a new secret once renewals become much shorter."""
         if found.lease:
             body = {"lease_id": found.lease}
             try:
-                longer = self._lent(await self._good("PUT", "sys/leases/renew", path, body), found)
-            except Silent:
+                longer = self._with_lease(
+                    await self._request_json("PUT", "sys/leases/renew", path, body), found
+                )
+            except VaultUnreachable:
                 raise
             except NoSecret:
                 return await self.read(path)
@@ -72,14 +74,14 @@ class HashiCorp(Provider):
 
     async def check(self) -> None:
         """Check that HashiCorp Vault accepts the login token."""
-        await self._good("GET", "auth/token/lookup-self", "the login")
+        await self._request_json("GET", "auth/token/lookup-self", "the login")
 
     async def keep_up(self) -> None:
         """Renew the HashiCorp Vault login token if there is one and it is due."""
         if self._login is not None:
             await self._token()
 
-    def _lent(self, body: dict[str, Any], secret: Found) -> Found:
+    def _with_lease(self, body: dict[str, Any], secret: Found) -> Found:
         """Return a secret with its lease, which lasts at most until the login expires."""
         lease, lasts_s = body.get("lease_id") or "", float(body.get("lease_duration") or 0)
         if not lease or not lasts_s:
@@ -88,7 +90,7 @@ class HashiCorp(Provider):
         lasts_s = min(lasts_s, ends_s - self._now_s())
         return secret._replace(lasts_s=lasts_s, lease=lease if body.get("renewable") else "")
 
-    async def _good(
+    async def _request_json(
         self, method: str, path: str, description: str, body: dict[str, Any] | None = None
     ) -> dict[str, Any]:
         token = await self._token()
@@ -99,12 +101,12 @@ class HashiCorp(Provider):
                 self._login = None
             response = await self._call(method, path, body, await self._token())
         if not response.is_good:
-            raise refusal(response, description)
+            raise secret_error(response, description)
         return response.body
 
     async def _call(
         self, method: str, path: str, body: dict[str, Any] | None = None, token: str = ""
-    ) -> Answer:
+    ) -> StoreResponse:
         headers = {"X-Vault-Request": "true"}
         headers |= {"X-Vault-Token": token} if token else {}
         if namespace := self.access.vault_namespace:
@@ -118,18 +120,18 @@ class HashiCorp(Provider):
         async with self._lock:
             login, now_s = self._login, self._now_s()
             if login is not None and login.renew_s <= now_s < login.ends_s:
-                login = await self._renewed(login)
+                login = await self._renew_token(login)
             if login is None or now_s >= login.ends_s:
                 login = await self._log_in()
             self._login = login
             return login.token
 
-    async def _renewed(self, login: _Login) -> _Login | None:
+    async def _renew_token(self, login: _Login) -> _Login | None:
         try:
             response = await self._call("POST", "auth/token/renew-self", {}, login.token)
-        except Silent:
+        except VaultUnreachable:
             return login
-        return self._of(response.body.get("auth") or {}) if response.is_good else None
+        return self._parse_login(response.body.get("auth") or {}) if response.is_good else None
 
     async def _log_in(self) -> _Login:
         access, password = self.access, self.tools.password()
@@ -149,13 +151,13 @@ class HashiCorp(Provider):
             )
             auth = response.body.get("auth") or {}
         if not response.is_good:
-            raise refusal(response, f"the login by {access.auth}")
-        return self._of(auth)
+            raise secret_error(response, f"the login by {access.auth}")
+        return self._parse_login(auth)
 
-    def _of(self, auth: dict[str, Any]) -> _Login:
+    def _parse_login(self, auth: dict[str, Any]) -> _Login:
         """Parse the token in a login response. A token without a duration never expires."""
         now_s, lasts_s = self._now_s(), float(auth.get("lease_duration") or math.inf)
-        renew_s = now_s + lasts_s * RENEWED_AT if auth.get("renewable") else math.inf
+        renew_s = now_s + lasts_s * LOGIN_RENEWAL_FRACTION if auth.get("renewable") else math.inf
         return _Login(str(auth["client_token"]), renew_s, now_s + lasts_s)
 
     def _now_s(self) -> float:

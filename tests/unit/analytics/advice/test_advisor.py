@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from analytics.advice.advisor import advise
-from analytics.advice.insights import NOTHING
+from analytics.advice.insights import NO_HOUR_STANDS_OUT
 from analytics.advice.preview import what_if
 from analytics.advice.retry import suggest_retry
 from analytics.demo import facts
@@ -46,14 +46,14 @@ def test_on_noise_nothing_is_claimed(first: int) -> None:
         advice = advise(noise(seed), Timing(text="0 * * * *"), POLICY)
         assert advice.schedule.schedule is None, seed
         assert advice.retry.policy is None, seed
-        assert advice.insights == (NOTHING,), seed
+        assert advice.insights == (NO_HOUR_STANDS_OUT,), seed
         assert advice.confidence == 0, seed
 
 
 @pytest.mark.parametrize("job", facts.NOISE, ids=lambda job: job.name)
 def test_in_the_noise_of_the_demo_nothing_is_found(job: facts.DemoJob) -> None:
     advice = advise(past_of_demo(job.name), Timing(text=job.schedule), POLICY)
-    assert (advice.schedule.schedule, advice.insights) == (None, (NOTHING,))
+    assert (advice.schedule.schedule, advice.insights) == (None, (NO_HOUR_STANDS_OUT,))
 
 
 def half_a_year(bad: slice) -> Runs:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from analytics.advice.balance import Planned, balance
+from analytics.advice.balance import BalancedJob, balance
 from analytics.demo import facts
 from engine.timing.parse import Timing
 from engine.timing.shift import MINUTE_US
@@ -32,7 +32,7 @@ def test_what_is_left_of_a_window_ends_where_it_ended() -> None:
 def test_what_is_balanced_is_left_alone() -> None:
     jobs = {job.name: planned(job) for job in facts.JOBS}
     for move in balance(jobs.values(), START).moves:
-        jobs[move.job.name] = Planned(
+        jobs[move.job.name] = BalancedJob(
             id=move.job.id,
             name=move.job.name,
             version=2,
@@ -44,6 +44,6 @@ def test_what_is_balanced_is_left_alone() -> None:
 
 
 def test_jobs_of_every_minute_are_counted_apart() -> None:
-    often = Planned(id="a", name="a", version=1, timing=Timing(text="@every 5s"), window_us=0)
+    often = BalancedJob(id="a", name="a", version=1, timing=Timing(text="@every 5s"), window_us=0)
     found = balance([often], START)
     assert (found.steady, found.peak_before) == (12, 0)

@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from analytics.advice.causes import cause_of
-from analytics.advice.repairs import MINUTE_US, Case, repairs
+from analytics.advice.repairs import MINUTE_US, FailingJob, repairs
 from analytics.models.runs import Runs
-from engine.history.recoveries import Failed
+from engine.history.recoveries import FailureRecovery
 from engine.model.document import parse_job
 
 HOUR_US = 60 * MINUTE_US
@@ -16,7 +16,7 @@ HOUR_US = 60 * MINUTE_US
 
 def case(
     failed: list[bool], *, versions: list[int], took_ms: float = 100.0, **failure: object
-) -> Case:
+) -> FailingJob:
     """Hourly runs; each failure is over after four minutes."""
     size = len(failed)
     at = np.arange(size, dtype=np.int64) * HOUR_US
@@ -31,7 +31,7 @@ def case(
     )
     usual = {"version": 1, "attempts": 1, "status_code": 503, "duration_ms": 9.0, "error": ""}
     failures = [
-        Failed(
+        FailureRecovery(
             **{"id": str(start), "started_us": start, "ended_us": start}
             | {"good_us": start + 4 * MINUTE_US}
             | usual
@@ -41,7 +41,7 @@ def case(
     ]
     document = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://h/"}}
     spec, _ = parse_job(document | {"timeout": "30s"})
-    return Case(spec=spec, runs=runs, failures=failures[::-1])
+    return FailingJob(spec=spec, runs=runs, failures=failures[::-1])
 
 
 def test_retries_that_would_have_outlasted_the_failures() -> None:

@@ -35,11 +35,11 @@ def judged(zone: str, *at: str) -> Figure:
     numbers = {"value": 2.0, "expected": 2.0, "low": 1.0, "high": 3.0, "flagged": False}
     runs = [{"scheduled_time": one, "execution_id": one, **numbers} for one in at]
     deploys = [{"version": 2, "scheduled_time": at[-1]}]
-    return figures.judged({"unit": "ms", "runs": runs, "deploys": deploys}, zone)
+    return figures.runs_with_expected_range({"unit": "ms", "runs": runs, "deploys": deploys}, zone)
 
 
 def coming(zone: str, *at: str) -> Figure:
-    return figures.coming([{"at": one, **EXPECTED} for one in at], zone)
+    return figures.duration_forecast([{"at": one, **EXPECTED} for one in at], zone)
 
 
 def load(zone: str, *at: str) -> Figure:
@@ -95,7 +95,7 @@ def test_a_night_has_a_bar_a_job_from_its_start_to_its_end() -> None:
         end("load", "2026-12-18T01:00:00Z", "2026-12-18T01:30:00Z", "2026-12-18T02:00:00Z"),
         end("mail", "2026-12-18T02:00:00Z", "2026-12-18T02:10:00Z", "2026-12-18T02:20:00Z", 2),
     ]
-    figure = figures.night(ends, "UTC", by="2026-12-18T06:00:00Z")
+    figure = figures.batch_timeline(ends, "UTC", by="2026-12-18T06:00:00Z")
     go.Figure(figure)
     median, ninety = figure["data"]
     assert median["y"] == ["load (ops)", "mail (ops, 2 runs)"]
@@ -118,9 +118,9 @@ def test_durations_are_drawn_in_the_unit_that_fits() -> None:
     assert figure["data"][0]["y"] == [5]
     judged = {"value": 9_000.0, "expected": 3_000.0, "low": None, "high": 6_000.0, "flagged": True}
     data = {"unit": "ms", "runs": [judged | run], "deploys": []}
-    low, high, expected, _, unusual = figures.judged(data, "UTC")["data"]
+    low, high, expected, _, unusual = figures.runs_with_expected_range(data, "UTC")["data"]
     assert [one["y"] for one in (low, high, expected, unusual)] == [[None], [6], [3], [9]]
-    assert figures.judged(data | {"unit": "%"}, "UTC")["data"][4]["y"] == [9_000]
+    assert figures.runs_with_expected_range(data | {"unit": "%"}, "UTC")["data"][4]["y"] == [9_000]
 
 
 def test_the_examples_in_the_docstrings_are_true() -> None:
@@ -164,7 +164,9 @@ def test_crowded_minutes_stand_on_the_clock_of_their_day() -> None:
 
 def reported(**given: Any) -> Figure:
     chart = {"shape": "bars", "unit": "count", "labels": ["a"], "series": {"runs": [2.0]}}
-    figure = figures.reported({**chart, "tones": ["calm"] * len(given.get("series", "a")), **given})
+    figure = figures.report_chart(
+        {**chart, "tones": ["calm"] * len(given.get("series", "a")), **given}
+    )
     go.Figure(figure)
     return figure
 

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import numpy as np
 
-from analytics.cost.savings import Outcomes, better_slot, fewer_retries, needless
+from analytics.cost.savings import (
+    RunOutcomeCounts,
+    always_failing_savings,
+    better_slot,
+    fewer_retries,
+)
 from analytics.demo import facts
-from engine.history.costs import Sums
+from engine.history.costs import CostSums
 from engine.model.job import RetryPolicy
 from engine.timing.parse import Timing
 from tests.kit.past import HOUR_US, START, make_runs, past_of_demo
 
 POLICY = RetryPolicy(max_attempts=3)
-COST = Sums(runs=400, compute=900, retries=600)
+COST = CostSums(runs=400, compute=900, retries=600)
 
 
 def test_retries_that_never_help_are_money_lost() -> None:
@@ -48,12 +53,20 @@ def test_hours_in_which_a_job_takes_longer_cost_more() -> None:
 
 def test_jobs_that_always_fail_are_needless_while_few_were_ever_mended() -> None:
     dead, mended, well = (20, 0, 20, 0), (20, 0, 20, 20), (20, 20, 20, 20)
-    found = [Outcomes("a", *dead), Outcomes("b", *dead), Outcomes("c", *mended)]
-    costs = dict.fromkeys("abcd", Sums(compute=7))
-    savings = needless([*found, Outcomes("d", *well)], costs)
+    found = [
+        RunOutcomeCounts("a", *dead),
+        RunOutcomeCounts("b", *dead),
+        RunOutcomeCounts("c", *mended),
+    ]
+    costs = dict.fromkeys("abcd", CostSums(compute=7))
+    savings = always_failing_savings([*found, RunOutcomeCounts("d", *well)], costs)
     assert [(one.job_id, one.amount) for one in savings] == [("a", 7), ("b", 7)]
     assert savings[0].tested.startswith(
         "of 3 jobs that always failed in the previous period, 1 succeeded"
     )
-    often_mended = [Outcomes("a", *dead), Outcomes("b", *mended), Outcomes("c", *mended)]
-    assert needless(often_mended, costs) == []
+    often_mended = [
+        RunOutcomeCounts("a", *dead),
+        RunOutcomeCounts("b", *mended),
+        RunOutcomeCounts("c", *mended),
+    ]
+    assert always_failing_savings(often_mended, costs) == []

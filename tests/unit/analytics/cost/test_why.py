@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from analytics.cost.ledger import Ledger, ledger
 from analytics.cost.prices import Rate
-from analytics.cost.why import reasons
+from analytics.cost.why import explain_cost_changes
 from engine.model.kinds.rate import RateSpec
 from tests.kit.paid_runs import PaidRuns, Run, run
 
@@ -23,7 +23,7 @@ def of(*runs: Run, rate: RateSpec = SECOND) -> Ledger:
 def test_longer_runs_more_runs_and_retries_are_told_apart() -> None:
     before = of(Run("a", 1), Run("a", 2))
     now = of(Run("a", 1, (3_000,)), Run("a", 2, (3_000,)), Run("a", 3, (1_000, 3_000)))
-    (reason,) = reasons(now, before)
+    (reason,) = explain_cost_changes(now, before)
     assert reason.difference == 8 * 10**15
     causes = {one.kind: (one.amount // 10**15, one.words) for one in reason.causes}
     assert causes == {
@@ -35,7 +35,7 @@ def test_longer_runs_more_runs_and_retries_are_told_apart() -> None:
 
 def test_a_larger_size_is_no_longer_run() -> None:
     now = of(Run("a", 1), rate=RateSpec(cpu_hour=3600, cpus=4))
-    (reason,) = reasons(now, of(Run("a", 1)))
+    (reason,) = explain_cost_changes(now, of(Run("a", 1)))
     assert [one.kind for one in reason.causes] == ["price"]
 
 
@@ -56,7 +56,7 @@ runs = st.lists(
 def test_causes_are_all_of_the_difference(old: list[Run], new: list[Run]) -> None:
     rate = RateSpec(cpu_hour=0.1, call=0.3, late_hour=2, machines=1)
     before, now = of(*old, rate=rate), of(*new, rate=rate)
-    found = reasons(now, before)
+    found = explain_cost_changes(now, before)
     assert sum(one.difference for one in found) == now.total - before.total
     for one in found:
         assert sum(cause.amount for cause in one.causes) == one.difference

@@ -8,7 +8,7 @@ import pytest
 from analytics.models.detector import detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.windows import looks
+from analytics.stats.windows import evaluation_points
 from tests.kit.runs import noise
 
 pytestmark = pytest.mark.slow
@@ -93,8 +93,8 @@ def test_a_weekend_that_comes_again_is_no_change(name: str) -> None:
 
 def test_where_the_latest_runs_begin_does_not_change_when_a_trend_is_looked_at() -> None:
     at_us = noise(15, 600).at_us
-    whole = set(at_us[looks(at_us, 10) - 1])
-    assert {*at_us[137:][looks(at_us[137:], 10) - 1]} <= whole | {at_us[136]}
+    whole = set(at_us[evaluation_points(at_us, 10) - 1])
+    assert {*at_us[137:][evaluation_points(at_us[137:], 10) - 1]} <= whole | {at_us[136]}
 
 
 def test_a_slow_drift_is_a_pattern_change() -> None:

@@ -8,8 +8,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from analytics.models.forecast.back_test import Series, forecast, origins_of
-from analytics.models.forecast.duration import DAY_US, duration_forecast, slots_of, step_of
-from analytics.models.forecast.load import HOUR_US, Hours, hours_of, load_forecast, without_gaps
+from analytics.models.forecast.duration import DAY_US, duration_forecast, duration_grid, step_of
+from analytics.models.forecast.load import (
+    HOUR_US,
+    HourlySeries,
+    fill_outages,
+    hourly_series,
+    load_forecast,
+)
 from analytics.models.runs import Runs
 from tests.kit.runs import MONDAY_US
 
@@ -85,12 +91,12 @@ def test_origins_leave_past_and_room(length: int, horizon: int) -> None:
 
 
 def test_two_weeks_of_hours_are_needed() -> None:
-    assert load_forecast(Hours(first=0, values=daily(13)), 24, thorough=False) is None
-    assert load_forecast(Hours(first=0, values=daily(14)), 24, thorough=False) is not None
+    assert load_forecast(HourlySeries(first=0, values=daily(13)), 24, thorough=False) is None
+    assert load_forecast(HourlySeries(first=0, values=daily(14)), 24, thorough=False) is not None
 
 
 def test_the_running_hour_is_left_out_and_quiet_hours_count() -> None:
-    found = hours_of(np.array([10, 13, 14]), np.array([1.0, 2.0, 9.0]), 14 * HOUR_US + 1)
+    found = hourly_series(np.array([10, 13, 14]), np.array([1.0, 2.0, 9.0]), 14 * HOUR_US + 1)
     assert (found.first, list(found.values)) == (10, [1.0, 0.0, 0.0, 2.0])
     assert (found.since_us, found.until_us) == (10 * HOUR_US, 14 * HOUR_US)
 
@@ -99,9 +105,9 @@ def test_a_standstill_is_filled_and_a_quiet_night_is_a_habit() -> None:
     busy = daily(20)
     still = busy.copy()
     still[200:212] = 0.0
-    assert list(without_gaps(still)[200:212]) == list(busy[32:44])
+    assert list(fill_outages(still)[200:212]) == list(busy[32:44])
     nightly = np.tile([0.0] * 20 + [5.0] * 4, 20)
-    assert list(without_gaps(nightly)) == list(nightly)
+    assert list(fill_outages(nightly)) == list(nightly)
 
 
 def runs_at(minutes: list[int], days: int, took_ms: list[float]) -> Runs:
@@ -112,7 +118,7 @@ def runs_at(minutes: list[int], days: int, took_ms: list[float]) -> Runs:
 
 
 def test_a_slow_hour_is_expected_to_be_slow_again() -> None:
-    slots = slots_of(runs_at([120, 780], 40, [90_000.0, 30_000.0]))
+    slots = duration_grid(runs_at([120, 780], 40, [90_000.0, 30_000.0]))
     assert slots is not None
     assert list(slots.minutes) == [120, 780]
     found = duration_forecast(slots, 7)
@@ -126,20 +132,20 @@ def test_a_slow_hour_is_expected_to_be_slow_again() -> None:
 def test_a_day_that_was_left_out_has_no_value_and_few_days_are_no_grid() -> None:
     whole = runs_at([60], 45, [1000.0])
     kept = np.arange(45) != 12
-    slots = slots_of(Runs.of_values(whole.at_us[kept], whole.duration_ms[kept]))
+    slots = duration_grid(Runs.of_values(whole.at_us[kept], whole.duration_ms[kept]))
     assert slots is not None
     assert slots.days == 45
     assert list(np.flatnonzero(np.isnan(slots.values))) == [12]
-    assert slots_of(runs_at([60], 39, [1000.0])) is None
-    assert slots_of(runs_at(list(range(0, 1440, 60)), 13, [1000.0] * 24)) is None
-    assert slots_of(Runs.of_values(np.zeros(0, dtype=np.int64), np.zeros(0))) is None
+    assert duration_grid(runs_at([60], 39, [1000.0])) is None
+    assert duration_grid(runs_at(list(range(0, 1440, 60)), 13, [1000.0] * 24)) is None
+    assert duration_grid(Runs.of_values(np.zeros(0, dtype=np.int64), np.zeros(0))) is None
 
 
 def test_only_days_on_which_it_ran_are_judged_and_the_new_level_is_foretold() -> None:
     weekdays = runs_at([60], 100, [1000.0])
     kept = np.arange(100) % 7 < 5
     took = np.where(np.arange(100) < 85, 1.0, 3.0) * weekdays.duration_ms
-    slots = slots_of(Runs.of_values(weekdays.at_us[kept], took[kept]))
+    slots = duration_grid(Runs.of_values(weekdays.at_us[kept], took[kept]))
     assert slots is not None
     found = duration_forecast(slots, 7)
     assert found.mean == pytest.approx(3000, rel=0.15)
@@ -151,7 +157,7 @@ def test_noise_is_told_by_its_median_and_failed_runs_tell_nothing() -> None:
     runs = runs_at([60], 100, [1000.0])
     runs.failed[::9] = True
     runs.duration_ms[::9] = 0.0
-    slots = slots_of(runs)
+    slots = duration_grid(runs)
     assert slots is not None
     assert np.isfinite(slots.values).sum() == 88
     found = duration_forecast(slots, 7)

@@ -6,7 +6,7 @@ import numpy as np
 
 from analytics.demo import facts
 from analytics.demo.story import DAY_US
-from analytics.models.selection import LASTING, best_detector, regularity
+from analytics.models.selection import SUSTAINED_DETECTORS, best_detector, regularity
 from analytics.watch import seed_of, watch
 from tests.kit.demo import demo_runs
 from tests.kit.past import past_of_demo
@@ -26,7 +26,9 @@ def test_two_odd_hours_of_every_day_are_usual() -> None:
 
 def test_the_weekends_of_the_demo_are_no_change_that_stays() -> None:
     job = facts.WEEKEND.name
-    told = [one for one in watch(job, demo_runs(job, END), END) if one.detector in LASTING]
+    told = [
+        one for one in watch(job, demo_runs(job, END), END) if one.detector in SUSTAINED_DETECTORS
+    ]
     assert told == []
 
 

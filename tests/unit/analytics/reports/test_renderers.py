@@ -16,7 +16,7 @@ import pytest
 
 from analytics.reports.asked import FORMS
 from analytics.reports.document import Chart, Column, Figure, Report, Section, table
-from analytics.reports.forms import TABLES, WHOLE, render
+from analytics.reports.forms import DOCUMENT_FORMATS, TABLE_FORMATS, render
 from engine.core.errors import InvalidDocument
 
 HOSTILE = '=cmd|"/c calc"!A1<script>alert(1)</script>'
@@ -56,7 +56,7 @@ def report() -> Report:
 
 
 def test_every_form_that_is_named_can_be_rendered(report: Report) -> None:
-    assert set(FORMS) == {*WHOLE, *TABLES}
+    assert set(FORMS) == {*DOCUMENT_FORMATS, *TABLE_FORMATS}
     assert all(render(report, form).data for form in FORMS)
 
 

@@ -16,7 +16,7 @@ from app.api.routes.phone import FILES
 from app.api.routing import GuardedRoute
 from app.current_jobs import CurrentJobs
 from app.govern.frameworks import frameworks
-from app.visible.view import SHARED, VisibleView
+from app.visible.view import UNFILTERED_MEMBERS, VisibleView
 from engine.guard.access import Access, Grant
 from engine.guard.roles import BUILT_IN
 from engine.model.incident import AlertKind, Incident
@@ -81,8 +81,8 @@ async def test_a_refusal_names_the_permission_and_every_route_needs_a_key(
 
 def test_the_view_of_somebody_hides_or_shares_each_question() -> None:
     public = {name for name in vars(View) if not name.startswith("_")}
-    assert public <= set(vars(VisibleView)) | SHARED
-    assert not SHARED & set(vars(VisibleView))
+    assert public <= set(vars(VisibleView)) | UNFILTERED_MEMBERS
+    assert not UNFILTERED_MEMBERS & set(vars(VisibleView))
 
 
 async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) -> dict[str, str]:

@@ -7,7 +7,7 @@ from datetime import datetime
 import httpx
 import pytest
 
-from app.api.routes.batch_forecast import night_of
+from app.api.routes.batch_forecast import current_or_next_window
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument
 from tests.unit.app.api.test_forecasts import JOB
@@ -32,13 +32,13 @@ def at(text: str) -> int:
 def test_the_night_under_way_or_the_next(
     hours: str, zone: str, now: str, since: str, until: str
 ) -> None:
-    assert night_of(hours, zone, at(now)) == (at(since), at(until))
+    assert current_or_next_window(hours, zone, at(now)) == (at(since), at(until))
 
 
 @pytest.mark.parametrize("hours", ["", "20-6", "25:00-06:00", "20:00-20:00", "20:00-06:00:00"])
 def test_hours_that_are_none_are_refused(hours: str) -> None:
     with pytest.raises(InvalidDocument):
-        night_of(hours, "UTC", 0)
+        current_or_next_window(hours, "UTC", 0)
 
 
 NIGHT = "hours=20:00-06:00&disabled=true"

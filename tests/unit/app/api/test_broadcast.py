@@ -4,8 +4,8 @@ import pytest
 
 from engine.model.document import parse_job
 from engine.model.workflow_document import as_job
-from engine.scheduler.leases import GRACE_US, Leases
-from engine.state.features import needed_by
+from engine.scheduler.leases import GRACE_US, LeaseMonitor
+from engine.state.features import level_needed_by
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import NoteWorkers
 from engine.state.workers import SILENCE_US
@@ -27,7 +27,7 @@ class Cluster(Leader):
         super().__init__(door)
         self.client, self.keys, self.run = client, {}, ""
         self.uptime_us = GRACE_US
-        self.leases = Leases("n1", door.store, self, level=lambda: 4, ask=print)
+        self.leases = LeaseMonitor("n1", door.store, self, level=lambda: 4, ask=print)
 
     def now_us(self):
         return self.door.store.now_us()
@@ -211,5 +211,5 @@ async def test_invalid_steps_are_rejected(client, fields, reason):
 def test_older_nodes_never_receive_the_field(is_set, level):
     nodes = {"rotate": STEP | {"every_worker": is_set}}
     spec, _ = parse_job(as_job({"name": "nightly", "nodes": nodes}))
-    assert needed_by(spec)[0] == level
+    assert level_needed_by(spec)[0] == level
     assert ("every_worker" in spec.target.options["nodes"]["rotate"]) is is_set

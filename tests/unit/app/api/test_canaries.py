@@ -6,7 +6,7 @@ from typing import Any
 
 import httpx
 
-from app.operate.canaries import CanaryKeeper
+from app.operate.canaries import CanaryController
 from engine.model.execution import AttemptOutcome
 from engine.state.messages import Accepted
 from engine.state.messages.executions import Fire, StartExecutions
@@ -49,8 +49,8 @@ def fire(door: Door, job_id: str, times: int, *, new_fails: bool = False) -> Non
         door.finish(run, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
 
 
-def keeper(door: Door) -> CanaryKeeper:
-    return CanaryKeeper("chronos-1", door.store, door.history, door.clock)
+def keeper(door: Door) -> CanaryController:
+    return CanaryController("chronos-1", door.store, door.history, door.clock)
 
 
 async def test_both_versions_are_compared_and_a_person_promotes_the_new_one(

@@ -9,7 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.api.rooms import seat_of
+from app.api.rooms import room_access
 from app.current_jobs import CurrentJobs
 from app.gate.refused import Refused
 from engine.core.ids import ping_key
@@ -80,7 +80,7 @@ async def test_a_reader_finds_the_ping_url_nowhere(
     caller = door.services.callers.by_key(auditor["Authorization"].removeprefix("Bearer "))
     assert caller is not None
     with pytest.raises(Refused, match="job:trigger"):
-        await seat_of(door.services, caller, f"job/{job['id']}")
+        await room_access(door.services, caller, f"job/{job['id']}")
 
 
 async def test_who_may_run_the_job_sees_its_url(client: httpx.AsyncClient) -> None:

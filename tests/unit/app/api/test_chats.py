@@ -16,9 +16,9 @@ import pytest
 from starlette.datastructures import Headers
 
 from app.api.chat import slack
-from app.auth.chats import Chats
+from app.auth.chats import ChatVerifier
 from app.auth.jwks import Untrusted
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.chats import (
@@ -48,7 +48,7 @@ async def made(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str,
 @pytest.fixture
 async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Pair]:
     """A node with both chats, a job, and an operator of `default` who has an account in each."""
-    monkeypatch.setattr("app.api.chat.commands.run.AT_ONCE_US", 0)
+    monkeypatch.setattr("app.api.chat.commands.run.FIRST_REPLY_WAIT_US", 0)
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         await made(client, "chats", name="slack", service="slack", secret=SECRET)
         await made(client, "chats", name="teams", service="teams", secret=TOKEN)
@@ -88,7 +88,7 @@ async def test_a_job_runs_and_the_audit_says_who_asked_from_where(pair: Pair) ->
 def hook(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, list[Any]]]:
     """Where further answers go, and what came there."""
     with receiver() as (host, got):
-        monkeypatch.setattr(slack, "HOOKS", re.compile(f"http://{host}/.+"))
+        monkeypatch.setattr(slack, "RESPONSE_URL_PATTERN", re.compile(f"http://{host}/.+"))
         yield f"http://{host}/hook", got
 
 
@@ -109,7 +109,7 @@ async def test_what_takes_long_is_told_later(
     door.begin(run.id)
     door.finish(run.id)
     assert await next_of(got) == "nightly-load: success after 1.5 ms"
-    monkeypatch.setattr(slack, "PATIENCE_S", 0)
+    monkeypatch.setattr(slack, "REPLY_TIMEOUT_S", 0)
     answer = await from_slack(client, typed("history nightly-load", hook=url))
     assert words(answer) == "This takes a while; the result will follow"
     assert "success after 1.5 ms" in await next_of(got)
@@ -159,7 +159,7 @@ async def test_whoever_is_called_in_slack_answers_by_a_button(
     (job_id,) = (one.id for one in door.store.view.jobs())
     failed = incident(jobs=(job_id,), jobs_total=1)
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
-    message = failed.message("channel/default/ops", News.OPENED, 1)
+    message = failed.message("channel/default/ops", NotificationReason.OPENED, 1)
     await asyncio.to_thread(door.services.sender.send, failed, message)
     (button,) = json.loads(got.pop()[2])["blocks"][-1]["elements"]
     await from_slack(client, pressed(button["value"], url))
@@ -263,7 +263,7 @@ async def test_only_what_is_signed_fresh_and_new_is_done(pair: Pair) -> None:
         answer = await from_slack(client, body, at, secret)
         assert (answer.status_code, why in answer.text) == (status, True), answer.text
     # Another node has not seen it, and the cluster does nothing twice.
-    door.services.callers.chats = Chats(door.store.view, door.keyring, door.clock)
+    door.services.callers.chats = ChatVerifier(door.store.view, door.keyring, door.clock)
     assert (await from_slack(client, body, now)).status_code == 200
     assert len(door.store.view.open_executions()) == 1
 
@@ -302,8 +302,8 @@ def test_a_signature_is_read_as_slack_documents_it() -> None:
     )
     shown = "v0=a2114d57b48eac39b9ad189dd8316235a7b4a8d21a10bd27519666489c69b503"
     headers = {"X-Slack-Request-Timestamp": "1531420618", "X-Slack-Signature": shown}
-    signed = slack.signed(Headers(headers), body)
+    signed = slack.read_signature(Headers(headers), body)
     assert hmac.digest(signed.key_of(SECRET), signed.message, "sha256") == signed.signature
-    assert slack.heard(body).account == "slack:T1DC2JH3J/U2CERLKJA"
+    assert slack.parse_message(body).account == "slack:T1DC2JH3J/U2CERLKJA"
     with pytest.raises(Untrusted):
-        slack.signed(Headers({}), body)
+        slack.read_signature(Headers({}), body)

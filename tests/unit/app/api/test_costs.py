@@ -7,7 +7,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.operate.spending import Spending
+from app.operate.spending import BudgetMonitor
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.door import Door, open_door
@@ -59,7 +59,7 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
         0.75,
         150,
     )
-    (alert,) = Spending(door.store.view, door.history, door.clock).look()
+    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).look()
     assert (alert.title, alert.cause.startswith("$0.75 of $0.50 are spent")) == (
         "The budget tight is exceeded",
         True,
@@ -168,7 +168,7 @@ async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
     door.finish(run["id"])
     assert door.history.wait_for(door.store.index, 60)
 
-    (alert,) = Spending(door.store.view, door.history, door.clock).look()
+    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).look()
     assert alert.title == "The budget tight is exceeded"
     budgets = (await asked(client, "budgets"))["budgets"]
     assert {b["name"]: b["state"] for b in budgets} == {"tiny": "kept", "tight": "exceeded"}

@@ -10,13 +10,13 @@ import duckdb
 import pytest
 from pycrdt import Doc, Text
 
-from app.backups.asked import Place
+from app.backups.asked import StorageLocation
 from app.backups.storage import Storage
 from app.current_jobs import CurrentJobs
 from app.depots.depot import Depot
 from app.together.erasure import DraftEraser
-from app.together.kept import KeptEdits
-from engine.history.retention import DAY_US, Settled
+from app.together.kept import DraftFile
+from engine.history.retention import DAY_US, ClockStability
 from engine.history.schema import AUDIT, STORED
 from engine.model.erasure import IDENTIFIERS
 from engine.proof.check import Checker, check
@@ -99,16 +99,16 @@ async def test_the_name_is_nowhere_afterwards(node, tmp_path):
         history,
         leads=lambda: True,
         clock=door.clock,
-        settled=Settled(tmp_path / "settled.json"),
+        settled=ClockStability(tmp_path / "settled.json"),
         ended=threading.Event(),
     )
     (tmp_path / "cold").mkdir()
-    depot.storage = Storage(Place(path=str(tmp_path / "cold")), tmp_path)
+    depot.storage = Storage(StorageLocation(path=str(tmp_path / "cold")), tmp_path)
     history.elsewhere.fetch = lambda _, name, path: depot.fetch(name, path)
     await asyncio.to_thread(depot.move, door.clock.now_us() - 2 * DAY_US)
     for name, text in (("hers", f"approvers:\n- {NAME}\n"), ("other", f"name: {NAME}y")):
         doc = Doc({"text": Text(text)})
-        draft = KeptEdits(tmp_path / "drafts" / f"{name}.yjs", name)
+        draft = DraftFile(tmp_path / "drafts" / f"{name}.yjs", name)
         draft.append(doc.get_update())
         draft.close()
 
@@ -122,7 +122,7 @@ async def test_the_name_is_nowhere_afterwards(node, tmp_path):
     await asyncio.to_thread(depot.erase, view.erased())
     for _ in range(2):  # a replaced file is deleted at the second look
         depot._tidied_us = None
-        depot.tidy()
+        depot.delete_orphans()
     exporter._jobs_took_us = 0
     exporter.run_once()
     DraftEraser(tmp_path / "drafts", view).look()

@@ -175,7 +175,7 @@ def test_a_reader_that_takes_nothing_is_let_go(
 async def test_there_is_a_last_stream(
     client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(events, "FOLLOWERS_MAX", 0)
+    monkeypatch.setattr(events, "STREAMS_MAX", 0)
     answer = await client.get("/api/v1/events")
     assert answer.status_code == 429
     assert answer.headers["Retry-After"]
@@ -185,7 +185,7 @@ async def test_there_is_a_last_stream(
 def test_nobody_takes_all_streams(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     keys = [{"name": name, "key": name[0] * 32} for name in ("bob", "eve")]
     given = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    monkeypatch.setattr(events, "FOLLOWERS_EACH", 1)
+    monkeypatch.setattr(events, "STREAMS_PER_CALLER_MAX", 1)
     served = Served(tmp_path / "node", load_config(None, given))
     url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": one["key"]} for one in keys)
     try:

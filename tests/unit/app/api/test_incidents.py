@@ -5,8 +5,8 @@ from __future__ import annotations
 import httpx
 from msgspec import structs
 
-from app.notify.answering import answer_path
-from engine.model.incident import AffectedJob, News
+from app.notify.answering import acknowledgement_path
+from engine.model.incident import AffectedJob, NotificationReason
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
 from tests.kit.access import ADMIN, bearer, give_key, guarded
@@ -56,7 +56,7 @@ async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> No
 async def test_who_was_told_and_who_answered(door: Door, client: httpx.AsyncClient) -> None:
     key = "channel/default/ops"
     told = incident()
-    message = told.message(key, News.OPENED, 2_000_000)
+    message = told.message(key, NotificationReason.OPENED, 2_000_000)
     told = structs.replace(told, messages=(message,))
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
     listed = (await client.get("/api/v1/incidents?state=open")).json()["data"]
@@ -85,7 +85,7 @@ async def test_whoever_got_a_message_answers_by_its_link(
     await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
     told = incident(title="<a> failed")
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
-    path = answer_path(door.keyring, told, "channel/default/ops")
+    path = acknowledgement_path(door.keyring, told, "channel/default/ops")
     asked = await client.get(path)
     assert "&lt;a&gt; failed" in asked.text
     assert "<button>" in asked.text

@@ -9,7 +9,7 @@ from starlette.exceptions import HTTPException
 from starlette.routing import Route
 from starlette.types import ASGIApp
 
-from app.api.indexed import Indexed
+from app.api.indexed import IndexedRouter
 from app.api.main import describe_app
 
 APP = describe_app()
@@ -24,7 +24,7 @@ async def status(find: ASGIApp, path: str) -> int:
 
 
 async def test_every_route_is_found() -> None:
-    indexed = Indexed(APP.router)
+    indexed = IndexedRouter(APP.router)
     for route in APP.routes:
         assert isinstance(route, Route)
         found = set()
@@ -37,4 +37,4 @@ async def test_every_route_is_found() -> None:
 
 @pytest.mark.parametrize("path", ["/", "/nothing", "/api/v1/nothing", "/api/v1", "/api/v1/jobs2/1"])
 async def test_what_is_nowhere_is_not_found(path: str) -> None:
-    assert await status(Indexed(APP.router), path) == 404
+    assert await status(IndexedRouter(APP.router), path) == 404

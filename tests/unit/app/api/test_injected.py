@@ -6,7 +6,7 @@ import numpy as np
 
 from analytics.models.detectors.cadence import Cadence
 from analytics.models.runs import Runs
-from engine.history.canaries import tried_runs
+from engine.history.canaries import canary_version_runs
 from engine.history.export import Exporter
 from engine.history.reader import SegmentReader
 from engine.history.recent_failures import recent_failures
@@ -80,6 +80,6 @@ async def test_models_and_objectives_leave_injected_faults_out(door):
     assert [failure.execution_id for failure in reader.failures(0)[0]] == real[-1:]
     assert sum(hour.runs for hour in door.queries.week_profile("job_a")) == len(real)
     canary = SimpleNamespace(begun_us=(0,), base=1, version=2)
-    assert len(tried_runs(door.history, "job_a", canary)) == len(real)
+    assert len(canary_version_runs(door.history, "job_a", canary)) == len(real)
     assert door.queries.tallies(0) == {"job_a": (len(real) + 5, 1)}
     assert len(door.queries.runs_of_jobs(["job_a"], 100, with_injected=True)) == len(real) + 10

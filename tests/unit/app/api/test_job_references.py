@@ -7,7 +7,7 @@ import yaml
 
 from app.cli.commands import kinds
 from engine.state.origin import Region
-from engine.state.replicas import Notes
+from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.door import open_door
 from tests.kit.flows import Flows
@@ -67,7 +67,7 @@ async def test_documents_are_applied_and_deleted_in_any_order(node):
 
 
 def test_a_file_of_several_requests_sends_referenced_jobs_first(tmp_path, monkeypatch):
-    monkeypatch.setattr(kinds, "AT_ONCE", 1)
+    monkeypatch.setattr(kinds, "BATCH_SIZE", 1)
     file = tmp_path / "all.yaml"
     documents = [workflow("w", "b"), job("b", dependencies=["a"]), job("a")]
     file.write_text(yaml.safe_dump_all(documents))
@@ -76,7 +76,7 @@ def test_a_file_of_several_requests_sends_referenced_jobs_first(tmp_path, monkey
 
 async def test_changes_from_another_region_are_accepted_in_any_order(node):
     door, client = node
-    region = Region.of("west", Notes())
+    region = Region.of("west", ReplicationUpdate())
     await made(client, "jobs", job("load"))
     await made(client, "workflows", workflow("w", "load"))
     await door.gate.jobs.delete("default/load", actor=region, request_id="req_1")

@@ -9,8 +9,8 @@ from urllib.parse import parse_qsl, urlsplit
 import httpx
 import pytest
 
-from app.api.routes.login import is_allowed
-from app.auth.oidc_login import digest_of
+from app.api.routes.login import is_allowed_return_url
+from app.auth.oidc_login import pkce_challenge
 from app.config import Config, load_config
 from tests.kit.access import ADMIN, bearer
 from tests.kit.door import Door, open_door
@@ -62,7 +62,7 @@ async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[O
 
 async def come_back(client: httpx.AsyncClient, who: str, return_to: str = HOME) -> httpx.Response:
     """Log in at the provider, and follow it back to the node."""
-    begun = await client.get(f"/auth/login?{asked(digest_of(VERIFIER), return_to)}")
+    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), return_to)}")
     assert begun.status_code == 303, begun.text
     return await client.get(agree(begun.headers["location"], who))
 
@@ -110,7 +110,7 @@ async def test_an_answer_of_the_provider_is_taken_once_and_in_the_same_browser(
     opened: Opened,
 ) -> None:
     _, client = opened
-    begun = await client.get(f"/auth/login?{asked(digest_of(VERIFIER), HOME)}")
+    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), HOME)}")
     back = agree(begun.headers["location"], "ann")
     cookies = dict(client.cookies)
     client.cookies.clear()
@@ -199,7 +199,7 @@ async def test_without_the_provider_all_others_go_on(tmp_path: Path, signer: Sig
     async with open_door(tmp_path, config) as (_, client):
         for shown in (ADMIN, session):
             assert (await client.get("/api/v1/jobs", headers=bearer(shown))).status_code == 200
-        query = asked(digest_of(VERIFIER), HOME)
+        query = asked(pkce_challenge(VERIFIER), HOME)
         assert said(await client.get(f"/auth/login?{query}")) == {"error": "away"}
 
 
@@ -222,4 +222,4 @@ def test_codes_go_only_where_the_settings_allow(
         "javascript:alert(1)": False,
         "//console.test/chronos/": False,
     }.items():
-        assert is_allowed(address, config) is allowed, address
+        assert is_allowed_return_url(address, config) is allowed, address

@@ -11,7 +11,7 @@ import pytest
 from starlette.routing import Route
 
 from app.api.middleware.authenticate import is_open
-from app.api.middleware.limit import OF_PEERS, UNLIMITED, key_of
+from app.api.middleware.limit import PEER_PATH_PREFIX, UNLIMITED, address_bucket_key
 from app.api.routes.phone import FILES
 from app.api.routing import GuardedRoute
 from app.config import load_config
@@ -38,7 +38,7 @@ def routes(door: Door) -> list[Route]:
     return [
         one
         for one in found
-        if one.path_format not in UNLIMITED and not one.path_format.startswith(OF_PEERS)
+        if one.path_format not in UNLIMITED and not one.path_format.startswith(PEER_PATH_PREFIX)
     ]
 
 
@@ -135,7 +135,7 @@ async def test_an_answer_says_what_is_left(pair: tuple[Door, httpx.AsyncClient])
     ],
 )
 def test_whose_bucket_an_address_is(one: str, other: str, is_same: bool) -> None:
-    keys = [key_of({"client": (host, 1)}) for host in (one, other)]
+    keys = [address_bucket_key({"client": (host, 1)}) for host in (one, other)]
     assert (keys[0] == keys[1]) is is_same
 
 

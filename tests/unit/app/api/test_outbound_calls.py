@@ -10,7 +10,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import httpx
 import pytest
 
-from app.backups.places import Places
+from app.backups.places import LocationResolver
 from app.config import load_config
 from app.gitops.fetcher import Fetcher
 from app.gitops.forges import ForgeError
@@ -23,7 +23,7 @@ from engine.dispatch.outbound import HttpSettings
 from engine.model.connection import Connection
 from engine.model.kinds.placed import Placed
 from engine.model.kinds.repository import RepositorySpec
-from engine.model.reach import Reach
+from engine.model.reach import EgressPolicy
 from tests.kit.certificates import Authority
 from tests.kit.door import open_door
 from tests.kit.push import Subscription
@@ -157,7 +157,9 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
     assert DENIED in (await client.post("/api/v1/jobs", json=job)).text
     assert server.connections == 0
 
-    place = await Places("n", egress, []).find(Placed(place="bucket", connection="alpha/c"))
+    place = await LocationResolver("n", egress, []).find(
+        Placed(place="bucket", connection="alpha/c")
+    )
     assert place.endpoint == url
     (cluster,) = door.store.view.resources("cluster")
     async with await door.services.dialer.calls(cluster) as calls:
@@ -167,7 +169,7 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
 
 
 async def test_the_shared_client_checks_the_addresses_of_each_redirect(server):
-    route = Route(reach=Reach("alpha", allowed=(server.address,)))
+    route = Route(reach=EgressPolicy("alpha", allowed=(server.address,)))
     with recording() as other:
         server.status, server.location = 307, f"http://localhost:{other.server_port}/"
         async with http_client(route, Connection(""), follow_redirects=True) as http:

@@ -13,7 +13,7 @@ from engine.guard.caller import Caller
 from engine.guard.delegation import OWNED_KINDS
 from engine.model.kinds import KINDS, Spec
 from engine.model.ownership import SUSPENSION_ALARM
-from engine.scheduler.events import DueBatches, ready
+from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.access import ADMIN, bearer, guarded
@@ -119,7 +119,7 @@ class Teams:
     def start_batches(self):
         due, now = DueBatches(self.view), self.door.store.now_us()
         due.rebuild()
-        batches = ready(self.view, due.take(now + 10**9), now)
+        batches = prepare_batches(self.view, due.take(now + 10**9), now)
         self.door.store.apply(StartBatches(epoch=self.view.epoch, batches=batches))
         return batches
 

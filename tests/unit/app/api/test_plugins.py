@@ -12,7 +12,7 @@ import pytest
 from msgspec import structs
 
 from app.plugins.compiling import compile_into
-from app.plugins.costs import FAULTS_MAX
+from app.plugins.costs import CONSECUTIVE_ERRORS_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.execution import AttemptOutcome, AttemptResult
 from tests.kit.door import Door
@@ -231,7 +231,7 @@ async def test_a_new_version_is_called_though_the_last_one_rests(
 ) -> None:
     _, client = pair
     name = await made(plugin("unreachable"), on_error="fail")
-    for _ in range(FAULTS_MAX):
+    for _ in range(CONSECUTIVE_ERRORS_MAX):
         assert (
             "it executed an unreachable instruction"
             in (await client.post("/api/v1/jobs", json=JOB)).text

@@ -7,7 +7,7 @@ from typing import Any
 import httpx
 from msgspec import structs
 
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.door import Door
@@ -99,7 +99,7 @@ async def test_who_was_told_and_who_answered_is_a_query(
 ) -> None:
     now = door.clock.now_us()
     begun = incident(opened_us=now, last_us=now)
-    sent = begun.message("channel/default/ops", News.OPENED, now)
+    sent = begun.message("channel/default/ops", NotificationReason.OPENED, now)
     sent = structs.replace(sent, due_us=None, delivered_us=now, attempts=1)
     for one in (begun, structs.replace(begun, messages=(sent,))):
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(one,)))

@@ -7,8 +7,8 @@ from typing import Any
 import httpx
 
 from app.gate.resources import open_secret
-from engine.guard.need import of_target
-from engine.model.references import filled
+from engine.guard.need import target_needs
+from engine.model.references import resolve_webhook_secrets
 from tests.kit.door import Door
 from tests.kit.jobs import spec
 
@@ -99,7 +99,7 @@ async def test_secrets_in_the_text_of_jobs_are_kept_apart(
     assert before is not None
     assert job is not None
     values = {name: value(door, name) for name in job.spec.secrets}
-    sent = filled(job.spec.webhook, "default", values)
+    sent = resolve_webhook_secrets(job.spec.webhook, "default", values)
     assert sent == before.spec.webhook
     assert (await client.post(path, json={})).json()["data"] == {"moved": [], "more": False}
 
@@ -164,7 +164,7 @@ async def test_a_run_again_sends_no_secret_elsewhere(door: Door, client: httpx.A
 def test_a_job_that_moves_needs_the_secrets_of_where_it_goes() -> None:
     webhook = JOB["webhook"]
     here, there = (spec("a", webhook=webhook, namespace=place) for place in ("here", "there"))
-    assert [*of_target(here, here)] == []
-    assert [(one.permission, one.namespace) for one in of_target(there, here)] == [
+    assert [*target_needs(here, here)] == []
+    assert [(one.permission, one.namespace) for one in target_needs(there, here)] == [
         ("secret:use", "there")
     ]

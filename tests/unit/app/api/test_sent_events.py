@@ -10,9 +10,9 @@ import httpx
 import pytest
 
 from app.gate import events
-from app.operate.own_events import OwnEvents
+from app.operate.own_events import InternalEventReader
 from engine.model.execution import AttemptOutcome
-from engine.scheduler.events import DueBatches, ready
+from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from tests.kit.door import Door
 
@@ -50,7 +50,9 @@ def start(door: Door) -> None:
     due = DueBatches(view)
     due.rebuild()
     now = door.store.now_us()
-    door.store.apply(StartBatches(epoch=view.epoch, batches=ready(view, due.take(now), now)))
+    door.store.apply(
+        StartBatches(epoch=view.epoch, batches=prepare_batches(view, due.take(now), now))
+    )
 
 
 @pytest.fixture
@@ -157,7 +159,7 @@ async def test_too_much_is_refused_with_the_limit(shop: httpx.AsyncClient) -> No
 async def test_who_sends_faster_than_the_log_takes_is_told_to_wait(
     shop: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(events, "UNDER_WAY_BYTES", 1)
+    monkeypatch.setattr(events, "IN_FLIGHT_BYTES_MAX", 1)
     sent = [shop.post("/api/v1/events", json=ORDER | {"id": f"e{n}"}) for n in range(20)]
     answers = await asyncio.gather(*sent)
     assert {answer.status_code for answer in answers} == {202, 429}
@@ -222,7 +224,7 @@ async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
     door.finish(run)
     assert door.history.wait_for(door.store.index, 60)
     for _ in range(2):
-        ended = OwnEvents("chronos-1", door.store, door.history, door.gate.events)
+        ended = InternalEventReader("chronos-1", door.store, door.history, door.gate.events)
         assert await ended.look()
     assert door.history.wait_for(door.store.index, 60)
     answer = await shop.get("/api/v1/triggers/ends/-/events")

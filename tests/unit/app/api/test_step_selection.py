@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from engine.history.costs import ran_in
+from engine.history.costs import versions_run_in
 from engine.model.kinds.budget import BudgetSpec
 from engine.model.kinds.rule import RuleSpec
 from tests.kit.steps import HTTP, advance, create, create_nightly, start_nightly
@@ -34,7 +34,7 @@ async def test_the_costs_of_a_workflow_include_its_steps_under_its_tags(door, cl
     for request in requests:
         door.finish(request.execution.id)
     assert door.history.wait_for(door.store.index, 60)
-    ran = ran_in(door.history, 0, 1 << 60, [door.store.view.job("default/nightly").id])
+    ran = versions_run_in(door.history, 0, 1 << 60, [door.store.view.job("default/nightly").id])
     assert {version.name: (version.runs, version.tags) for version in ran} == {
         "nightly.fan": (2, {"team": "etl"}),
         "nightly.load": (1, {"team": "etl"}),

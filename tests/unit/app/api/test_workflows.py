@@ -10,7 +10,7 @@ import pytest
 
 from engine.model.canary import CanaryRule
 from engine.model.execution import AttemptOutcome, AttemptResult, Status
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.door import Door, open_door
@@ -40,7 +40,7 @@ class Leader:
 
     def __init__(self, door: Door):
         self.door = door
-        self.due = StepsDue(door.store.view)
+        self.due = DueWorkflowRuns(door.store.view)
         door.replica.subscribe(self.due.take)
         self.broken: set[str] = set()
         self.called: list[str] = []
@@ -53,7 +53,7 @@ class Leader:
     def advance(self) -> bool:
         """Start the runs and steps that are due; False if there are none."""
         store, view = self.door.store, self.door.store.view
-        if waiting := [one for one in view.open_executions() if one.is_timed]:
+        if waiting := [one for one in view.open_executions() if one.starts_at_due_time]:
             begins = tuple(Begin(one.id, one.attempt) for one in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):

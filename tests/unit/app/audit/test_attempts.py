@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from app.audit.attempts import DIFFERENT_MAX, PERIOD_US, Attempts, Noted
+from app.audit.attempts import DISTINCT_EVENTS_MAX, PERIOD_US, AccessAuditor, AccessEvent
 from engine.core.errors import NotReady
 from engine.state.messages import Accepted, Command
 from engine.state.messages.audit import Attempt, NoteAttempts
@@ -35,14 +35,14 @@ class Store:
         return found
 
 
-def gathering(level: int = 3) -> tuple[Attempts, Store, Clock]:
+def gathering(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
     store, clock = Store(), Clock()
-    return Attempts("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]  # what it uses of both
+    return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]  # what it uses of both
 
 
 async def test_equal_ones_are_counted_and_noted_once_an_hour() -> None:
     attempts, store, clock = gathering()
-    refused = Noted("delete_job", "eve", code="FORBIDDEN")
+    refused = AccessEvent("delete_job", "eve", code="FORBIDDEN")
     attempts.note(refused)
     await attempts.flush()
     assert store.taken() == [("delete_job", 1)]
@@ -60,13 +60,13 @@ async def test_equal_ones_are_counted_and_noted_once_an_hour() -> None:
 
 async def test_a_flood_of_strangers_is_summed_and_hides_nobody_who_is_known() -> None:
     attempts, store, _ = gathering()
-    for number in range(3 * DIFFERENT_MAX):
-        attempts.note(Noted("authenticate", address=f"::{number}", code="UNAUTHENTICATED"))
-    attempts.note(Noted("delete_job", "eve", code="FORBIDDEN"))
+    for number in range(3 * DISTINCT_EVENTS_MAX):
+        attempts.note(AccessEvent("authenticate", address=f"::{number}", code="UNAUTHENTICATED"))
+    attempts.note(AccessEvent("delete_job", "eve", code="FORBIDDEN"))
     await attempts.flush()
     found = store.taken()
-    assert len(found) == DIFFERENT_MAX + 2
-    assert ("authenticate", 2 * DIFFERENT_MAX) in found
+    assert len(found) == DISTINCT_EVENTS_MAX + 2
+    assert ("authenticate", 2 * DISTINCT_EVENTS_MAX) in found
     assert ("delete_job", 1) in found
 
 
@@ -86,7 +86,7 @@ async def test_nothing_is_lost_while_there_is_no_leader_or_at_a_stop() -> None:
 
 async def test_older_nodes_are_proposed_nothing_that_they_do_not_know() -> None:
     attempts, store, _ = gathering(level=2)
-    attempts.note(Noted("call"))
+    attempts.note(AccessEvent("call"))
     await attempts.flush()
     assert store.taken() == []
 
@@ -94,6 +94,6 @@ async def test_older_nodes_are_proposed_nothing_that_they_do_not_know() -> None:
 @pytest.mark.parametrize("text", ["", "x" * 10_000])
 async def test_a_text_takes_bounded_room(text: str, tmp_path: Path) -> None:
     attempts, store, _ = gathering()
-    attempts.note(Noted("call", "eve", target=text))
+    attempts.note(AccessEvent("call", "eve", target=text))
     await attempts.flush()
     assert len(store.noted[0].target) <= 200

@@ -11,7 +11,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.auth.attempts import FREE, Attempts
+from app.auth.attempts import FREE_FAILURES, LoginThrottle
 from app.auth.passwords import Passwords
 from app.config import load_config
 from app.operate.first_admin import FirstAdministrator
@@ -96,7 +96,7 @@ async def test_unknown_people_and_wrong_passwords_look_alike(pair: Pair) -> None
 async def test_after_some_failures_each_attempt_waits(pair: Pair) -> None:
     _, client = pair
     await account(client)
-    for _ in range(FREE):
+    for _ in range(FREE_FAILURES):
         assert (await log_in(client, OTHERS)).status_code == 401
     paused = await log_in(client)
     assert paused.status_code == 429
@@ -115,9 +115,9 @@ class Hands:
 
 def test_pauses_grow_and_end_and_hold_for_one_name_and_address() -> None:
     hands = Hands()
-    attempts = Attempts(hands)
+    attempts = LoginThrottle(hands)
     waits = []
-    for _ in range(FREE + 12):
+    for _ in range(FREE_FAILURES + 12):
         while wait := attempts.begin("ann", "a"):
             waits.append(wait)
             hands.us += wait * 1_000_000
@@ -130,7 +130,7 @@ def test_pauses_grow_and_end_and_hold_for_one_name_and_address() -> None:
     hands.us += 1_000_000_000
     assert not attempts.begin("ann", "a")
     attempts.succeeded("ann", "a")
-    assert [attempts.begin("ann", "a") for _ in range(FREE)] == [0] * FREE
+    assert [attempts.begin("ann", "a") for _ in range(FREE_FAILURES)] == [0] * FREE_FAILURES
 
 
 async def test_a_password_is_the_same_however_it_is_composed() -> None:

@@ -14,7 +14,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from app.auth import bindings
-from app.auth.oidc_tokens import program_or_person
+from app.auth.oidc_tokens import client_or_user
 from app.config import Config, OidcSettings, load_config
 from engine.guard.need import Need
 from engine.state.messages.cluster import RegisterNode
@@ -106,7 +106,7 @@ async def test_service_tokens_are_clients_and_user_tokens_are_not(api: Api) -> N
     for vendor, claims in SERVICE_TOKENS.items():
         assert await api.account(claims) == ("client:deploy", True), vendor
     for vendor, claims in USER_TOKENS.items():
-        principal = program_or_person({"iss": "i", **claims}, OidcSettings())
+        principal = client_or_user({"iss": "i", **claims}, OidcSettings())
         assert not principal.name.startswith("client:"), vendor
 
 
@@ -158,7 +158,7 @@ async def test_the_subject_is_the_same_across_applications(api: Api) -> None:
     assert (await api.account({"sub": "auth0|1", "email": "cy@example.org"}))[0] == "cy@example.org"
 
     settings = OidcSettings(subject_claim="employee")
-    assert program_or_person({"iss": "i", **ANN, "employee": "7"}, settings).subject == "7"
+    assert client_or_user({"iss": "i", **ANN, "employee": "7"}, settings).subject == "7"
 
 
 async def test_an_administrator_binds_in_advance_and_resets(api: Api) -> None:
@@ -188,7 +188,7 @@ async def test_the_same_subject_of_another_issuer_is_another_user(api: Api) -> N
     bob = {"sub": "id-2", "preferred_username": "bob"}
     for claims, refusal in ((ANN, "bound"), (bob, "")):
         await api.account(claims)
-        moved = program_or_person({"iss": "https://other.test", **claims}, OidcSettings())
+        moved = client_or_user({"iss": "https://other.test", **claims}, OidcSettings())
         assert (await api.door.services.callers.bindings.admit(moved)).refusal == refusal
 
 
@@ -257,4 +257,4 @@ async def test_a_groups_overage_is_reported(api: Api) -> None:
     assert events == ["single sign-on refused", "single sign-on groups are missing"]
     for overage in OVERAGES:
         claims = {"iss": "i", **ANN, **overage}
-        assert not program_or_person(claims, OidcSettings(groups_claim="roles")).has_groups_overage
+        assert not client_or_user(claims, OidcSettings(groups_claim="roles")).has_groups_overage

@@ -10,7 +10,7 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from app.auth.jwks import KEPT_US, PAUSE_US, REFRESH_US, Away, Issuer, Untrusted
+from app.auth.jwks import CACHE_TTL_US, PAUSE_US, REFRESH_US, Issuer, IssuerUnavailable, Untrusted
 from tests.kit.provider import Signer
 
 CLOCK = SimpleNamespace(at=10**12, monotonic_us=lambda: CLOCK.at)
@@ -106,6 +106,6 @@ async def test_keys_outlast_an_outage_for_a_day(signer: Signer, issuer: Issuer) 
     for _ in range(5):
         assert await read(issuer, token) == "ann"
     assert signer.asked == asked + 1
-    CLOCK.at += KEPT_US
-    with pytest.raises(Away, match="does not answer"):
+    CLOCK.at += CACHE_TTL_US
+    with pytest.raises(IssuerUnavailable, match="does not answer"):
         await issuer.claims(token, ["chronos"], 60)

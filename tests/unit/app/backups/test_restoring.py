@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from app.backups.restoring import Restored, _apart
+from app.backups.restoring import Restored, _detach_from_regions
 from engine.federation.members import Member, Membership
 from engine.federation.register import Ballot, Register
 from engine.model.resource import REGION
@@ -28,7 +28,7 @@ def test_a_new_region_does_not_take_itself_for_the_one_that_was_copied(tmp_path:
         assert view.register == agreed
 
         before = Restored(view.applied_index, view.now_us)
-        after = _apart(door.replica, before)
+        after = _detach_from_regions(door.replica, before)
         assert after.entry == before.entry + 2 == view.applied_index
         assert view.whereabouts.region == ""
         assert view.register == Register()

@@ -15,7 +15,7 @@ from analytics.replay.recording import recording_of
 from app.cli.debugger.adapter import Adapter
 from app.cli.debugger.job_text import job_text
 from app.cli.debugger.trail import Thread, Trail
-from app.cli.debugger.wire import Garbled, read_message, write_message
+from app.cli.debugger.wire import MalformedMessage, read_message, write_message
 from tests.kit.recordings import retried
 from tests.unit.app.cli.conftest import Run
 
@@ -50,7 +50,7 @@ def test_messages_come_as_they_were_sent() -> None:
     ],
 )
 def test_what_is_no_message_ends_the_session(head: str) -> None:
-    with pytest.raises(Garbled):
+    with pytest.raises(MalformedMessage):
         read_message(io.BytesIO(f"{head}{{}}".encode()))
 
 
@@ -67,7 +67,7 @@ def test_damaged_bytes_are_read_or_refused_and_never_more() -> None:
         try:
             while (message := read_message(stream)) is not None:
                 assert isinstance(message, dict)
-        except Garbled:
+        except MalformedMessage:
             refused += 1
     assert refused > 1_000
 

@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from app.fleet.looks import Look
+from app.fleet.looks import ClusterHealth
 from app.fleet.states import ClusterState
 from engine.core.clock import SECOND_US
 from engine.core.version import VERSION
 from tests.kit.served import Served
 from tests.unit.app.cli.conftest import Run
 
-LOOK = Look(
+LOOK = ClusterHealth(
     version=VERSION,
     nodes=3,
     nodes_up=3,

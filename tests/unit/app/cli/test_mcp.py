@@ -21,7 +21,7 @@ from mcp.client.streamable_http import streamable_http_client
 from mcp.shared._httpx_utils import create_mcp_http_client
 
 from app.cli.mcp import answers
-from app.cli.mcp.server import Assistant, described
+from app.cli.mcp.server import Assistant, describe_tool
 from app.cli.mcp.tool import TOOLS
 from app.cli.mcp.transports import http_app
 from app.client import client as rest
@@ -178,7 +178,7 @@ def test_the_examples_in_the_docstrings_are_true() -> None:
 
 
 def test_the_tools_leave_room_in_a_context() -> None:
-    written = [described(one).model_dump(exclude={"output_schema"}) for one in TOOLS.values()]
+    written = [describe_tool(one).model_dump(exclude={"output_schema"}) for one in TOOLS.values()]
     assert len(json.dumps(written)) < 20_000
 
 

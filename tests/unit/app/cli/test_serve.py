@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from app.cli.serve import arguments, openapi_text, shown
+from app.cli.serve import arguments, displayable_settings, openapi_text
 from app.config import load_config
 from tests.kit.cluster import PATIENCE_S, Node, free_ports
 
@@ -114,7 +114,9 @@ def test_a_checked_configuration_is_printed_without_its_secrets(tmp_path: Path) 
 def test_what_is_printed_can_be_read_again(tmp_path: Path) -> None:
     path = tmp_path / "chronos.yaml"
     config = load_config()
-    path.write_text(yaml.safe_dump(shown(config.model_dump(mode="json"))), encoding="utf-8")
+    path.write_text(
+        yaml.safe_dump(displayable_settings(config.model_dump(mode="json"))), encoding="utf-8"
+    )
     assert load_config(path).model_dump() == config.model_dump()
 
 

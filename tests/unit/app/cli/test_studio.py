@@ -19,7 +19,7 @@ from tests.unit.app.cli.conftest import Run
 
 @pytest.fixture(autouse=True)
 def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(studio, "own_folder", lambda: tmp_path / "own")
+    monkeypatch.setattr(studio, "user_config_dir", lambda: tmp_path / "own")
 
 
 def test_what_came_is_shown_explained_and_turned(run: Run) -> None:
@@ -126,7 +126,7 @@ def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
 
     monkeypatch.setattr(Client, "later_captures", restarting)
     monkeypatch.setattr(studio, "WAIT", "10ms")
-    monkeypatch.setattr(studio, "AGAIN_S", 0)
+    monkeypatch.setattr(studio, "RETRY_DELAY_S", 0)
     result = run("studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")
     assert (result.exit_code, errors) == (1, [])
     assert (result.stderr.count("reconnecting"), result.stderr.count("reconnected")) == (1, 1)

@@ -15,5 +15,5 @@ def test_the_examples_in_the_docstrings_are_true() -> None:
 
 def test_text_of_a_target_is_no_markup_of_a_chart() -> None:
     table = pd.DataFrame({"error": ["<a href='https://evil.example'>Log in</a>"], "runs": [1]})
-    figure = answers._drawn(table, "bar", x="error", y="runs", color=None, facet=None)
+    figure = answers._build_figure(table, "bar", x="error", y="runs", color=None, facet=None)
     assert list(figure.data[0].x) == ["&lt;a href='https://evil.example'&gt;Log in&lt;/a&gt;"]

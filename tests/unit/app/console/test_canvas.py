@@ -11,18 +11,18 @@ import pytest
 
 from app.console import together
 from app.console.canvas import component
-from app.console.canvas.drawing import Drawing
-from app.console.writing import Writing
+from app.console.canvas.drawing import CanvasState
+from app.console.writing import YamlDraft
 
 TEXT = "nodes:\n  a: {type: http}  # first\n"
 
 
 @pytest.fixture
-def drawing() -> Drawing:
-    return Drawing(Writing("flow", TEXT, 1, TEXT), TEXT)
+def drawing() -> CanvasState:
+    return CanvasState(YamlDraft("flow", TEXT, 1, TEXT), TEXT)
 
 
-def _send(drawing: Drawing, *edits: dict[str, Any], first: int | None = None) -> dict[str, Any]:
+def _send(drawing: CanvasState, *edits: dict[str, Any], first: int | None = None) -> dict[str, Any]:
     begin = drawing.taken if first is None else first
     numbered = [{"number": begin + at, **one} for at, one in enumerate(edits)]
     drawing.take({"of": drawing.writing.identity, "edits": numbered})
@@ -33,7 +33,7 @@ def _add(name: str) -> dict[str, Any]:
     return {"do": "add", "id": name, "type": "job"}
 
 
-def test_an_edit_that_is_sent_twice_is_carried_out_once(drawing: Drawing) -> None:
+def test_an_edit_that_is_sent_twice_is_carried_out_once(drawing: CanvasState) -> None:
     _send(drawing, _add("b"))
     shown = _send(drawing, _add("b"), _add("c"), first=0)
     assert [one["id"] for one in shown["nodes"]] == ["a", "b", "c"]
@@ -42,7 +42,7 @@ def test_an_edit_that_is_sent_twice_is_carried_out_once(drawing: Drawing) -> Non
     assert [one["id"] for one in drawing.data()["nodes"]] == ["a", "b", "c"]
 
 
-def test_edits_and_typing_are_undone_in_their_order(drawing: Drawing) -> None:
+def test_edits_and_typing_are_undone_in_their_order(drawing: CanvasState) -> None:
     _send(drawing, _add("b"))
     by_canvas = drawing.writing.text
     drawing.writing.text += "# typed\n"
@@ -59,7 +59,7 @@ def test_edits_and_typing_are_undone_in_their_order(drawing: Drawing) -> None:
     assert not shown["can_redo"]
 
 
-def test_what_others_type_is_not_undone(drawing: Drawing) -> None:
+def test_what_others_type_is_not_undone(drawing: CanvasState) -> None:
     drawing.writing.hear(TEXT, 1, TEXT)
     _send(drawing, _add("b"))
     mine = drawing.writing.text
@@ -69,7 +69,7 @@ def test_what_others_type_is_not_undone(drawing: Drawing) -> None:
     assert (told["heard"], told["text"]) == (mine, TEXT), "the difference of these two is undone"
 
 
-def test_what_a_form_changes_is_undone_too(drawing: Drawing) -> None:
+def test_what_a_form_changes_is_undone_too(drawing: CanvasState) -> None:
     drawing.put(("nodes", "a", "config", "url"), "http://h")
     assert drawing.writing.text == "nodes:\n  a: {type: http, config: {url: 'http://h'}}  # first\n"
     assert drawing.data()["can_undo"]
@@ -80,7 +80,7 @@ def test_what_a_form_changes_is_undone_too(drawing: Drawing) -> None:
     assert "alias" in drawing.fault
 
 
-def test_while_the_text_cannot_be_read_its_last_graph_is_shown(drawing: Drawing) -> None:
+def test_while_the_text_cannot_be_read_its_last_graph_is_shown(drawing: CanvasState) -> None:
     drawing.data()
     drawing.writing.text = "nodes: ["
     shown = drawing.data()
@@ -88,7 +88,7 @@ def test_while_the_text_cannot_be_read_its_last_graph_is_shown(drawing: Drawing)
     assert [one["id"] for one in shown["nodes"]] == ["a"]
 
 
-def test_what_cannot_be_edited_is_said(drawing: Drawing) -> None:
+def test_what_cannot_be_edited_is_said(drawing: CanvasState) -> None:
     drawing.writing.text = "nodes:\n  a: &a {type: http}\n  b: *a\n"
     shown = _send(drawing, {"do": "rename", "id": "b", "title": "B"})
     assert "alias" in drawing.fault

@@ -14,7 +14,7 @@ from streamlit.testing.v1 import AppTest
 
 from app.client.client import Client
 from app.config import load_config
-from app.console.changes import relayed
+from app.console.changes import change_frames
 from app.console.cookie import HEADER, PATH, session
 from app.console.session import shared_client
 from engine.state.messages.cluster import RegisterNode
@@ -41,7 +41,7 @@ async def test_an_event_of_the_node_is_a_change_and_others_are_not(
 ) -> None:
     served = Served(tmp_path)
     monkeypatch.setenv("CHRONOS_URL", served.url)
-    stream = relayed("kind=node")
+    stream = change_frames("kind=node")
     assert (await anext(stream)).startswith(b"retry:")
     told = asyncio.create_task(anext(stream))
     await asyncio.to_thread(wait_for, lambda: served.door.live.followers, what="it follows")
@@ -56,7 +56,7 @@ async def test_an_event_of_the_node_is_a_change_and_others_are_not(
 
 async def test_a_node_that_is_gone_ends_the_stream(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CHRONOS_URL", "http://127.0.0.1:9")
-    assert [part async for part in relayed("")][1:] == [b"data: changed\n\n"]
+    assert [part async for part in change_frames("")][1:] == [b"data: changed\n\n"]
 
 
 def test_a_person_logs_in_and_out_of_a_console_without_a_key(

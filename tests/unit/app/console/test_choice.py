@@ -9,9 +9,9 @@ from streamlit.testing.v1 import AppTest
 def _script() -> None:
     import streamlit as st
 
-    from app.console.widgets.choice import choosing
+    from app.console.widgets.choice import url_row_selection
 
-    arguments = choosing("row", ["a", "b"], "table", "detail")
+    arguments = url_row_selection("row", ["a", "b"], "table", "detail")
 
     def choose(places: list[int]) -> None:  # as a click does, which AppTest cannot
         st.session_state["table"] = {"selection": {"rows": places}}

@@ -54,13 +54,15 @@ def test_judged_runs_tell_the_verdict_and_the_last_that_left_the_band() -> None:
         "runs": [left, usual],
         "verdict": {"words": "1 of 2 runs left the band"},
     }
-    assert descriptions.judged(data, "Duration outlier", ZONE) == (
+    assert descriptions.anomaly_chart(data, "Duration outlier", ZONE) == (
         "nightly, Duration outlier: 1 of 2 runs left the band; the last of them at "
         "2026-11-25 09:30:00 EST, 4 s, expected 500 ms to 2 s"
     )
-    calm = descriptions.judged({**data, "runs": [usual]}, "Duration outlier", ZONE)
+    calm = descriptions.anomaly_chart({**data, "runs": [usual]}, "Duration outlier", ZONE)
     assert calm.endswith("left the band")
-    share = descriptions.judged({**data, "unit": "%", "runs": [{**left, "low": None}]}, "x", ZONE)
+    share = descriptions.anomaly_chart(
+        {**data, "unit": "%", "runs": [{**left, "low": None}]}, "x", ZONE
+    )
     assert share.endswith("EST, 4000 %")
 
 
@@ -81,7 +83,7 @@ def test_coming_runs_tell_what_is_expected_and_the_interval_of_the_next() -> Non
         {"at": FIRST, "mean": 2000.0, "low": 1000.0, "high": 3000.0},
         {"at": SECOND, "mean": 4000.0, "low": 1000.0, "high": 5000.0},
     ]
-    assert descriptions.coming(runs, "UTC") == (
+    assert descriptions.upcoming_runs(runs, "UTC") == (
         "2 coming runs, expected to take 2 s to 4 s; "
         "the next, at 2026-11-25 14:30:00 UTC, takes 1 s to 3 s with 90% probability"
     )
@@ -108,20 +110,20 @@ def test_a_chart_of_a_report_tells_each_series() -> None:
         "labels": ["24 Nov", "25 Nov"],
         "series": {"succeeded": [1300, 4], "late": [None, None], "failed": [0, 1.5]},
     }
-    assert descriptions.reported(chart) == (
+    assert descriptions.report_chart(chart) == (
         "Runs by day, 24 Nov to 25 Nov: succeeded at most 1,300 (24 Nov), latest 4; "
         "failed at most 1.50 (25 Nov), latest 1.50"
     )
     empty = {**chart, "unit": "share", "series": {"late": [None, None]}}
-    assert descriptions.reported(empty).endswith("nothing")
+    assert descriptions.report_chart(empty).endswith("nothing")
 
 
 def test_an_answer_tells_its_least_and_its_most() -> None:
     rows = [("a", 2.0), ("b", 3.0), ("c", 7.5)]
-    assert descriptions.answer(rows, "job", "runs", "bar") == (
+    assert descriptions.query_chart(rows, "job", "runs", "bar") == (
         "runs by job, as bar, 3 rows: from 2 (a) to 7.5 (c)"
     )
-    assert descriptions.answer([], "job", "runs", "bar").endswith("no numbers")
+    assert descriptions.query_chart([], "job", "runs", "bar").endswith("no numbers")
 
 
 def test_advice_tells_its_best_and_its_worst() -> None:

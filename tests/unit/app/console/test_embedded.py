@@ -11,7 +11,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.console.embedded import EmbeddedNode, answers
+from app.console.embedded import EmbeddedNode, is_healthy_node
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.mailbox import mailbox
 
@@ -43,7 +43,7 @@ def server() -> Iterator[tuple[str, list[bytes]]]:
 
 
 def test_a_healthy_node_is_used(server: tuple[str, list[bytes]]) -> None:
-    assert answers(server[0])
+    assert is_healthy_node(server[0])
 
 
 @pytest.mark.parametrize("other", [b"ok", b"[]", b"{}", b'{"data": {"status": "healthy"}}'])
@@ -52,11 +52,11 @@ def test_another_server_is_not_taken_for_a_node(
 ) -> None:
     address, said = server
     said[0] = other
-    assert not answers(address)
+    assert not is_healthy_node(address)
 
 
 def test_nobody_is_not_a_node() -> None:
-    assert not answers("127.0.0.1:9")
+    assert not is_healthy_node("127.0.0.1:9")
 
 
 def test_a_folder_where_no_data_can_be_kept_is_named(
@@ -85,7 +85,7 @@ def test_a_second_console_shows_the_node_of_the_first_and_keeps_it_running(
         assert os.environ["CHRONOS_URL"] == url
         first.stop()
         wait_for(lambda: "with data and log in" in capsys.readouterr().err)
-        assert answers(os.environ["CHRONOS_URL"].removeprefix("http://"))
+        assert is_healthy_node(os.environ["CHRONOS_URL"].removeprefix("http://"))
     finally:
         first.stop()
         second.stop()
@@ -102,7 +102,7 @@ def test_a_notification_has_the_masked_output_and_links_to_the_console(tmp_path,
     node = EmbeddedNode(tmp_path, "http://console.test:8501")
     node.start()
     try:
-        wait_for(lambda: answers(f"127.0.0.1:{http}"))
+        wait_for(lambda: is_healthy_node(f"127.0.0.1:{http}"))
         api = httpx.Client(base_url=f"http://127.0.0.1:{http}/api/v1", timeout=60)
         with api, mailbox() as box:
             for path, body in {

@@ -27,9 +27,9 @@ def test_a_running_execution_reaches_to_now() -> None:
 def test_a_young_history_fills_its_sparkline() -> None:
     none = {"success": 0, "failed": 0, "other": 0}
     series = [none] * 40 + [{**none, "success": 1}] + [none] * 19
-    assert len(charts.since_first(series)) == 20
-    assert len(charts.since_first([none] * 60)) == charts.SPARK_MIN
-    assert charts.since_first([]) == []
+    assert len(charts.trim_leading_empty_buckets(series)) == 20
+    assert len(charts.trim_leading_empty_buckets([none] * 60)) == charts.SPARKLINE_BUCKETS_MIN
+    assert charts.trim_leading_empty_buckets([]) == []
 
 
 def test_two_fires_of_a_repeated_hour_are_two_rows() -> None:

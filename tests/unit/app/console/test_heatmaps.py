@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from app.console.widgets.heatmaps import MEASURES, picked_day, strongest, week_map, year_map
+from app.console.widgets.heatmaps import MEASURES, format_peak_value, picked_day, week_map, year_map
 
 
 def numbers(runs: int, failed: int = 0, **fields: Any) -> dict[str, Any]:
@@ -54,6 +54,6 @@ def test_a_click_means_the_day_that_is_drawn_there() -> None:
 
 
 def test_the_strongest_colour_has_a_number() -> None:
-    assert strongest(YEAR["days"], "runs") == "1,234"  # type: ignore[arg-type]  # a list, here
-    assert strongest(YEAR["days"], "duration_p95_ms") == "1.5 s"  # type: ignore[arg-type]  # as above
-    assert strongest([], "failed") == "0"
+    assert format_peak_value(YEAR["days"], "runs") == "1,234"  # type: ignore[arg-type]  # a list, here
+    assert format_peak_value(YEAR["days"], "duration_p95_ms") == "1.5 s"  # type: ignore[arg-type]  # as above
+    assert format_peak_value([], "failed") == "0"

@@ -30,7 +30,10 @@ def test_what_somebody_may_not_do_is_not_offered(console: Console) -> None:
     assert [console.may("job:read", place) for place in ("", "web", "pay")] == [True, True, False]
     assert [console.may("job:create", place) for place in ("web", "pay")] == [True, False]
     assert not console.may("job:delete")
-    assert [console.place_for(one) for one in ("job:read", "job:create")] == ["web", "default"]
+    assert [console.default_namespace_for(one) for one in ("job:read", "job:create")] == [
+        "web",
+        "default",
+    ]
 
 
 def test_the_menu_has_what_somebody_may_see(console: Console) -> None:
@@ -61,5 +64,5 @@ def test_a_page_that_somebody_may_not_see_says_whom_to_ask(
     st.session_state[WHO] = {"name": "ann", "permissions": SOME}
     console.client = SimpleNamespace(can_i=lambda _: {"allowed": False, "ask": ["bob"]})
     audit = next(one.page for one in find_pages() if one.path == "audit")
-    login.refuse(audit, console)
+    login.show_missing_permission(audit, console)
     assert said == ["Audit needs admin:audit, which ann lacks", "bob can grant it"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from app.console.widgets.trial_chart import in_words, trial_chart
+from app.console.widgets.trial_chart import describe_experiment_chart, experiment_chart
 
 FOUND = {
     "since": "2026-03-01T12:00:00Z",
@@ -19,7 +19,7 @@ FOUND = {
 
 
 def test_points_and_faults_stand_where_they_were() -> None:
-    chart = trial_chart(FOUND, "Europe/Berlin")
+    chart = experiment_chart(FOUND, "Europe/Berlin")
     labels = chart["xAxis"]["data"]
     late, failed, missed, _ = (one["data"] for one in chart["series"])
     assert len(labels) == len(late) == 11
@@ -31,7 +31,7 @@ def test_points_and_faults_stand_where_they_were() -> None:
 
 
 def test_it_is_said_in_words() -> None:
-    assert in_words(FOUND) == (
+    assert describe_experiment_chart(FOUND) == (
         "7 runs before and during the experiment, 2 failed, 1 missed, 0 skipped; "
         "the latest began 900 ms late"
     )

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from app.files.document import write_yaml
 from app.files.edited import read_object
-from app.files.spliced import Place, with_values, without
+from app.files.spliced import YamlPath, with_values, without_values
 from engine.core.errors import InvalidDocument
 
 TEXT = """\
@@ -55,7 +55,7 @@ VALUES = st.recursive(
         (("more", 0), 1, "none:\n", "none:\nmore: [1]\n"),
     ],
 )
-def test_a_value_stands_at_its_place(place: Place, value: Any, old: str, new: str) -> None:
+def test_a_value_stands_at_its_place(place: YamlPath, value: Any, old: str, new: str) -> None:
     assert with_values(TEXT, {place: value}) == TEXT.replace(old, new)
 
 
@@ -68,11 +68,11 @@ def test_a_value_stands_at_its_place(place: Place, value: Any, old: str, new: st
         (("edges", 0), "edges:\n  - a -> b  # why\n", "edges: []\n"),
     ],
 )
-def test_a_value_is_taken_out(place: Place, old: str, new: str) -> None:
-    assert without(TEXT, [place]) == TEXT.replace(old, new)
+def test_a_value_is_taken_out(place: YamlPath, old: str, new: str) -> None:
+    assert without_values(TEXT, [place]) == TEXT.replace(old, new)
 
 
-def _places(value: Any, way: Place = ()) -> Iterator[tuple[Place, Any]]:
+def _places(value: Any, way: YamlPath = ()) -> Iterator[tuple[YamlPath, Any]]:
     inner = value.items() if isinstance(value, dict) else enumerate(value)
     for key, one in inner:
         yield (*way, key), one
@@ -92,7 +92,7 @@ def test_every_place_can_be_edited(data: st.DataObject, document: Any, value: An
     assert edited.startswith("# first\n")
     assert edited.endswith("# last\n")
     assume(len(place) > 1 or len(document) > 1)
-    back = without(edited, [place])
+    back = without_values(edited, [place])
     assert "# last\n" in back
     assert read_object(back) != read_object(edited)
 

@@ -12,12 +12,12 @@ from app.files.text import (
     NotUnicode,
     declared_charset,
     decode,
+    describe_undecodable_line,
     encoding_of,
     is_text,
     lines,
     read_bytes,
     stream_lines,
-    undecoded,
 )
 from engine.core.errors import InvalidDocument
 
@@ -79,7 +79,7 @@ def test_a_line_that_is_no_text_spoils_no_other() -> None:
     file = io.BytesIO("gut\rKöln\r\nende".encode("cp1252"))
     read = list(stream_lines(file, encoding_of(b"gut"), 100))
     assert [is_text(line) for line in read] == [True, False, True]
-    assert "'Köln'" in undecoded(read[1])[0]
+    assert "'Köln'" in describe_undecodable_line(read[1])[0]
     assert not file.closed
     with pytest.raises(ValueError, match="longer than 5"):
         list(stream_lines(io.BytesIO(b"a\n" + b"b" * 6), "utf-8", 5))
@@ -124,11 +124,13 @@ def test_the_byte_that_is_wrong_is_named_and_a_letter_that_was_lost_before_is_te
     data = "Köln \ufffd\nKöln Zo".encode() + b"\xeb\n"
     first, second = stream_lines(io.BytesIO(data), "utf-8", 100)
     assert is_text(first)
-    assert undecoded(second)[0] == "contains the byte 0xEB, which is invalid in UTF-8"
+    assert (
+        describe_undecodable_line(second)[0] == "contains the byte 0xEB, which is invalid in UTF-8"
+    )
 
 
 def test_half_a_character_of_utf_16_spoils_its_line_alone() -> None:
     data = "a\n".encode("utf-16-le") + b"\x00\xd8\n\x00" + "b".encode("utf-16-le")
     read = list(stream_lines(io.BytesIO(data), "utf-16-le", 100))
     assert [is_text(line) for line in read] == [True, False, True]
-    assert "UTF-16" in undecoded(read[1])[0]
+    assert "UTF-16" in describe_undecodable_line(read[1])[0]

@@ -22,8 +22,8 @@ from app.cli.main import app
 from app.client.client import Client
 from app.client.errors import ApiError
 from app.fleet import keeper, observer
-from app.fleet.keeper import Keeper
-from app.fleet.observer import Observer
+from app.fleet.keeper import BaselineEnforcer
+from app.fleet.observer import FleetMonitor
 from engine.core.version import VERSION
 from tests.kit.access import ADMIN, guarded
 from tests.kit.cluster import PATIENCE_S, ROOT
@@ -94,7 +94,7 @@ class Fleet:
         door, known = self.door, self.door.services
         done = set[str]()
 
-        class Watched(Keeper):
+        class Watched(BaselineEnforcer):
             async def keep(self, key: str, *rest: Any) -> None:
                 await super().keep(key, *rest)
                 done.add(key.rpartition("/")[2])
@@ -102,7 +102,7 @@ class Fleet:
         enforcer = Watched(known.view, door.gate, known.fleet, door.clock)
         known.fleet.forget()
         task = asyncio.create_task(
-            Observer("chronos-1", door.store, known.fleet, known.dialer, enforcer).run()
+            FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, enforcer).run()
         )
         names = {one.name for one in known.view.resources("cluster")}
         try:
@@ -161,8 +161,8 @@ async def fleet(
 ) -> AsyncIterator[Fleet]:
     """A fleet whose only member is `eu`."""
     control, *members = nodes
-    monkeypatch.setattr(keeper, "AGAIN_US", 0)
-    monkeypatch.setattr(observer, "TEND_S", PATIENCE_S)
+    monkeypatch.setattr(keeper, "CHECK_INTERVAL_US", 0)
+    monkeypatch.setattr(observer, "CONFIG_POLL_S", PATIENCE_S)
     with closing(Client(control.url)) as client:
         fleet = Fleet(control, client)
         fleet.join("eu", members[0].url, labels={"region": "eu"})
@@ -416,9 +416,9 @@ async def test_a_member_has_the_version_of_its_oldest_node(
 async def test_a_new_leader_does_not_count_an_outage_as_proof(
     fleet: Fleet, eu: Member, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(observer, "UNHEALTHY_US", 0)
+    monkeypatch.setattr(observer, "RECORD_UNHEALTHY_INTERVAL_US", 0)
     door, known = fleet.door, fleet.door.services
-    leader = Observer("chronos-1", door.store, known.fleet, known.dialer, None)
+    leader = FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, None)
     await fleet.poll()
     await leader._note(known.view.resources("cluster"))
     eu.hook = unavailable

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from packaging.version import Version
 
-from app.fleet.order import order_of
+from app.fleet.order import plan_upgrade_order
 from engine.core.clock import MINUTE_US, rfc3339
 
 NOW = 1_796_083_200_000_000
@@ -23,11 +23,11 @@ def cluster(name: str, wave: int, version: str, minutes: int, **more: Any) -> di
 
 
 def parts(*clusters: dict[str, Any]) -> dict[str, str]:
-    return {one["cluster"]: one["state"] for one in order_of(clusters, TARGET, NOW)}
+    return {one["cluster"]: one["state"] for one in plan_upgrade_order(clusters, TARGET, NOW)}
 
 
 def test_the_first_wave_goes_at_once_and_others_wait_for_it() -> None:
-    found = order_of(
+    found = plan_upgrade_order(
         [cluster("c", 2, OLD, 99), cluster("b", 1, OLD, 99), cluster("a", 1, OLD, 99)], TARGET, NOW
     )
     assert [one["state"] for one in found] == ["next", "next", "waits"]
@@ -43,21 +43,27 @@ def test_a_new_version_has_to_do_well_for_a_while() -> None:
 
 def test_whoever_is_not_well_holds_up_the_rest_and_is_not_upgraded() -> None:
     ill = {"state": "ailing", "why": ["not in touch with n2"], "well_since": None}
-    found = order_of([cluster("a", 1, OLD, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW)
+    found = plan_upgrade_order(
+        [cluster("a", 1, OLD, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW
+    )
     assert [one["state"] for one in found] == ["waits", "waits"]
     assert found[0]["why"] == "it is ailing; not in touch with n2"
-    found = order_of([cluster("a", 1, NEW, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW)
+    found = plan_upgrade_order(
+        [cluster("a", 1, NEW, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW
+    )
     assert [one["state"] for one in found] == ["proving", "waits"]
 
 
 def test_later_waves_wait_for_the_first_that_is_not_done() -> None:
-    found = order_of([cluster(str(wave), wave, OLD, 99) for wave in (3, 2, 1)], TARGET, NOW)
+    found = plan_upgrade_order(
+        [cluster(str(wave), wave, OLD, 99) for wave in (3, 2, 1)], TARGET, NOW
+    )
     assert [one["why"] for one in found] == ["", "for 1", "for 1"]
 
 
 def test_of_many_that_are_waited_for_some_are_named() -> None:
     first = [cluster(f"a{number}", 1, OLD, 99) for number in range(8)]
-    assert order_of([*first, cluster("b", 2, OLD, 99)], TARGET, NOW)[-1]["why"].endswith(
+    assert plan_upgrade_order([*first, cluster("b", 2, OLD, 99)], TARGET, NOW)[-1]["why"].endswith(
         "a4, 3 more"
     )
 

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from app.importers.crontab.calls import call_of
-from app.importers.crontab.commands import Commands
+from app.importers.crontab.calls import parse_http_command
+from app.importers.crontab.commands import CommandRunner
 from app.importers.crontab.lines import split_percent
 from app.importers.crontab.rows import (
     IMPORTED,
@@ -241,7 +241,7 @@ def test_a_line_that_calls_a_url_becomes_that_call() -> None:
     ],
 )
 def test_a_line_that_does_more_than_one_call_is_none(command: str) -> None:
-    assert call_of(command) is None
+    assert parse_http_command(command) is None
 
 
 @pytest.mark.parametrize(
@@ -254,7 +254,7 @@ def test_a_line_that_does_more_than_one_call_is_none(command: str) -> None:
     ],
 )
 def test_an_answer_that_nobody_keeps_leaves_a_plain_call(command: str) -> None:
-    call = call_of(command)
+    call = parse_http_command(command)
     assert call is not None
     assert call.webhook() == {
         "url": "https://a/run2",
@@ -276,13 +276,13 @@ def test_an_answer_that_nobody_keeps_leaves_a_plain_call(command: str) -> None:
 def test_a_header_is_sent_once_and_as_it_is_written_out(
     options: str, headers: dict[str, str]
 ) -> None:
-    call = call_of(f"curl {options} https://a")
+    call = parse_http_command(f"curl {options} https://a")
     assert call is not None
     assert call.headers == headers
 
 
 def test_an_empty_body_is_posted_too() -> None:
-    call = call_of("curl -d '' https://a")
+    call = parse_http_command("curl -d '' https://a")
     assert call is not None
     assert call.webhook()["method"] == "POST"
 
@@ -390,7 +390,7 @@ def test_a_comment_may_be_in_any_encoding_and_the_rest_is_read_in_the_one_that_i
     ],
 )
 def test_a_call_takes_no_longer_than_its_line_allows(call: str, timeout: str) -> None:
-    found = call_of(call)
+    found = parse_http_command(call)
     assert found is not None
     assert found.timeout == timeout
 
@@ -403,7 +403,7 @@ def test_every_line_of_any_text_is_accounted_for(text: str) -> None:
             assert row.outcome == IMPORTED or row.reason, row
 
 
-HERE = {"url_template": "", "commands": Commands()}
+HERE = {"url_template": "", "commands": CommandRunner()}
 
 
 def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
@@ -442,14 +442,14 @@ def test_a_users_lines_have_their_shell_zone_and_input() -> None:
 
 
 def test_commands_go_to_the_worker_of_a_host_as_a_user() -> None:
-    there = Commands(labels={"host": "db1"}, user="postgres")
+    there = CommandRunner(labels={"host": "db1"}, user="postgres")
     (command,) = commands("0 3 * * * vacuumdb --all\n", commands=there)
     assert command == {"run": "vacuumdb --all", "labels": {"host": "db1"}, "user": "postgres"}
 
 
 def test_lines_go_over_ssh_as_whom_its_connection_logs_in() -> None:
     text = "SHELL=/bin/bash\n0 3 * * * ann vacuumdb --all\n5 3 * * * root reboot\n"
-    over = Commands(connection="default/db1", user="ann")
+    over = CommandRunner(connection="default/db1", user="ann")
     _, vacuum, reboot = read(text, is_system=True, url_template="", commands=over)
     assert vacuum.document is not None
     parse_job(vacuum.document)
@@ -479,7 +479,7 @@ def test_one_call_is_made_by_the_node_where_that_is_wished() -> None:
 
 def test_a_url_and_commands_exclude_each_other() -> None:
     with pytest.raises(InvalidDocument, match="keep one of them"):
-        read("", commands=Commands())
+        read("", commands=CommandRunner())
 
 
 def test_a_changed_line_names_the_job_that_it_may_have_been() -> None:

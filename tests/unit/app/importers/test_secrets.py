@@ -6,14 +6,14 @@ from pathlib import Path
 
 import httpx
 
-from app.importers.secrets import Secrets
+from app.importers.secrets import ExtractedSecrets
 from tests.kit.door import open_door
 
 LINES = "PGPASSWORD={}\n0 3 * * * pg_dump shop\n"
 
 
 def test_the_same_value_is_kept_once() -> None:
-    secrets = Secrets()
+    secrets = ExtractedSecrets()
     kept = [secrets.keep("PG_PASSWORD", value) for value in ("a", "b", "a")]
     assert kept == ["${secret:pg-password}", "${secret:pg-password-2}", "${secret:pg-password}"]
 

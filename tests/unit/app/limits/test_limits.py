@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from app.config import load_config
 from app.limits.buckets import Limit
-from app.limits.lending import Lending
+from app.limits.lending import TokenBorrower
 from app.limits.limits import Limits
 from engine.core.rates import Rate, parse_rate
 
@@ -25,7 +25,7 @@ class Time:
         return self.us
 
 
-class Near(Lending):
+class Near(TokenBorrower):
     """Asks the other nodes of this process."""
 
     def __init__(self, nodes: list[Limits], own: int):

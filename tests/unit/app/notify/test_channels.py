@@ -16,9 +16,9 @@ from typing import Any
 
 import pytest
 
-from app.notify.channels.chats import FORMS, form_at
-from app.notify.sending import Note, Undelivered, carrier_of
-from engine.model.incident import News
+from app.notify.channels.chats import PAYLOAD_BUILDERS, payload_builder_for
+from app.notify.sending import Note, Undelivered, backend_for
+from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
 from tests.kit.services import SERVICES, peer
@@ -32,20 +32,28 @@ DOCUMENT = {
     "opened_at": "2026-12-21T08:00:00Z",
     "resolved_at": None,
 }
-NOTE = Note("msg_1", "inc_1", News.OPENED, "größe <a> failed", "HTTP 500\nJobs: a", "", DOCUMENT)
+NOTE = Note(
+    "msg_1",
+    "inc_1",
+    NotificationReason.OPENED,
+    "größe <a> failed",
+    "HTTP 500\nJobs: a",
+    "",
+    DOCUMENT,
+)
 OVER = NOTE._replace(
-    news=News.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
+    news=NotificationReason.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
 )
 
 
 def test_a_mail_reaches_all_and_an_incident_is_one_thread() -> None:
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=a@example.com,b@example.com"
-        carrier_of(address)(address, NOTE)
-        carrier_of(address)(address, OVER._replace(id="msg_2"))
+        backend_for(address)(address, NOTE)
+        backend_for(address)(address, OVER._replace(id="msg_2"))
         secret = address.replace("//", "//me:secret@")
         with pytest.raises(Undelivered, match="no encryption"):
-            carrier_of(secret)(secret, NOTE)
+            backend_for(secret)(secret, NOTE)
     (people, first), (_, second) = box.mails
     assert people == ["a@example.com", "b@example.com"]
     assert first["Message-ID"] == "<msg_1@127.0.0.1>"
@@ -82,7 +90,7 @@ def test_a_webhook_is_signed_as_the_standard_has_it() -> None:
     secret = base64.b64encode(b"0123456789abcdef01234567").decode()
     with receiver() as (host, got):
         address = f"http://{host}/hook#whsec_{secret}"
-        carrier_of(address)(address, NOTE)
+        backend_for(address)(address, NOTE)
     ((path, headers, body),) = got
     assert path == "/hook"
     assert json.loads(body) == DOCUMENT
@@ -141,17 +149,17 @@ def test_a_service_takes_its_message(service: str, path: str) -> None:
         wanted = SERVICES[f"notification/{service}-message"]
         stand_in.expect(replace(wanted, body=wanted.body | STRUCTURED_TEXT.get(service, {})))
         address = f"{service}+{stand_in.url}{path}"
-        carrier_of(address)(address, NOTE)
+        backend_for(address)(address, NOTE)
         assert (stand_in.calls, stand_in.faults) == (1, [])
     host = wanted.host.replace("\\", "")
-    assert form_at(f"https://{host}/") is FORMS[service]
+    assert payload_builder_for(f"https://{host}/") is PAYLOAD_BUILDERS[service]
 
 
 def test_pagerduty_and_alertmanager_know_an_incident_by_its_id() -> None:
     with receiver(202) as (host, got):
         for note in (NOTE, OVER):
             for address in (f"pagerduty+http://key@{host}", f"alertmanager+http://{host}"):
-                carrier_of(address)(address, note)
+                backend_for(address)(address, note)
     events = [json.loads(body) for path, _, body in got if path == "/v2/enqueue"]
     assert [one["event_action"] for one in events] == ["trigger", "resolve"]
     assert {one["dedup_key"] for one in events} == {"inc_1"}
@@ -164,9 +172,9 @@ def test_pagerduty_and_alertmanager_know_an_incident_by_its_id() -> None:
 
 def test_a_refusal_is_told_with_its_reason() -> None:
     with receiver(403) as (host, _), pytest.raises(Undelivered, match="HTTP 403"):
-        carrier_of("http://x")(f"http://{host}/", NOTE)
+        backend_for("http://x")(f"http://{host}/", NOTE)
     with pytest.raises(Undelivered) as caught:
-        carrier_of("smtp://x")("smtp://mail.example.com", NOTE)
+        backend_for("smtp://x")("smtp://mail.example.com", NOTE)
     assert caught.value.is_final
 
 
@@ -175,8 +183,8 @@ def test_a_phone_reads_what_the_push_service_cannot() -> None:
     with receiver(201) as (host, got):
         address = phone.address(f"http://{host}/push/1")
         many = DOCUMENT | {"cause": "größe " * 1000, "jobs_total": 200}
-        carrier_of(address)(address, NOTE._replace(answer="/answer/x", document=many))
-        carrier_of(address)(address, OVER)
+        backend_for(address)(address, NOTE._replace(answer="/answer/x", document=many))
+        backend_for(address)(address, OVER)
     (path, headers, body), (_, later, end) = got
     assert path == "/push/1"
     assert len(body) < 4096
@@ -200,7 +208,7 @@ def test_a_phone_that_unsubscribed_is_not_tried_again(status: int, is_final: boo
     with receiver(status) as (host, _):
         address = Subscription().address(f"http://{host}/push/1")
         with pytest.raises(Undelivered) as caught:
-            carrier_of(address)(address, NOTE)
+            backend_for(address)(address, NOTE)
     assert caught.value.is_final is is_final
 
 
@@ -208,5 +216,5 @@ def test_an_address_that_no_phone_gave_is_refused_for_good() -> None:
     for rest in ("", "#p256dh=AAAA&auth=AAAA&key=AAAA&from=x"):
         address = f"webpush+https://127.0.0.1:9/push{rest}"
         with pytest.raises(Undelivered, match="/phone") as caught:
-            carrier_of(address)(address, NOTE)
+            backend_for(address)(address, NOTE)
         assert caught.value.is_final

@@ -4,7 +4,7 @@ import pytest
 
 from engine.model.execution import Status, Trigger
 from engine.model.workflow_document import as_job
-from engine.scheduler.steps_due import StepsDue
+from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
@@ -50,7 +50,7 @@ class Drill(Story):
     def steps(self, **answers):
         self.begin(self.start("flow"))
         while True:
-            due = StepsDue(self.view)
+            due = DueWorkflowRuns(self.view)
             due.rebuild()
             command = due.plan(self.log.now, epoch=self.view.epoch, policies=None)
             if command is None:

@@ -11,9 +11,9 @@ import pytest
 from msgspec import structs
 
 from app.notify.alerts import Alert
-from app.notify.planning import GATHERED_US
+from app.notify.planning import GROUP_WAIT_US
 from app.notify.rules import rules_of
-from app.operate.batches import JOBS_MAX, alert_of, watched
+from app.operate.batches import JOBS_MAX, active_batches, forecast_alert
 from app.operate.forecast_worker import foresee
 from app.operate.forecaster import Forecaster
 from engine.history.segments import segment_path
@@ -55,12 +55,12 @@ class Nights(Story):
     def look(self, at: int) -> list[tuple[str, str]]:
         """What is said of what the forecasts say."""
         self.log.now = at
-        batches, found = watched(self.view, rules_of(self.view), at)
+        batches, found = active_batches(self.view, rules_of(self.view), at)
         for one in batches:
             ends = foresee(self.folder, one.batch)
-            found += [alert for end in ends if (alert := alert_of(self.view, one, end))]
+            found += [alert for end in ends if (alert := forecast_alert(self.view, one, end))]
         self.foreseen = found
-        return self.round() + self.round(GATHERED_US)
+        return self.round() + self.round(GROUP_WAIT_US)
 
 
 @pytest.fixture
@@ -111,14 +111,14 @@ def test_a_run_that_waits_for_a_slow_one_ends_behind_it(nights: Nights) -> None:
 
 def test_a_forecast_that_changes_its_mind_is_one_incident_a_day(nights: Nights) -> None:
     nights.begin(NIGHT + 2 * HOUR + SECOND)
-    [one], _ = watched(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
+    [one], _ = active_batches(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
 
     def said(late: float, at: int) -> list[tuple[str, str]]:
         end = SimpleNamespace(late=late, p10=at, p50=at, p90=at, last="job_load")
         now = one._replace(batch=structs.replace(one.batch, now_us=at))
-        alert: Alert | None = alert_of(nights.view, now, end)  # type: ignore[arg-type]
+        alert: Alert | None = forecast_alert(nights.view, now, end)  # type: ignore[arg-type]
         nights.log.now, nights.foreseen = at, [alert] if alert else []
-        return nights.round() + nights.round(GATHERED_US)
+        return nights.round() + nights.round(GROUP_WAIT_US)
 
     assert said(0.4, NIGHT + 3 * HOUR) == []
     assert said(0.6, NIGHT + 3 * HOUR + HOUR // 2) == OPENED

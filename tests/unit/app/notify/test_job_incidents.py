@@ -3,12 +3,12 @@
 import pytest
 from msgspec import structs
 
-from app.notify.alerts import Heard
-from app.notify.planning import BACK_US, GATHERED_US, plan
+from app.notify.alerts import AlertCollector
+from app.notify.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.notify.rules import rules_of
 from engine.history.recent_failures import PastFailure
 from engine.model.execution import Status, Trigger
-from engine.model.incident import News
+from engine.model.incident import NotificationReason
 from engine.model.workflow_document import as_job
 from engine.state.messages.executions import (
     CancelExecution,
@@ -33,7 +33,7 @@ STEP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
 
 def settle(story):
     """The messages of the rounds that it takes to announce or resolve something."""
-    return story.round() + story.round(GATHERED_US) + story.round()
+    return story.round() + story.round(GROUP_WAIT_US) + story.round()
 
 
 def open_titles(story):
@@ -115,7 +115,7 @@ def test_a_job_that_joins_an_incident_is_announced_even_after_an_acknowledgement
 
 def test_a_job_that_fails_again_keeps_a_shared_incident_open():
     story = outage()
-    for pause, expected in ((SECOND, []), (BACK_US, UPDATED)):
+    for pause, expected in ((SECOND, []), (RECURRENCE_WINDOW_US, UPDATED)):
         story.run("a")
         assert settle(story) + story.round(pause) == []
         story.run("a", 503)
@@ -269,7 +269,7 @@ class WorkflowStory(Story):
         self.broken = {"pay"}
         self.log = Flows(lambda name, _run: None if name in self.broken else "ok")
         self.view, self.seen = self.log.view, 0
-        self.heard = Heard(self.view)
+        self.heard = AlertCollector(self.view)
         self.define("channel", "ops")
         document = {"kind": "workflow", "name": "nightly", "edges": [*edges]} | fields
         workflow = spec(**{"webhook": None} | as_job(document | {"nodes": {"pay": pay, "b": STEP}}))
@@ -336,7 +336,7 @@ def restart_from_snapshot(story):
         if isinstance(event, ExecutionEnded) and event.status is Status.FAILED
     ]
     assert failures
-    story.heard, story.number = Heard(story.view), 0
+    story.heard, story.number = AlertCollector(story.view), 0
     story.heard.recall(failures)
 
 
@@ -528,7 +528,7 @@ def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
     story = Story(*SIX, "late")
 
     def old_round():
-        story.log.now += GATHERED_US
+        story.log.now += GROUP_WAIT_US
         story.number, alerts = story.heard.after(story.number, story.log.now)
         changed = plan(story.view, rules_of(story.view), alerts, story.log.now, level=3)
         story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=tuple(changed)))
@@ -543,7 +543,9 @@ def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
     assert old_round() == []
     incident = story.incident
     assert (incident.affected, incident.namespace, incident.is_open) == ({}, "", True)
-    assert [(sent.news, sent.jobs) for sent in incident.messages] == [(News.OPENED, ())]
+    assert [(sent.news, sent.jobs) for sent in incident.messages] == [
+        (NotificationReason.OPENED, ())
+    ]
     assert settle(story) == []
     for name in (*SIX, "late"):
         story.run(name)

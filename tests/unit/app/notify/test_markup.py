@@ -8,10 +8,10 @@ import pytest
 from markdown_it import MarkdownIt
 
 from app.notify.channels.apprise import escaped_message
-from app.notify.channels.chats import FORMS
+from app.notify.channels.chats import PAYLOAD_BUILDERS
 from app.notify.markup import escape_markdown, slack_fallback
-from app.notify.sending import CARRIERS, OUTPUT_HEADING, Note, carrier_of
-from engine.model.incident import News
+from app.notify.sending import CHANNEL_BACKENDS, OUTPUT_HEADING, Note, backend_for
+from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 
 LINK = "https://console.test/execution?id=exe_1"
@@ -29,7 +29,7 @@ SUMMARY = f"{COMMENT}\nThe run: {LINK}"
 NOTE = Note(
     "msg_1",
     "inc_1",
-    News.OPENED,
+    NotificationReason.OPENED,
     TITLE,
     SUMMARY + OUTPUT_HEADING + OUTPUT,
     LINK,
@@ -59,7 +59,7 @@ def assert_plain_markdown(markdown, own_markup=()):
 
 
 def body_for(service, query=""):
-    return FORMS[service](f"http://127.0.0.1/path{query}", NOTE)[1]
+    return PAYLOAD_BUILDERS[service](f"http://127.0.0.1/path{query}", NOTE)[1]
 
 
 def check_slack():
@@ -118,7 +118,7 @@ def check_apprise():
 def check_smtp():
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=a@example.com"
-        carrier_of(address)(address, NOTE._replace(title="a\r\nBcc: b@example.com"))
+        backend_for(address)(address, NOTE._replace(title="a\r\nBcc: b@example.com"))
     ((_, mail),) = box.mails
     assert (mail.get_content_type(), mail["Bcc"]) == ("text/plain", None)
 
@@ -140,7 +140,11 @@ def test_users_cannot_add_links_mentions_or_formatting(channel):
 
 
 def test_every_type_of_channel_is_checked():
-    built_in = {name for name in CARRIERS.names() if CARRIERS.get(name).__module__[:4] == "app."}
+    built_in = {
+        name
+        for name in CHANNEL_BACKENDS.names()
+        if CHANNEL_BACKENDS.get(name).__module__[:4] == "app."
+    }
     assert {name.partition("+")[0] for name in built_in} == {*CHECKS, *NO_MARKUP, "smtps"}
 
 
@@ -152,6 +156,6 @@ def test_ordinary_text_is_unchanged():
 def test_a_long_message_fits_into_discord_and_keeps_the_end_of_its_output():
     output = "x" * 1_400 + "\nlast line"
     note = NOTE._replace(text="*" * 900 + OUTPUT_HEADING + output, output=output)
-    content = FORMS["discord"]("http://127.0.0.1/", note)[1]["content"]
+    content = PAYLOAD_BUILDERS["discord"]("http://127.0.0.1/", note)[1]["content"]
     assert len(content) <= 2_000
     assert content.endswith("last line\n```")

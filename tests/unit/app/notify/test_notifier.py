@@ -19,8 +19,8 @@ from tests.unit.app.notify.test_planning import Story
 
 
 async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_path, monkeypatch):
-    monkeypatch.setattr(module, "PACE_S", 0.01)
-    monkeypatch.setattr(planning, "GATHERED_US", 0)
+    monkeypatch.setattr(module, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
     sent, errors = [], [RecursionError()]
 
     def level():
@@ -56,8 +56,8 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
 
 
 async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monkeypatch):
-    monkeypatch.setattr(module, "PACE_S", 0.01)
-    monkeypatch.setattr(planning, "GATHERED_US", 0)
+    monkeypatch.setattr(module, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
     async with open_door(tmp_path) as (door, client):
         await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
         store, clock = door.store, door.services.clock

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from app.notify.alerts import Alert, Heard, lasting
-from app.notify.planning import BACK_US, GATHERED_US, plan
+from app.notify.alerts import Alert, AlertCollector, ongoing_alerts
+from app.notify.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.notify.rules import rules_of
 from engine.federation.members import Member, Membership
 from engine.federation.register import Register
@@ -51,7 +51,7 @@ class Story:
         once = {"retry_policy": {"max_attempts": 1}} | fields
         self.log.with_jobs(*(new_job(name, next_us=30 * DAY, **once) for name in jobs))
         self.view = View(self.log.state, threading.Lock())
-        self.heard, self.number = Heard(self.view), 0
+        self.heard, self.number = AlertCollector(self.view), 0
         self.alarms: list[str] = []
         self.tallies: dict[str, tuple[int, int]] = {}
         self.foreseen: list[Alert] | None = []
@@ -91,7 +91,7 @@ class Story:
         now, rules = self.log.now, rules_of(self.view)
         self.number, alerts = self.heard.after(self.number, now)
         said = self.foreseen, self.spent
-        alerts += lasting(self.view, rules, lambda: self.alarms, self.tallies, now, *said)
+        alerts += ongoing_alerts(self.view, rules, lambda: self.alarms, self.tallies, now, *said)
         before = {m.id for one in self.view.incidents() for m in one.messages}
         incidents = tuple(plan(self.view, rules, alerts, now))
         self.log.ok(RecordIncidents(epoch=self.log.state.epoch, incidents=incidents))
@@ -110,7 +110,7 @@ def test_a_failure_is_reported_once_and_so_is_its_end() -> None:
     story = Story("a")
     story.run("a", 500)
     assert story.round() == []  # it gathers
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert (story.incident.title, story.incident.cause) == ("a failed", "HTTP 500")
     for _ in range(3):
         story.run("a", 500)
@@ -126,7 +126,7 @@ def test_channels_that_no_rule_names_hear_of_their_own_namespace() -> None:
     story.define("channel", "blue", "blue")
     story.run("a", 500)
     story.round()
-    assert story.round(GATHERED_US) == [("ops", "opened"), ("red", "opened")]
+    assert story.round(GROUP_WAIT_US) == [("ops", "opened"), ("red", "opened")]
 
 
 def test_a_short_failure_is_reported_too() -> None:
@@ -134,7 +134,7 @@ def test_a_short_failure_is_reported_too() -> None:
     story.run("a", 500)
     story.run("a")
     assert story.round() == []
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert story.round() == RESOLVED
 
 
@@ -144,7 +144,7 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     for name in names:
         story.run(name, 503)
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert len(story.view.incidents()) == 1
     assert (story.incident.title, story.incident.jobs_total) == (
         "127.0.0.1:9 is not responding",
@@ -180,20 +180,20 @@ def test_what_comes_and_goes_is_reported_twice_at_most_in_ten_minutes() -> None:
         story.run("a")
         said += story.round(3 * SECOND)
     assert said == [*OPENED, *RESOLVED, *OPENED]
-    assert story.round(BACK_US) == RESOLVED
+    assert story.round(RECURRENCE_WINDOW_US) == RESOLVED
 
 
 def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
     story = Story("a", "b")
     story.run("a", 500)
     story.round()
-    story.round(GATHERED_US)
+    story.round(GROUP_WAIT_US)
     story.run("a")
     story.round()
     story.run("b", 500)  # nobody has looked yet
     story.number = 0  # another leader has heard it all, and reads what was made of it
     assert story.round() == []
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert [one.title for one in story.view.incidents()] == ["a failed", "b failed"]
 
 
@@ -205,7 +205,7 @@ def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
     )
     story.run("a", 500)
     story.round()
-    assert story.round(GATHERED_US) == []  # one failure is none, by this rule
+    assert story.round(GROUP_WAIT_US) == []  # one failure is none, by this rule
     story.run("a", 500)
     assert story.round() == OPENED
     assert story.round(10 * 60 * SECOND) == []
@@ -216,7 +216,7 @@ def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
     story.run("a", 500)
     story.run("a", 500)
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     story.log.ok(AnswerIncident(id=story.incident.id, note="on it"))
     assert (story.incident.by, story.incident.state) == ("alice", "acknowledged")
     assert story.round(HOUR) == []
@@ -241,7 +241,7 @@ def test_a_rule_is_about_what_it_says(rule: dict[str, Any], is_told: bool) -> No
     story.define("rule", "default", **rule)
     story.run("a", 500)
     story.round()
-    assert (story.round(GATHERED_US) == OPENED) is is_told
+    assert (story.round(GROUP_WAIT_US) == OPENED) is is_told
 
 
 def assign_to_another_region(story: Story) -> None:
@@ -258,14 +258,14 @@ def test_a_deadline_is_left_to_the_region_that_runs_the_job() -> None:
     assign_to_another_region(story)
     story.log.now += DAY + 4 * HOUR
     story.round()
-    assert story.round(GATHERED_US) == []
+    assert story.round(GROUP_WAIT_US) == []
 
 
 def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
     story = Story("backup")
     story.run("backup", 500)
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assign_to_another_region(story)
     assert story.round() == []
     story.log.now = due = 30 * DAY
@@ -283,10 +283,10 @@ def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
     story.run("backup")
     story.log.now += 3 * HOUR
     story.round()
-    assert story.round(GATHERED_US) == []
+    assert story.round(GROUP_WAIT_US) == []
     story.log.now += DAY  # it did not run on this one
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert story.incident.title == "backup was not done by 03:00"
     story.run("backup")
     assert story.round() == RESOLVED
@@ -299,14 +299,14 @@ def test_a_run_that_takes_too_long_and_an_alarm_last_while_they_do() -> None:
     story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
     story.log.ok(StartExecutions(epoch=story.log.state.epoch, begins=(Begin("exe_x", 1),)))
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     story.alarms = ["the disk of n1 has not completed a flush for 9 s"]
     assert story.round() == []
     assert story.incident.title == "the disk of n1 has not completed a flush for 7 s"
     story.alarms = []
     assert story.round() == RESOLVED
     story.round(HOUR)
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert story.incident.title == "a has run for more than 30m"
 
 
@@ -321,7 +321,7 @@ def test_a_version_that_a_rule_rolled_back_is_reported_and_a_persons_rollback_is
         back = EndCanary(job_id=f"job_{name}", version=2, is_promoted=False, reason="it fails")
         story.heard.take(story.log.do(back))
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert (story.incident.title, story.incident.cause) == (
         "a is back on version 1",
         "version 2 was rolled back: it fails",
@@ -338,7 +338,7 @@ def test_who_is_on_call_is_told_and_then_the_next() -> None:
     story.define("rule", "default", channels=["@week"])
     story.run("a", 500)
     story.round()
-    assert story.round(GATHERED_US) == [("ann", "opened")]
+    assert story.round(GROUP_WAIT_US) == [("ann", "opened")]
     assert story.round(HOUR) == []
     assert story.round(DAY) == [("bob", "opened")]
 
@@ -350,7 +350,7 @@ def test_an_objective_is_missed_when_its_room_is_used_up() -> None:
     assert story.round() == []
     story.tallies = {"job_a": (1_000, 11)}
     story.round()
-    assert story.round(GATHERED_US) == [("ops", "opened")]
+    assert story.round(GROUP_WAIT_US) == [("ops", "opened")]
     assert story.incident.cause == "11 of 1,000 runs failed in 30 days, and the objective allows 10"
     story.tallies = {"job_a": (1_100, 11)}
     assert story.round(HOUR) == [("ops", "resolved")]
@@ -368,7 +368,7 @@ def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() ->
         one = PutOff(f"exe_{name}", 1, log.now, "127.0.0.1:9", "", log.now + HOUR)
         log.ok(PutOffAttempts(epoch=epoch, attempts=(one,)))
     story.round()
-    assert story.round(GATHERED_US) == OPENED
+    assert story.round(GROUP_WAIT_US) == OPENED
     assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 is not responding", why)
     assert story.incident.jobs_total == 2
     log.ok(RecordTargets(epoch=epoch, closed=("127.0.0.1:9",)))
@@ -397,4 +397,4 @@ def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
         log.now = at
         ping = Ping(job_id="job_a", execution_id=f"exe_{at}", signal=Signal.FAIL, at_us=at)
         story.heard.take(log.do(RecordPings(pings=(ping,))))
-        assert story.round() + story.round(GATHERED_US) == expected
+        assert story.round() + story.round(GROUP_WAIT_US) == expected

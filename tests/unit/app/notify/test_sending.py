@@ -12,9 +12,9 @@ from msgspec import structs
 
 from app.keyring import Keyring
 from app.notify.sending import Sender, Undelivered
-from app.notify.watcher import Watcher
+from app.notify.watcher import ExternalHeartbeat
 from engine.dispatch.egress import Route
-from engine.model.incident import AffectedJob, News
+from engine.model.incident import AffectedJob, NotificationReason
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.view import View
 from tests.kit.cluster import wait_for
@@ -28,7 +28,7 @@ async def test_a_message_says_what_helps(tmp_path: Path) -> None:
     view = View(Log().with_jobs(new_job("a")).state, threading.Lock())
     sender = Sender(view, keyring, "http://c/", "http://api", lambda _: {"job_a": 60_000_000})
     told = incident(opened_us=90_000_000, jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    note = sender.note(told, told.message("channel/default/ops", News.OPENED, 0))
+    note = sender.note(told, told.message("channel/default/ops", NotificationReason.OPENED, 0))
     cause, jobs, since, good, run, steps, again, answer, link = note.text.splitlines()
     assert set(note.links) == {line.split()[-1] for line in (run, steps, again, answer, link)}
     assert (cause, jobs, since) == ("HTTP 500", "Jobs: default/a", "Since 1970-01-01T00:01:30Z")
@@ -48,7 +48,7 @@ async def test_a_message_leads_to_the_trace_of_a_run_that_failed(tmp_path: Path)
     view = View(Log().with_jobs(new_job("a")).state, threading.Lock())
     sender = Sender(view, keyring, trace=lambda run: f"http://traces/{run}")
     told = incident(jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    text = sender.note(told, told.message("channel/default/ops", News.OPENED, 0)).text
+    text = sender.note(told, told.message("channel/default/ops", NotificationReason.OPENED, 0)).text
     assert "Its trace: http://traces/exe_1" in text.splitlines()
 
 
@@ -59,9 +59,14 @@ async def test_a_channel_is_told_no_names_of_other_namespaces(tmp_path: Path) ->
     view = View(Log().with_jobs(*jobs).state, threading.Lock())
     sender = Sender(view, keyring, "http://c", output=lambda _: "output of blue")
     told = incident(jobs=("job_a", "job_b"), jobs_total=2, execution_id="exe_blue")
-    assert "blue" not in sender.note(told, told.message("channel/red/x", News.OPENED, 0)).text
+    assert (
+        "blue"
+        not in sender.note(told, told.message("channel/red/x", NotificationReason.OPENED, 0)).text
+    )
     said = [
-        sender.note(told, told.message(f"channel/{place}/x", News.OPENED, 0)).text.splitlines()[1]
+        sender.note(
+            told, told.message(f"channel/{place}/x", NotificationReason.OPENED, 0)
+        ).text.splitlines()[1]
         for place in ("default", "red")
     ]
     assert said == ["Jobs: red/a, blue/b", "Jobs: red/a and 1 more"]
@@ -90,7 +95,7 @@ async def test_what_a_server_repeats_of_its_address_is_hidden(tmp_path: Path) ->
     sender = Sender(View(log.state, threading.Lock()), keyring)
     told = incident()
     with pytest.raises(Undelivered) as refused:
-        sender.send(told, told.message("channel/default/ops", News.OPENED, 0))
+        sender.send(told, told.message("channel/default/ops", NotificationReason.OPENED, 0))
     server.server_close()
     assert str(refused.value) == "HTTP 404: nobody is at ***"
 
@@ -110,7 +115,10 @@ async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = f"http://127.0.0.1:{server.server_port}"
-    watchers = [Watcher(f"{url}/{well}", lambda well=well: well, Route()) for well in (False, True)]
+    watchers = [
+        ExternalHeartbeat(f"{url}/{well}", lambda well=well: well, Route())
+        for well in (False, True)
+    ]
     tasks = [asyncio.create_task(watcher.run()) for watcher in watchers]
     try:
         await asyncio.to_thread(wait_for, lambda: calls)
@@ -139,7 +147,7 @@ async def test_an_update_has_the_cause_output_and_link_of_the_job_that_joined(tm
         "job_b": AffectedJob(fire_us=1, joined_us=1, cause="exit status 3", execution_id="exe_b"),
     }
     shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, opened_us=1_234_567)
-    message = shared.message("channel/default/ops", News.UPDATED, 5)
+    message = shared.message("channel/default/ops", NotificationReason.UPDATED, 5)
     note = sender.note(shared, structs.replace(message, jobs=("job_b",)))
     assert note.summary.splitlines() == [
         "exit status 3",
@@ -161,5 +169,5 @@ async def test_a_message_is_sent_when_the_history_cannot_be_read(tmp_path):
 
     sender = await sender_of(tmp_path, output=broken, successes=broken)
     failed = incident(jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    note = sender.note(failed, failed.message("channel/default/ops", News.OPENED, 0))
+    note = sender.note(failed, failed.message("channel/default/ops", NotificationReason.OPENED, 0))
     assert note.text.startswith("HTTP 500\nJobs: default/a")

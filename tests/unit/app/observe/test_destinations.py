@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from app.config import load_config
 from app.observe.traces.destinations import destination_of
 from app.observe.traces.sampling import TraceLinks
-from app.observe.traces.senders import Token
-from app.settings.traces import TracesSettings, by_variables
+from app.observe.traces.senders import ServiceAccountToken
+from app.settings.traces import TracesSettings, with_otel_environment
 from engine.core.errors import InvalidDocument
 from engine.dispatch.headers import trace_id
 
@@ -91,7 +91,7 @@ def test_the_variables_of_opentelemetry_mean_what_they_mean_elsewhere() -> None:
         "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
         "OTEL_TRACES_SAMPLER_ARG": "0.25",
     }
-    found = by_variables(settings(), variables)
+    found = with_otel_environment(settings(), variables)
     assert (found.endpoint, found.protocol, found.timeout_us) == (
         "http://otel:4318",
         "grpc",
@@ -100,10 +100,10 @@ def test_the_variables_of_opentelemetry_mean_what_they_mean_elsewhere() -> None:
     assert found.headers == {"api-key": "a b", "x": "1"}
     assert found.attributes == {"team": "blue", "service.name": "cron"}
     assert (found.successes, found.ca_file) == (0.25, None)
-    assert by_variables(settings(successes=0.5), variables).successes == 0.5
-    assert by_variables(settings(to="jaeger"), variables).endpoint == ""
+    assert with_otel_environment(settings(successes=0.5), variables).successes == 0.5
+    assert with_otel_environment(settings(to="jaeger"), variables).endpoint == ""
     for off in ({"OTEL_SDK_DISABLED": "true"}, {"OTEL_TRACES_EXPORTER": "none"}):
-        assert not by_variables(settings(), variables | off).is_on
+        assert not with_otel_environment(settings(), variables | off).is_on
 
 
 def test_a_node_reads_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -134,7 +134,7 @@ def test_a_service_account_signs_for_itself_and_anew_before_it_is_over() -> None
         serialization.NoEncryption(),
     )
     account = {"client_email": "cron@shop", "private_key": pem.decode(), "private_key_id": "7"}
-    token, now_us = Token(json.dumps(account)), 1_800_000_000_000_000
+    token, now_us = ServiceAccountToken(json.dumps(account)), 1_800_000_000_000_000
     first = token.text(now_us)
     said = jwt.decode(
         first, key.public_key(), ["RS256"], options={"verify_exp": False, "verify_iat": False}

@@ -12,7 +12,7 @@ import pytest
 
 from app.observe.traces import exporter as exporting
 from app.observe.traces.destinations import destination_of
-from app.observe.traces.ended import Ended
+from app.observe.traces.ended import TraceRecord
 from app.observe.traces.exporter import TraceExporter
 from app.settings.traces import TracesSettings
 from engine.core.clock import SystemClock
@@ -23,12 +23,12 @@ from tests.kit.collector import Collector
 from tests.kit.jobs import known, spec
 
 
-class Waiting(list[Ended]):
-    """Attempts that ended, as `EndedRuns` hands them out."""
+class Waiting(list[TraceRecord]):
+    """Attempts that ended, as `TraceBuffer` hands them out."""
 
     dropped = 0
 
-    def next(self, most: int) -> list[Ended]:
+    def next(self, most: int) -> list[TraceRecord]:
         found = self[:most]
         del self[:most]
         return found
@@ -36,7 +36,7 @@ class Waiting(list[Ended]):
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(exporting, "PACE_S", 0.01)
+    monkeypatch.setattr(exporting, "EXPORT_INTERVAL_S", 0.01)
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def collector() -> Iterator[Collector]:
     found.close()
 
 
-def ended(number: int = 1) -> Ended:
+def ended(number: int = 1) -> TraceRecord:
     execution = Execution(
         id=f"exe_{number}",
         job_id="job_a",
@@ -65,7 +65,7 @@ def ended(number: int = 1) -> Ended:
         error="HTTP 500",
         status_code=500,
     )
-    return Ended(known("job_a", spec()), execution, result, None)
+    return TraceRecord(known("job_a", spec()), execution, result, None)
 
 
 class Exporting:
@@ -154,7 +154,7 @@ def test_what_a_collector_refuses_for_good_is_counted_and_told_once(collector: C
 def test_what_waits_is_sent_when_the_node_stops(
     collector: Collector, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(exporting, "PACE_S", 60)
+    monkeypatch.setattr(exporting, "EXPORT_INTERVAL_S", 60)
     with Exporting(endpoint=collector.http()) as one:
         one.waiting += [ended(number) for number in range(600)]
     assert one.exporter.sent == 601

@@ -11,14 +11,14 @@ import pytest
 from app.config import load_config
 from app.dispatch_feed import DispatchFeed
 from app.observe.traces import ended as waiting
-from app.observe.traces.calls import call_of
-from app.observe.traces.ended import EndedRuns
-from app.observe.traces.sampling import Sampling
-from app.observe.traces.spans import Batches
+from app.observe.traces.calls import describe_attempt_span
+from app.observe.traces.ended import TraceBuffer
+from app.observe.traces.sampling import TraceSampler
+from app.observe.traces.spans import SpanBatchBuilder
 from engine.core.ids import execution_id
-from engine.dispatch.headers import identity, named_identity, trace_id, traceparent
+from engine.dispatch.headers import identity_header_lines, identity_headers, trace_id, traceparent
 from engine.model.execution import AttemptOutcome, Trigger
-from engine.scheduler.events import DueBatches, ready
+from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.jobs import CreateJobs
@@ -35,12 +35,12 @@ class Traced:
     def __init__(self, door: Door):
         self.door = door
         self.epoch = door.store.view.epoch
-        self.batches = Batches({"service.name": "chronos"})
+        self.batches = SpanBatchBuilder({"service.name": "chronos"})
         self.follow()
 
-    def follow(self, share: float = 1.0) -> EndedRuns:
-        chosen = Sampling(share).chosen if share < 1 else None
-        self.ended = EndedRuns(self.door.store.view, lambda: self.epoch, chosen)
+    def follow(self, share: float = 1.0) -> TraceBuffer:
+        chosen = TraceSampler(share).chosen if share < 1 else None
+        self.ended = TraceBuffer(self.door.store.view, lambda: self.epoch, chosen)
         self.door.replica.subscribe(self.ended.take)
         return self.ended
 
@@ -142,7 +142,7 @@ def test_a_node_that_does_not_lead_tells_nothing(traced: Traced) -> None:
 def test_many_successes_push_out_no_failure(
     traced: Traced, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(waiting, "KEPT_MAX", 2)
+    monkeypatch.setattr(waiting, "QUEUE_SIZE_MAX", 2)
     ended = traced.follow()
     ended._successes = type(ended._successes)(maxlen=2)
     traced.add(retry_policy={"max_attempts": 1})
@@ -177,7 +177,7 @@ def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
             sent.extend(requests)
 
     hands: Any = Hands()
-    sampling = Sampling(0.5)
+    sampling = TraceSampler(0.5)
     feed = DispatchFeed(traced.door.store.view, hands, lambda: traced.epoch, sampling.chosen)
     traced.door.replica.subscribe(feed.take)
     traced.follow(share=0.5)
@@ -189,7 +189,7 @@ def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
     flagged = {
         request.execution.id
         for request in sent
-        if named_identity(request)["traceparent"].endswith("-01")
+        if identity_headers(request)["traceparent"].endswith("-01")
     }
     assert kept == flagged
     assert 5 < len(kept) < 35
@@ -197,8 +197,8 @@ def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
 
 def test_the_share_of_traces_is_as_asked() -> None:
     runs = [execution_id("job_a", 1, at) for at in range(4000)]
-    assert 350 < sum(map(Sampling(0.1).chosen, runs)) < 450
-    assert not any(map(Sampling(0.0).chosen, runs))
+    assert 350 < sum(map(TraceSampler(0.1).chosen, runs)) < 450
+    assert not any(map(TraceSampler(0.0).chosen, runs))
 
 
 @pytest.mark.parametrize(
@@ -237,7 +237,7 @@ def test_each_protocol_is_named_as_everybody_names_it(
     protocol: str, options: dict[str, Any], name: str, attributes: dict[str, Any]
 ) -> None:
     job = known("job_a", spec(webhook=None, dispatch={"type": protocol, protocol: options}))
-    call = call_of(job)
+    call = describe_attempt_span(job)
     assert call.name == name
     assert attributes.items() <= call.attributes.items()
 
@@ -284,10 +284,10 @@ async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
         (run, 1),
     }
     for request in requests:
-        context = named_identity(request)["traceparent"]
+        context = identity_headers(request)["traceparent"]
         _, trace, span, _ = context.split("-")
         assert (trace, names[bytes.fromhex(span)]) == (trace_id(run).hex(), "GET")
-        assert context in identity(request)
+        assert context in identity_header_lines(request)
     assert traced.door.history.wait_for(traced.door.store.index, 60)
     deepest = (await client.get(f"/api/v1/executions/{requests[0].execution.id}")).json()["data"]
     assert trace_id(run).hex() in deepest["trace_url"]
@@ -322,7 +322,7 @@ async def test_a_trace_links_to_the_span_of_its_caller(api, way):
         due = DueBatches(view)
         due.rebuild()
         now = door.store.now_us()
-        batches = ready(door.store.view, due.take(now), now)
+        batches = prepare_batches(door.store.view, due.take(now), now)
         door.store.apply(StartBatches(epoch=view.epoch, batches=batches))
     else:
         path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"

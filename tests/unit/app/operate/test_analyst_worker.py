@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from hypothesis import given
 from hypothesis import strategies as st
 
-from app.operate.analyst_worker import JOBS_A_READ, ROUND_US, in_turn
+from app.operate.analyst_worker import JOBS_PER_READ, ROUND_US, take_job_batches
 from engine.core.ids import Instant, JobId
 
 
@@ -34,21 +34,24 @@ def slowly(jobs: Iterator[list[JobId]], clock: Watch, each_us: int) -> list[JobI
 
 
 def test_a_round_ends_and_the_next_goes_on_where_it_ended() -> None:
-    clock, waiting = Watch(), dict.fromkeys(f"job_{number:03}" for number in range(3 * JOBS_A_READ))
-    first = slowly(in_turn(waiting, clock), clock, ROUND_US)
+    clock, waiting = (
+        Watch(),
+        dict.fromkeys(f"job_{number:03}" for number in range(3 * JOBS_PER_READ)),
+    )
+    first = slowly(take_job_batches(waiting, clock), clock, ROUND_US)
     waiting |= dict.fromkeys([*first, "job_100"])  # all of them ran again
-    second = slowly(in_turn(waiting, clock), clock, ROUND_US)
-    assert len(first) == len(second) == JOBS_A_READ
+    second = slowly(take_job_batches(waiting, clock), clock, ROUND_US)
+    assert len(first) == len(second) == JOBS_PER_READ
     assert not set(first) & set(second)
-    assert list(waiting)[:JOBS_A_READ] == [
-        f"job_{number:03}" for number in range(2 * JOBS_A_READ, 3 * JOBS_A_READ)
+    assert list(waiting)[:JOBS_PER_READ] == [
+        f"job_{number:03}" for number in range(2 * JOBS_PER_READ, 3 * JOBS_PER_READ)
     ]
 
 
 @given(
-    busy=st.integers(1, 4 * JOBS_A_READ),
+    busy=st.integers(1, 4 * JOBS_PER_READ),
     each_us=st.integers(0, ROUND_US),
-    news=st.lists(st.lists(st.integers(0, 4 * JOBS_A_READ), max_size=20), max_size=6),
+    news=st.lists(st.lists(st.integers(0, 4 * JOBS_PER_READ), max_size=20), max_size=6),
 )
 def test_whoever_waits_is_looked_at_however_much_news_there_is(
     busy: int, each_us: int, news: list[list[int]]
@@ -58,6 +61,6 @@ def test_whoever_waits_is_looked_at_however_much_news_there_is(
     for ran in (*news, *[[]] * 6):
         waiting |= dict.fromkeys(map(str, ran))
         wanted |= set(waiting)
-        seen |= set(slowly(in_turn(waiting, clock), clock, each_us))
+        seen |= set(slowly(take_job_batches(waiting, clock), clock, each_us))
     assert seen == wanted
     assert not waiting

@@ -14,7 +14,7 @@ import httpx
 import pytest
 
 from app.operate import deliveries, delivery
-from app.operate.deliveries import Deliveries
+from app.operate.deliveries import SubscriptionManager
 from engine.core.clock import rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
@@ -43,17 +43,17 @@ async def came_to(program: Program, path: str, count: int) -> list[dict[str, Any
 def program(monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setattr(delivery, "WAIT_US", 1_000)
     monkeypatch.setattr(delivery, "WAIT_US_MAX", 10_000)
-    monkeypatch.setattr(delivery, "LOOK_S", 0.01)
-    monkeypatch.setattr(deliveries, "LOOK_S", 0.02)
+    monkeypatch.setattr(delivery, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(deliveries, "POLL_INTERVAL_S", 0.02)
     program = Program()
     yield program
     program.close()
 
 
 @asynccontextmanager
-async def leading(door: Door) -> AsyncIterator[Deliveries]:
+async def leading(door: Door) -> AsyncIterator[SubscriptionManager]:
     """What the leader does."""
-    served = Deliveries(
+    served = SubscriptionManager(
         "chronos-1",
         door.store,
         door.history,
@@ -211,7 +211,7 @@ async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
 ) -> None:
     injector = Injector(monkeypatch)
     injector.fail(delivery, "hops_of", lambda event: event["id"] == "1")
-    injector.fail(delivery.Letters, "request", lambda _, event, *__: event["id"] == "2")
+    injector.fail(delivery.EventRequestBuilder, "request", lambda _, event, *__: event["id"] == "2")
     async with open_door(tmp_path) as (door, client), leading(door):
         await subscribe(client, "shop", program.url, key="'same'")
         await send(client, (1, {}), (2, {}), (3, {}))
@@ -222,7 +222,7 @@ async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
 async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
     async with open_door(tmp_path) as (door, client), leading(door):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(delivery.Delivery, "_read_on", lambda _: 1 / 0)
+            patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
             await subscribe(client, "crm", program.url)
             failing = await status(client, "crm", lambda shown: shown["state"] == "failing")
             assert failing["fault"] == "ZeroDivisionError: division by zero"

@@ -9,7 +9,7 @@ import pytest
 
 from app.operate.embedder import Embedder
 from app.operate.embedding_worker import embed
-from app.operate.tasks import Texts
+from app.operate.tasks import EmbeddingRequest
 from engine.core.errors import InvalidDocument
 from tests.kit.questions import Asked, questions
 
@@ -46,7 +46,7 @@ async def test_a_small_model_finds_what_words_do_not(tmp_path: Path) -> None:
         assert not answer.note
 
     (folder,) = (tmp_path / "models").glob("models--*/snapshots/*")
-    (vectors,) = embed(tmp_path, Texts(str(folder), ["one", "two"]))
+    (vectors,) = embed(tmp_path, EmbeddingRequest(str(folder), ["one", "two"]))
     assert len(vectors.data) == 2 * 4 * vectors.width
 
 

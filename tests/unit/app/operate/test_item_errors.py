@@ -11,11 +11,11 @@ from types import SimpleNamespace
 import pytest
 
 from app.gate import events
-from app.gitops.syncing import Repositories
+from app.gitops.syncing import GitOpsController
 from app.notify import alerts, planning, routing
-from app.notify.planning import GATHERED_US
+from app.notify.planning import GROUP_WAIT_US
 from app.operate import canaries, spending
-from app.operate.new_files import NewFiles
+from app.operate.new_files import FileWatcher
 from app.operate.watched_folders import WatchedFolders
 from engine.model.execution import Status
 from engine.scheduler import events as event_runs
@@ -53,14 +53,16 @@ def test_a_failing_budget_keeps_its_incident_and_others_still_alert(injector):
     story.define("rate", "all", "", call=1)
     story.define("budget", "bad", "", amount=1)
     past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
-    monitor = spending.Spending(story.view, past, SimpleNamespace(now_us=lambda: story.log.now))
+    monitor = spending.BudgetMonitor(
+        story.view, past, SimpleNamespace(now_us=lambda: story.log.now)
+    )
     story.spent = monitor.look()
-    assert (story.round(), story.round(GATHERED_US)) == ([], OPENED)
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
 
     injector.fail(spending.BudgetEvaluator, "evaluate", lambda _, budget: budget.name == "bad")
     story.define("budget", "good", "", amount=1)
     story.spent = monitor.look()
-    assert (story.round(), story.round(GATHERED_US)) == ([], OPENED)
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
     assert [incident.is_open for incident in story.view.incidents()] == [True, True]
     assert injector.reported == [("budget", "bad")]
 
@@ -77,7 +79,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     )
     for name in NAMES:
         story.run(name, 400)
-    assert (story.round(), story.round(GATHERED_US)) == ([], OPENED)
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
     assert story.incident.jobs == ("job_good",)
     assert set(injector.reported) == {
         ("alert rule", "rule/default/a"),
@@ -128,9 +130,9 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
     door, client = node
     for name in NAMES:
         await made(client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"})
-    injector.fail(NewFiles, "_find", lambda _, trigger: trigger.name == "bad")
+    injector.fail(FileWatcher, "_find", lambda _, trigger: trigger.name == "bad")
     (tmp_path / "new.a").write_text("1")
-    watcher = NewFiles(
+    watcher = FileWatcher(
         "n1",
         WatchedFolders([tmp_path]),
         door.store.view,
@@ -163,7 +165,7 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
         await made(client, f"jobs/{ids[-1]}/canary", NEW)
     judged = []
     injector.fail(canaries, "tried_runs", lambda _, job, __: judged.append(job) or job == ids[0])
-    await canaries.CanaryKeeper("n1", door.store, door.history, door.clock).look()
+    await canaries.CanaryController("n1", door.store, door.history, door.clock).look()
     assert judged == ids
     assert injector.reported == [("canary", ids[0])]
 
@@ -175,8 +177,8 @@ async def test_a_failing_repository_records_its_error_and_others_are_synced(
     drafts = (Draft(kind="repository", namespace="", name=name, body={}) for name in NAMES)
     door.store.apply(ApplyResources(save=tuple(drafts)))
     view = door.store.view
-    injector.fail(Repositories, "sync", lambda *_: True)
-    syncer = Repositories(
+    injector.fail(GitOpsController, "sync", lambda *_: True)
+    syncer = GitOpsController(
         "n1",
         door.store,
         door.gate,

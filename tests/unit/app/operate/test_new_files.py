@@ -13,15 +13,15 @@ import pytest
 
 from app.config import load_config
 from app.operate import file_tracker
-from app.operate.file_tracker import File, FileTracker
-from app.operate.new_files import NewFiles
+from app.operate.file_tracker import FileTracker, ScannedFile
+from app.operate.new_files import FileWatcher
 from app.operate.watched_folders import WatchedFolders
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
 
-async def watching(door: Door, client: Any, pattern: Path) -> NewFiles:
+async def watching(door: Door, client: Any, pattern: Path) -> FileWatcher:
     job = {"name": "import", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
     assert (await client.post("/api/v1/jobs", json=job)).is_success
     trigger = {"name": "t", "job": "import", "files": str(pattern)}
@@ -36,9 +36,9 @@ def wait_for_file_clock():
     wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
 
 
-def again(door: Door, folder: Path) -> NewFiles:
+def again(door: Door, folder: Path) -> FileWatcher:
     """As after a start of the node, or on another one."""
-    return NewFiles(
+    return FileWatcher(
         "n",
         WatchedFolders([folder]),
         door.store.view,
@@ -173,7 +173,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
             path.touch()
         (inbox / "public" / "link.csv").symlink_to(inbox / "alpha" / "private.csv")
         folders = WatchedFolders([inbox], {"alpha": [inbox / "alpha"]})
-        watcher = NewFiles(
+        watcher = FileWatcher(
             "n", folders, door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
         )
         for _ in range(2):
@@ -267,7 +267,7 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
         await watching(door, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
-        watcher = NewFiles(
+        watcher = FileWatcher(
             "n",
             WatchedFolders([tmp_path]),
             door.store.view,
@@ -338,7 +338,7 @@ async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
 def test_a_file_that_is_replaced_between_two_scans_is_a_redelivery(tmp_path):
     path = tmp_path / "a.csv"
     path.touch()
-    tracker, first = FileTracker(0), File(str(path), 1, 1, changed_ns=1, inode=1)
+    tracker, first = FileTracker(0), ScannedFile(str(path), 1, 1, changed_ns=1, inode=1)
     tracker.update([first], 0, 0)
     tracker.mark_reported(tracker.update([first], 0, 0))
     for files in ([], [first], [first]):  # an unmounted disk comes back

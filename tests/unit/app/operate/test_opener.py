@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from app.config import load_config
-from app.operate.opener import Opener
+from app.operate.opener import CredentialResolver
 from engine.dispatch.outbound import HttpSettings
 from tests.kit.door import open_door
 
@@ -19,7 +19,7 @@ async def test_secrets_are_opened_wherever_they_are_kept(
     allowed = load_config(None, {"dispatcher": {"secrets": {"env": ["SLACK"]}}}).dispatcher
     used: list[str] = []
     async with open_door(tmp_path) as (door, client):
-        opener = Opener(
+        opener = CredentialResolver(
             door.store.view, door.keyring, door.clock, allowed.secrets, HttpSettings(), used.append
         )
         await client.post("/api/v1/secrets", json={"name": "key", "value": "of-the-cluster"})

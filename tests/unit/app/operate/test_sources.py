@@ -14,14 +14,14 @@ import pytest
 from httpx import ASGITransport, AsyncClient
 
 from app.observe.sources import GRACE_US, SourceStates
-from app.operate.source_reader import LONG, Reading
-from app.operate.sources import Sources
+from app.operate.source_reader import TOO_LARGE_REASON, SourceContext
+from app.operate.sources import SourceManager
 from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.outbound import HttpSettings
 from engine.dispatch.source import Came, Wanted, sources
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.history.events import latest_events
 from engine.model.connection import Connection
 from tests.kit.clocks import SetClock
@@ -68,7 +68,7 @@ SERVER = Connection("kept://127.0.0.1", password="s3cr3t-of-the-queue")
 @asynccontextmanager
 async def reading(
     folder: Path, **trigger: Any
-) -> AsyncIterator[tuple[Door, Kept, Sources, SourceStates]]:
+) -> AsyncIterator[tuple[Door, Kept, SourceManager, SourceStates]]:
     """A node that leads, and reads what a trigger names."""
     server = Kept()
     async with open_door(folder) as (door, client):
@@ -82,7 +82,7 @@ async def reading(
             answer = await client.post(f"/api/v1/{kind}", json=document)
             assert answer.is_success, answer.text
         states = door.services.sources
-        how = Reading(
+        how = SourceContext(
             view=door.store.view,
             events=door.gate.events,
             clock=door.clock,
@@ -92,11 +92,11 @@ async def reading(
         )
         with pytest.MonkeyPatch.context() as patch:
             patch.setitem(sources._known, "kept", server.open)
-            yield door, server, Sources(how, door.history), states
+            yield door, server, SourceManager(how, door.history), states
 
 
 @asynccontextmanager
-async def running(read: Sources) -> AsyncIterator[None]:
+async def running(read: SourceManager) -> AsyncIterator[None]:
     task = asyncio.create_task(read.run())
     try:
         yield
@@ -163,7 +163,7 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
             assert "may not read it" in told["fault"]
             clock.pass_(GRACE_US)
             (alarm,) = states.alarms()
-            assert not [*states.alarms(Places(frozenset({"other"})))]
+            assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
         assert "default/t cannot read its source" in alarm
         assert SERVER.password not in alarm
         assert not [*states.alarms()]
@@ -171,20 +171,20 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
 
 async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monkeypatch):
     async with reading(tmp_path, silence="1h") as (door, server, read, states):
-        await read.listen()
+        await read.check_silence()
         assert not [*states.alarms()]
         (trigger,) = door.store.view.resources("trigger")
         an_hour_later = SetClock()
         an_hour_later.wall = trigger.updated_us + 3_600_000_001
         monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
-        await read.listen()
+        await read.check_silence()
         assert [*states.alarms()] == ["the trigger default/t has received no event for 1h"]
-        assert not [*states.alarms(Places(frozenset({"other"})))]
+        assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
         server.messages.append(Came("orders/0/1", b"{}"))
         async with running(read):
             await until(lambda: taken(door))
             await until(lambda: door.history.watermark >= door.store.index)
-            await read.listen()
+            await read.check_silence()
             assert not [*states.alarms()]
 
 
@@ -198,4 +198,4 @@ async def test_a_message_that_no_log_can_take_is_left_and_holds_up_no_other(
         assert [one["id"] for one in taken(door)] == ["2"]
         await until(lambda: door.history.watermark >= door.store.index)
         seen = {one.event_id: one.reason for one in latest_events(door.history, "default", "t", 9)}
-        assert seen == {"1": LONG, "2": ""}
+        assert seen == {"1": TOO_LARGE_REASON, "2": ""}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from app.notify.planning import GATHERED_US
-from app.operate.spending import Spending
+from app.notify.planning import GROUP_WAIT_US
+from app.operate.spending import BudgetMonitor
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
 from tests.unit.app.notify.test_planning import HOUR, OPENED, RESOLVED, Story
@@ -16,10 +16,10 @@ def test_a_budget_is_reported_before_it_is_exceeded_and_over_a_change_of_leader(
     story.define("rate", "all", "", call=1)
     story.define("budget", "data", "", amount=25, jobs=["a"])
     past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
-    spending = Spending(story.view, past, SimpleNamespace(now_us=lambda: story.log.now))
+    spending = BudgetMonitor(story.view, past, SimpleNamespace(now_us=lambda: story.log.now))
 
     story.spent = spending.look()
-    assert (story.round(), story.round(GATHERED_US)) == ([], OPENED)
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
     one = story.incident
     assert one.title == "The budget data will be exceeded"
     assert one.cause == (

@@ -13,14 +13,14 @@ from typer.testing import CliRunner
 
 from app.cli.main import app as chronosctl
 from app.operate import experiments
-from app.operate.burden import Burden
-from app.operate.disturbed import DisturbedNode
-from app.operate.experiments import WAIT_US, Experiments, experiment_alarms
-from app.operate.faults import Seams
-from app.operate.orders import Orders
+from app.operate.burden import StressProcesses
+from app.operate.disturbed import NodeFaultInjector
+from app.operate.experiments import WAIT_US, ExperimentRunner, experiment_alarms
+from app.operate.faults import FaultHooks
+from app.operate.orders import FaultCoordinator
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
-from engine.core.lasting import Lasting
-from engine.guard.places import EVERYWHERE, Places
+from engine.core.lasting import ExpiringValue
+from engine.guard.places import EVERYWHERE, NamespaceSet
 from engine.model.execution import AttemptOutcome
 from engine.scheduler.planner import plan, skip_through
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
@@ -70,12 +70,14 @@ class Leader:
             status=lambda: SimpleNamespace(peers=peers), config=SimpleNamespace(address="n1")
         )
         urls: Any = SimpleNamespace(url=lambda one: f"http://{one.http_address}")
-        unused = {name: Lasting() for name in ("links", "silence", "ahead_us", "write_s")}
-        disturbed = DisturbedNode(Seams(**unused, burden=Burden(), hand_over=list), self.clock)
-        orders = Orders(
+        unused = {name: ExpiringValue() for name in ("links", "silence", "ahead_us", "write_s")}
+        disturbed = NodeFaultInjector(
+            FaultHooks(**unused, burden=StressProcesses(), hand_over=list), self.clock
+        )
+        orders = FaultCoordinator(
             node, disturbed, raft=raft, view=self.view, tokens=["t"], peers=urls, clock=self.clock
         )
-        self.experiments = Experiments(
+        self.experiments = ExperimentRunner(
             node,
             self.door.store,
             self.door.history,
@@ -340,6 +342,6 @@ async def test_the_exit_code_and_the_alarm_follow_the_result(
     assert f'"state": "{state}"' in ended.stdout
     expected = [f"the experiment default/e {alarm}"] if alarm else []
     assert [*experiment_alarms(leader.view, EVERYWHERE)] == expected
-    assert not [*experiment_alarms(leader.view, Places(frozenset({"other"})))]
+    assert not [*experiment_alarms(leader.view, NamespaceSet(frozenset({"other"})))]
     await leader.call("POST", f"{PATH}/-/stop", {})
     assert not [*experiment_alarms(leader.view, EVERYWHERE)]

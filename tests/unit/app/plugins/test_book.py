@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from app.plugins.book import Book
+from app.plugins.book import PluginCatalog
 from engine.model.job import JobSpec
 from engine.model.resource import Resource
 
@@ -31,13 +31,13 @@ def plugin(name: str, **fields: Any) -> Resource:
 )
 def test_a_plugin_is_about_the_jobs_that_it_names(fields: dict[str, Any], is_about: bool) -> None:
     job = JobSpec(name="load-a", namespace="shop", schedule="@daily", tags={"team": "data"})
-    book = Book(lambda _: [plugin("p", **fields)], lambda: 1)
+    book = PluginCatalog(lambda _: [plugin("p", **fields)], lambda: 1)
     assert bool(book.about(job)) is is_about
 
 
 def test_plugins_are_read_again_once_one_has_changed() -> None:
     found, changes = [plugin("b"), plugin("a")], 1
-    book = Book(lambda _: found, lambda: changes)
+    book = PluginCatalog(lambda _: found, lambda: changes)
     first = book.plugins
     assert [one.name for one in first] == ["a", "b"]
     changes = 2

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 from app.plugins.compiling import compile_into
-from app.plugins.files import UNNAMED_S, ModuleFiles
+from app.plugins.files import UNUSED_RETENTION_S, ModuleFiles
 from tests.kit.modules import answering
 
 
@@ -19,7 +19,7 @@ def test_a_module_that_no_plugin_names_goes_after_a_month(tmp_path: Path) -> Non
     digests = {data: compile_into(files, data).digest for data in (named, recent, old)}
     for data in (named, old):
         path = files.path(digests[data])
-        since = path.stat().st_mtime - UNNAMED_S - 60
+        since = path.stat().st_mtime - UNUSED_RETENTION_S - 60
         os.utime(path, (since, since))
     other = files.compiled(digests[named]).with_name(f"{digests[named]}-0.1-0.code")
     other.write_bytes(b"of an earlier release")

@@ -10,8 +10,8 @@ import pytest
 
 from app.plugins.compiling import compile_into
 from app.plugins.files import ModuleFiles
-from app.plugins.lane import Lane
-from app.plugins.terms import Call, Done, Terms
+from app.plugins.lane import PluginProcess
+from app.plugins.terms import CallLimits, PluginCall, PluginCallResult
 from tests.kit.modules import answering, plugin
 
 
@@ -21,8 +21,8 @@ def files(tmp_path: Path) -> ModuleFiles:
 
 
 @pytest.fixture
-def lane(files: ModuleFiles) -> Iterator[Lane]:
-    lane = Lane(files.folder, "test")
+def lane(files: ModuleFiles) -> Iterator[PluginProcess]:
+    lane = PluginProcess(files.folder, "test")
     yield lane
     lane.stop()
 
@@ -32,20 +32,22 @@ def kept(files: ModuleFiles, data: bytes) -> str:
     return compile_into(files, data).digest
 
 
-def call(lane: Lane, digest: str) -> Done:
-    found: list[Done] = []
+def call(lane: PluginProcess, digest: str) -> PluginCallResult:
+    found: list[PluginCallResult] = []
     done = threading.Event()
 
-    def take(answer: Done) -> None:
+    def take(answer: PluginCallResult) -> None:
         found.append(answer)
         done.set()
 
-    lane.ask(Call(digest=digest, hook="validate", given=b"{}", terms=Terms()), take)
+    lane.ask(PluginCall(digest=digest, hook="validate", given=b"{}", terms=CallLimits()), take)
     assert done.wait(120)
     return found[0]
 
 
-def test_a_process_that_ended_is_followed_by_another(lane: Lane, files: ModuleFiles) -> None:
+def test_a_process_that_ended_is_followed_by_another(
+    lane: PluginProcess, files: ModuleFiles
+) -> None:
     digest = kept(files, answering("{}"))
     assert call(lane, digest).answer == b"{}"
     assert lane._process is not None
@@ -55,7 +57,7 @@ def test_a_process_that_ended_is_followed_by_another(lane: Lane, files: ModuleFi
 
 
 def test_damaged_machine_code_is_told_from_a_fault_of_the_plugin(
-    lane: Lane, files: ModuleFiles
+    lane: PluginProcess, files: ModuleFiles
 ) -> None:
     damaged, broken = kept(files, answering("{}")), kept(files, plugin("unreachable"))
     files.compiled(damaged).write_bytes(b"no machine code")

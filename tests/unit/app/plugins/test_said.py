@@ -19,4 +19,4 @@ def test_an_answer_that_cannot_be_read_is_a_fault_with_its_reason(answer, reason
 
 
 def test_no_answer_changes_nothing():
-    assert said.read(b"") == said.NOTHING
+    assert said.read(b"") == said.EMPTY_OUTPUT

@@ -7,15 +7,15 @@ import time
 import pytest
 import wasmtime
 
-from app.plugins.engine import compiled, new_engine
-from app.plugins.instance import Broken
+from app.plugins.engine import compile_and_inspect, new_engine
+from app.plugins.instance import PluginCallError
 from app.plugins.sandbox import Sandbox
-from app.plugins.terms import Call, Done, Terms
+from app.plugins.terms import CallLimits, PluginCall, PluginCallResult
 from tests.kit.modules import WASI, answering, calling, module, plugin
 
 NO_DESCRIPTOR, NOT_THERE = "8", chr(48 + 52)
 GIB = 1 << 30
-TERMS = Terms(timeout_ms=50, memory_mib=2)
+TERMS = CallLimits(timeout_ms=50, memory_mib=2)
 LOOP = "(loop $on (br $on))"
 ENDLESS = "did not finish within"
 
@@ -47,7 +47,7 @@ REFUSED = {
 
 @pytest.mark.parametrize(("data", "reason"), REFUSED.values(), ids=REFUSED)
 def test_what_a_module_cannot_have_is_refused_in_words(data: bytes, reason: str) -> None:
-    found, loaded = compiled(new_engine(), data)
+    found, loaded = compile_and_inspect(new_engine(), data)
     assert loaded is None
     assert reason in " ".join(found.problems)
 
@@ -180,9 +180,9 @@ def sandbox() -> Sandbox:
 
 
 def _loaded(engine: wasmtime.Engine, digest: str) -> wasmtime.Module:
-    found, loaded = compiled(engine, MODULES[digest])
+    found, loaded = compile_and_inspect(engine, MODULES[digest])
     if loaded is None:
-        raise Broken(" ".join(found.problems))
+        raise PluginCallError(" ".join(found.problems))
     return loaded
 
 
@@ -217,8 +217,10 @@ MODULES |= {"searching": SEARCHING, "keeping": answering("kept"), "counting": CO
 MODULES |= {"chance": CHANCE, "time": TIME}
 
 
-def run(sandbox: Sandbox, name: str, given: bytes = b"{}", terms: Terms = TERMS) -> Done:
-    return sandbox.call(Call(digest=name, hook="validate", given=given, terms=terms))
+def run(
+    sandbox: Sandbox, name: str, given: bytes = b"{}", terms: CallLimits = TERMS
+) -> PluginCallResult:
+    return sandbox.call(PluginCall(digest=name, hook="validate", given=given, terms=terms))
 
 
 @pytest.mark.parametrize("name", HELD)
@@ -241,13 +243,13 @@ def test_an_instance_that_broke_is_forgotten(sandbox: Sandbox) -> None:
 
 
 def test_chance_repeats_itself_unless_it_is_granted(sandbox: Sandbox) -> None:
-    other, granted = Terms(timeout_ms=49), Terms(grants=("random",))
+    other, granted = CallLimits(timeout_ms=49), CallLimits(grants=("random",))
     assert run(sandbox, "chance").answer == run(sandbox, "chance", terms=other).answer
     assert run(sandbox, "chance").answer != run(sandbox, "chance", terms=granted).answer
 
 
 def test_the_time_is_known_only_where_it_is_granted(sandbox: Sandbox) -> None:
-    now = int.from_bytes(run(sandbox, "time", terms=Terms(grants=("clock",))).answer, "little")
+    now = int.from_bytes(run(sandbox, "time", terms=CallLimits(grants=("clock",))).answer, "little")
     assert abs(now / 1e9 - time.time()) < 3600
     assert int.from_bytes(run(sandbox, "time").answer, "little") / 1e9 == pytest.approx(946684800)
 
@@ -258,7 +260,7 @@ def test_a_long_document_is_given_whole_and_one_that_is_too_long_is_not(sandbox:
         "(i64.extend_i32_u (local.get $size)))",
         memory="40",
     )
-    terms = Terms(memory_mib=16)
+    terms = CallLimits(memory_mib=16)
     for size in (10, 100_000, 20, 2_000_000):
         given = b"a" * (size - 1) + b"b"
         assert run(sandbox, "echo", given, terms).answer == given
@@ -266,8 +268,10 @@ def test_a_long_document_is_given_whole_and_one_that_is_too_long_is_not(sandbox:
 
 
 def test_the_instances_that_were_called_last_are_kept(sandbox: Sandbox) -> None:
-    sandbox.call(Call(digest="keeping", hook="validate", given=b"", terms=Terms(memory_mib=3)))
+    sandbox.call(
+        PluginCall(digest="keeping", hook="validate", given=b"", terms=CallLimits(memory_mib=3))
+    )
     for number in range(300):
-        terms = Terms(memory_mib=3, timeout_ms=number + 100)
+        terms = CallLimits(memory_mib=3, timeout_ms=number + 100)
         assert run(sandbox, "keeping", terms=terms).answer == b"kept"
     assert sandbox.instances <= 200

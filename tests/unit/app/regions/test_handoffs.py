@@ -8,7 +8,7 @@ from asyncio import sleep
 import pytest
 from msgspec import structs
 
-from app.gate.policies import WARNED
+from app.gate.policies import REQUEST_WARNINGS
 from app.gate.refused import Refused
 from app.regions.room import Regions
 from engine.core.clock import SECOND_US
@@ -290,7 +290,7 @@ def test_a_pause_warns_that_it_is_local_and_its_runs_are_not_made_up_after_a_han
         await eu.apply("placement", "all", mode="failover", regions=["eu", "us"])
         await eu.create_job("plain")
         await sleep(5)
-        WARNED.set(warnings := {})
+        REQUEST_WARNINGS.set(warnings := {})
         await eu.gate.pauses.pause({"scope": "all"}, actor="test", request_id="pause")
         assert ["only in the region eu" in one.message for one in warnings.values()] == [True]
         paused = range(federation.second + 1, federation.second + 6)

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from app.scaling import deciding
-from app.scaling.telling import Telling
+from app.scaling.telling import ScaleApplier
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import LoseAttempts, Lost
@@ -18,10 +18,10 @@ from tests.kit.program import Program
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
 
 
-def telling(door: Door) -> Telling:
+def telling(door: Door) -> ScaleApplier:
     """What the leader does."""
     clock = door.store.log_time
-    return Telling(
+    return ScaleApplier(
         door.store.view,
         door.services.decider,
         door.clock,
@@ -31,7 +31,7 @@ def telling(door: Door) -> Telling:
     )
 
 
-async def told(leader: Telling, key: str, **wanted: Any) -> None:
+async def told(leader: ScaleApplier, key: str, **wanted: Any) -> None:
     """Wait until a scaler is so."""
     async with asyncio.timeout(30):
         while not wanted.items() <= leader.told.get(key, {}).items():  # noqa: ASYNC110  # threads change it
@@ -71,12 +71,12 @@ async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
         await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
         run = (await client.post("/api/v1/jobs/etl/load/trigger")).json()["data"]["id"]
         door.begin(run)
-        view, read_history = door.store.view, deciding.ended
+        view, read_history = door.store.view, deciding.finished_run_intervals
 
         def lose_the_attempt(*arguments):
             door.store.apply(LoseAttempts(epoch=view.epoch, attempts=(Lost(run, 1),)))
             return read_history(*arguments)
 
-        monkeypatch.setattr(deciding, "ended", lose_the_attempt)
+        monkeypatch.setattr(deciding, "finished_run_intervals", lose_the_attempt)
         scaler = view.resource("scaler/etl/workers")
         assert door.services.decider.decide(scaler, door.clock.now_us()).workers == 1

@@ -10,7 +10,7 @@ import pytest
 
 from app.studio import store as stores
 from app.studio.capture import Capture
-from app.studio.store import CaptureStore, Limits
+from app.studio.store import BinRetention, CaptureStore
 from engine.core.clock import SystemClock
 from tests.kit.cluster import wait_for
 
@@ -18,7 +18,7 @@ from tests.kit.cluster import wait_for
 class Bench:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.limits: dict[str, Limits] | None = None
+        self.limits: dict[str, BinRetention] | None = None
         self.open()
 
     def open(self) -> None:
@@ -43,7 +43,7 @@ class Bench:
 
 @pytest.fixture
 def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
-    monkeypatch.setattr(stores, "LOOK_US", 10_000)
+    monkeypatch.setattr(stores, "PRUNE_INTERVAL_US", 10_000)
     bench = Bench(tmp_path / "captures")
     yield bench
     bench.store.stop()
@@ -52,7 +52,11 @@ def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
 def test_the_oldest_make_room(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
     some = [b"x"] * 5
     few, old, gone, large = (bench.put(name, *some) for name in ("few", "old", "gone", "large"))
-    bench.limits = {"few": Limits(2, 0), "old": Limits(9, old[3]), "large": Limits(9, 0)}
+    bench.limits = {
+        "few": BinRetention(2, 0),
+        "old": BinRetention(9, old[3]),
+        "large": BinRetention(9, 0),
+    }
     monkeypatch.setattr(stores, "BIN_BYTES_MAX", 3 * len(b"GET / HTTP/1.1x"))
     bench.again()
     bench.store.stop()
@@ -83,12 +87,12 @@ def test_a_damaged_file_is_set_aside(bench: Bench) -> None:
 
 def test_captures_are_refused_while_the_writer_fails_and_stored_after_that(bench: Bench) -> None:
     bench.folder.write_text("a file is in the way")
-    with pytest.raises(stores.NotKept):
+    with pytest.raises(stores.CaptureNotStored):
         bench.put("a", b"1")
     bench.folder.unlink()
 
     def stored() -> list[int]:
-        with suppress(stores.NotKept):
+        with suppress(stores.CaptureNotStored):
             return bench.put("a", b"2")
         return []
 

@@ -16,10 +16,19 @@ from pycrdt import Doc, Text, handle_sync_message
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
-from app.api.connections import bounded
-from app.together.kept import KeptEdits
+from app.api.connections import connection_limited_protocol
+from app.together.kept import DraftFile
 from app.together.room import FRAME_MAX, Member, Room
-from app.together.wire import AWARENESS, STATE, UPDATE, Reader, State, awareness, states_in, sync
+from app.together.wire import (
+    AWARENESS,
+    STATE,
+    UPDATE,
+    Reader,
+    State,
+    awareness,
+    decode_awareness,
+    sync,
+)
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.cluster import free_ports
 from tests.kit.door import open_door
@@ -39,7 +48,7 @@ async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, 
             port=port,
             log_config=None,
             lifespan="off",
-            http=bounded(100),
+            http=connection_limited_protocol(100),
             ws="websockets-sansio",
             ws_max_size=FRAME_MAX,
         )
@@ -104,7 +113,7 @@ async def _states(socket: ClientConnection) -> list[State]:
     async for frame in socket:
         assert isinstance(frame, bytes)
         if frame[0] == AWARENESS:
-            return states_in(Reader(frame[1:]).bytes(), 10)
+            return decode_awareness(Reader(frame[1:]).bytes(), 10)
     raise AssertionError
 
 
@@ -171,19 +180,19 @@ async def test_a_draft_has_an_end(served: tuple[str, httpx.AsyncClient, str]) ->
 
 
 def test_what_a_cut_left_half_written_is_dropped(tmp_path: Path) -> None:
-    kept = KeptEdits(tmp_path / "a.yjs", "job/1")
+    kept = DraftFile(tmp_path / "a.yjs", "job/1")
     for edit in (b"one", b"two", b"three"):
         kept.append(edit)
     kept.close()
     whole = (tmp_path / "a.yjs").read_bytes()
     for cut in range(len(whole)):
         (tmp_path / "a.yjs").write_bytes(whole[:cut])
-        found = KeptEdits(tmp_path / "a.yjs", "job/1")
+        found = DraftFile(tmp_path / "a.yjs", "job/1")
         before = found.read()
         assert before == [b"one", b"two", b"three"][: len(before)]
         found.append(b"later")
         found.close()
-        assert KeptEdits(tmp_path / "a.yjs", "job/1").read() == [*before, b"later"]
+        assert DraftFile(tmp_path / "a.yjs", "job/1").read() == [*before, b"later"]
 
 
 async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_path):
@@ -192,7 +201,7 @@ async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_
     text += "first "
     first, state = author.get_update(), author.get_state()
     text += "second"
-    room, document = Room(KeptEdits(tmp_path / "a.yjs", "job/1")), Doc()
+    room, document = Room(DraftFile(tmp_path / "a.yjs", "job/1")), Doc()
     node, user = Member(None, may_write=True), Member("ann", may_write=True)
     room.enter(node)
     room.take(node, sync(UPDATE, author.get_update(state)))

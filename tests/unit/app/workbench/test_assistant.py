@@ -9,12 +9,12 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from app.workbench.assistant.phrases import understand
-from app.workbench.assistant.questions import asked_in
-from app.workbench.assistant.said import Unclear, Understood, Unknown
-from app.workbench.assistant.sentences import draft_of
-from app.workbench.assistant.slots import suggested
-from app.workbench.assistant.statements import statement
+from app.workbench.assistant.phrases import parse_schedule_phrase
+from app.workbench.assistant.questions import parse_question
+from app.workbench.assistant.said import ParsedSchedule, UnclearPhrase, UnknownWords
+from app.workbench.assistant.sentences import draft_from_sentence
+from app.workbench.assistant.slots import suggest_schedules
+from app.workbench.assistant.statements import question_to_sql
 from engine.timing.parse import parse_schedule
 
 PHRASES = Path(__file__).parents[3] / "data" / "phrases"
@@ -51,13 +51,13 @@ def test_phrases_mean_what_people_mean_or_are_asked_about(name: str) -> None:
     wrong = []
     for phrase, schedule, zone in phrases(name):
         try:
-            found = understand(phrase, "UTC", NOW)
-        except Unclear:
+            found = parse_schedule_phrase(phrase, "UTC", NOW)
+        except UnclearPhrase:
             found = None
         if schedule == "?":
             is_right = found is None
         elif found is None or "@manually" in (schedule, found.schedule):
-            is_right = found == Understood(schedule)
+            is_right = found == ParsedSchedule(schedule)
         else:
             is_right = found.timezone == zone and fires(found.schedule, zone) == fires(
                 schedule, zone
@@ -72,8 +72,8 @@ def test_questions_ask_for_what_people_mean_or_are_asked_about() -> None:
     wrong = []
     for question, *wanted in questions():
         try:
-            asked = asked_in(question, now, lambda _: False)
-        except Unclear:
+            asked = parse_question(question, now, lambda _: False)
+        except UnclearPhrase:
             found = ["?", "", "", "", ""]
         else:
             span = [f"{at:%Y-%m-%d %H:%M}" if at else "" for at in asked.span or (None, None)]
@@ -86,23 +86,27 @@ def test_questions_ask_for_what_people_mean_or_are_asked_about() -> None:
 def test_a_job_of_any_name_can_be_asked_about() -> None:
     now = datetime.fromtimestamp(NOW / 1e6, UTC)
     for question in ("how often did orders fail", "runs of orders", "which runs of job orders"):
-        assert asked_in(question, now, lambda _: False).where[0] == "job_name = 'orders'"
-    with pytest.raises(Unknown, match='say "job orders"'):
-        asked_in("which orders failed", now, lambda _: False)
-    assert asked_in("which orders failed", now, lambda name: name == "orders").shows == "runs"
+        assert parse_question(question, now, lambda _: False).where[0] == "job_name = 'orders'"
+    with pytest.raises(UnknownWords, match='say "job orders"'):
+        parse_question("which orders failed", now, lambda _: False)
+    assert parse_question("which orders failed", now, lambda name: name == "orders").shows == "runs"
 
 
 @pytest.mark.parametrize("when", ["on 9999-12-31", "on 2027-02-30", "in the last 99999999999 days"])
 def test_times_beyond_all_calendars_are_asked_about(when: str) -> None:
-    with pytest.raises(Unclear, match="there is no history"):
-        asked_in(f"what failed {when}", datetime.fromtimestamp(NOW / 1e6, UTC), lambda _: False)
-    with pytest.raises(Unclear, match="too far in the future"):
-        understand("in 999999999999 days", "UTC", NOW)
+    with pytest.raises(UnclearPhrase, match="there is no history"):
+        parse_question(
+            f"what failed {when}", datetime.fromtimestamp(NOW / 1e6, UTC), lambda _: False
+        )
+    with pytest.raises(UnclearPhrase, match="too far in the future"):
+        parse_schedule_phrase("in 999999999999 days", "UTC", NOW)
 
 
 def test_last_night_is_that_of_whoever_asks() -> None:
     here = datetime(2027, 3, 28, 12, tzinfo=ZoneInfo("Europe/Berlin"))
-    sql = statement("x\n; DROP", asked_in("what failed last night", here, lambda _: False))
+    sql = question_to_sql(
+        "x\n; DROP", parse_question("what failed last night", here, lambda _: False)
+    )
     assert sql.startswith("-- x ; DROP\n"), "a question stays on its line"
     assert ">= TIMESTAMP '2027-03-27 17:00:00'" in sql
     assert "< TIMESTAMP '2027-03-28 04:00:00'" in sql, "the clocks went forward"
@@ -112,9 +116,9 @@ def test_last_night_is_that_of_whoever_asks() -> None:
 def test_a_suggested_schedule_is_quiet_and_can_be_said(work: str) -> None:
     busy = [9] * 1440
     busy[3 * 60 + 30] = busy[6 * 60 + 30] = 0
-    _, slots = suggested(work, busy)
+    _, slots = suggest_schedules(work, busy)
     for slot in slots:
-        said = understand(slot.phrase, "UTC", NOW).schedule
+        said = parse_schedule_phrase(slot.phrase, "UTC", NOW).schedule
         assert parse_schedule(said, "UTC").next_after(NOW)
         assert parse_schedule(slot.schedule, "UTC").next_after(NOW)
     if work in ("backup", "report"):
@@ -122,23 +126,23 @@ def test_a_suggested_schedule_is_quiet_and_can_be_said(work: str) -> None:
 
 
 def test_a_phrase_is_asked_about_by_the_words_that_say_nothing() -> None:
-    with pytest.raises(Unclear, match="blue"):
-        understand("every blue Monday", "UTC", NOW)
+    with pytest.raises(UnclearPhrase, match="blue"):
+        parse_schedule_phrase("every blue Monday", "UTC", NOW)
 
 
 def test_an_answer_is_said_at_the_end() -> None:
     said = "every second Tuesday at half past six, Berlin time"
     while True:
         try:
-            found = understand(said, "UTC", NOW)
+            found = parse_schedule_phrase(said, "UTC", NOW)
             break
-        except Unclear as unclear:
+        except UnclearPhrase as unclear:
             said = f"{said}, {unclear.choices[0]}"
-    assert found == Understood("30 6 * * TUE#2", "Europe/Berlin")
+    assert found == ParsedSchedule("30 6 * * TUE#2", "Europe/Berlin")
 
 
 def test_once_is_by_the_clock_of_whoever_asks() -> None:
-    found = understand("tomorrow at 9:00", "Europe/Berlin", NOW)
+    found = parse_schedule_phrase("tomorrow at 9:00", "Europe/Berlin", NOW)
     assert found.schedule == "@at 2027-03-11T08:00:00Z"
 
 
@@ -172,18 +176,18 @@ def test_once_is_by_the_clock_of_whoever_asks() -> None:
     ],
 )
 def test_a_sentence_is_a_job(sentence: str, job: dict[str, object]) -> None:
-    found = draft_of(sentence, "UTC", NOW)
+    found = draft_from_sentence(sentence, "UTC", NOW)
     assert (found.job, found.missing, found.question) == (job, (), "")
 
 
 def test_a_sentence_says_what_it_lacks() -> None:
-    assert draft_of("every day at 6am", "UTC", NOW).missing == ("name", "target")
-    assert draft_of(URL, "UTC", NOW).missing == ("schedule",)
+    assert draft_from_sentence("every day at 6am", "UTC", NOW).missing == ("name", "target")
+    assert draft_from_sentence(URL, "UTC", NOW).missing == ("schedule",)
 
 
 def test_many_words_are_read_quickly() -> None:
     words = " ".join(islice(("every day at 6 and " for _ in iter(int, 1)), 26))
-    with pytest.raises(Unclear):
-        understand(words, "UTC", NOW)
-    with pytest.raises(Unclear, match="500"):
-        understand(words * 2, "UTC", NOW)
+    with pytest.raises(UnclearPhrase):
+        parse_schedule_phrase(words, "UTC", NOW)
+    with pytest.raises(UnclearPhrase, match="500"):
+        parse_schedule_phrase(words * 2, "UTC", NOW)

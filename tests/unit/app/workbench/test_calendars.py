@@ -207,7 +207,7 @@ def test_more_than_a_calendar_holds_is_refused(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_rules_that_take_too_long_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(calendars, "PATIENCE_US", -1)
+    monkeypatch.setattr(calendars, "EXPANSION_TIMEOUT_US", -1)
     assert fault(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long"
 
 

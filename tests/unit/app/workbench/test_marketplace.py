@@ -8,22 +8,22 @@ from streamlit.material_icon_names import ALL_MATERIAL_ICONS
 from app.files.document import write_yaml
 from app.workbench.marketplace import (
     FOLDER,
-    Shelf,
-    blotted,
+    CatalogEntry,
     built_in,
-    job_from,
+    job_from_template,
     origin_tags,
+    redact_template_secrets,
     search,
-    secrets_of,
+    template_secrets,
 )
 from app.workbench.source import read_yaml
 from engine.model.document import parse_job
 from engine.model.template import CATEGORIES, Template, VariableType, version_order
 from engine.model.template_document import (
-    checked_values,
     parse_template,
-    stand_ins,
+    sample_values,
     template_document,
+    validate_template_values,
 )
 
 SHELVES = {shelf.newest.ref: shelf for shelf in built_in()}
@@ -51,8 +51,8 @@ def test_a_file_is_called_as_its_template_and_begins_with_the_newest(ref: str) -
 
 @pytest.mark.parametrize("template", EVERY, ids=lambda one: f"{one.ref}@{one.version}")
 def test_a_template_makes_a_job_of_its_defaults_and_examples(template: Template) -> None:
-    values = checked_values(template, stand_ins(template))
-    spec, _ = parse_job(job_from(template, values))
+    values = validate_template_values(template, sample_values(template))
+    spec, _ = parse_job(job_from_template(template, values))
     assert spec.name == template.name
     assert "{{" not in repr(spec)
     assert template.icon in ALL_MATERIAL_ICONS
@@ -69,20 +69,20 @@ def test_a_template_survives_export_and_import(template: Template) -> None:
 @pytest.mark.parametrize("template", EVERY, ids=lambda one: f"{one.ref}@{one.version}")
 def test_no_secret_stands_in_a_tag_or_a_schedule(template: Template) -> None:
     secret = "Zq9" * 12
-    values = stand_ins(template)
+    values = sample_values(template)
     for variable in template.variables:
         if variable.type is VariableType.SECRET:
             values[variable.name] = secret
-    document = job_from(template, values)
+    document = job_from_template(template, values)
     shown = {key: value for key, value in document.items() if key != "webhook"}
     assert secret not in repr(shown)
-    assert secret not in repr(blotted(document, secrets_of(template, values)))
+    assert secret not in repr(redact_template_secrets(document, template_secrets(template, values)))
 
 
 def test_an_address_with_a_secret_in_it_is_not_kept_in_tags() -> None:
     template = SHELVES["monitoring/http-health-check"].newest
     given = {"endpoint_url": "https://example.org/?token=abc", "tries": 5}
-    tags = origin_tags(template, checked_values(template, given))
+    tags = origin_tags(template, validate_template_values(template, given))
     assert tags["chronos-template-values"] == "tries=5"
 
 
@@ -97,7 +97,7 @@ def test_an_address_with_a_secret_in_it_is_not_kept_in_tags() -> None:
     ],
 )
 def test_a_search_finds_what_people_call_it(words: str, ref: str | None) -> None:
-    found: list[Shelf] = search(built_in(), q=words)
+    found: list[CatalogEntry] = search(built_in(), q=words)
     assert (found[0].newest.ref if found else None) == ref
 
 

@@ -18,15 +18,15 @@ def session(**fields: Any) -> dict[str, Any]:
 
 
 async def taken(recordings: RecentRecordings, document: Any) -> str:
-    _, name = await recordings.take_session(document, field="session")
+    _, name = await recordings.load_session(document, field="session")
     assert name is not None
     return name
 
 
 async def test_what_was_sent_is_found_by_its_name_and_read_once() -> None:
     recordings = RecentRecordings()
-    first, name = await recordings.take_session(session(), field="session")
-    again, same = await recordings.take_session(session(), field="session")
+    first, name = await recordings.load_session(session(), field="session")
+    again, same = await recordings.load_session(session(), field="session")
     assert again is first
     assert same == name
     assert recordings.of_name(str(name)) is first
@@ -54,14 +54,14 @@ async def test_what_is_at_fault_is_refused_each_time() -> None:
     recordings = RecentRecordings()
     for _ in range(2):
         with pytest.raises(InvalidDocument):
-            await recordings.take_session({**session(), "version": 9}, field="session")
+            await recordings.load_session({**session(), "version": 9}, field="session")
 
 
 async def test_what_is_nested_too_deep_to_be_named_is_walked_all_the_same() -> None:
     deep: list[Any] = []
     for _ in range(300):
         deep = [deep]
-    recording, name = await RecentRecordings().take_session(
+    recording, name = await RecentRecordings().load_session(
         {**session(), "remark": deep}, field="session"
     )
     assert (len(recording), name) == (11, None)
@@ -69,7 +69,7 @@ async def test_what_is_nested_too_deep_to_be_named_is_walked_all_the_same() -> N
 
 def test_only_an_execution_that_is_over_is_kept() -> None:
     recordings = RecentRecordings()
-    recordings.take_execution(retried(id="exe_open", completed_at=None))
-    recordings.take_execution(execution(id="exe_over"))
+    recordings.load_execution(retried(id="exe_open", completed_at=None))
+    recordings.load_execution(execution(id="exe_over"))
     assert recordings.of_execution("exe_open") is None
     assert recordings.of_execution("exe_over") is not None

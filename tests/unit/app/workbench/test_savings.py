@@ -7,8 +7,8 @@ import threading
 import orjson
 
 from analytics.cost.prices import Rate
-from app.workbench.costs import Seen
-from app.workbench.savings import savings
+from app.workbench.costs import CostSource
+from app.workbench.savings import recommend_savings
 from engine.model.document import job_document
 from engine.model.kinds.rate import RateSpec
 from engine.state.view import View
@@ -31,7 +31,7 @@ def test_a_container_needs_no_more_than_it_ever_used() -> None:
         for used, words in ((100, ["used 100 of 1024 MiB; 192 are enough"]), (900, [])):
             trace = orjson.dumps([["request", 1, {}], ["response", 9, {"memory": used}]]).decode()
             history.db.execute("UPDATE attempts SET trace = ?", [trace])
-            found = savings(Seen(view, history, rates), NOW)["savings"]
+            found = recommend_savings(CostSource(view, history, rates), NOW)["savings"]
             assert [one["words"] for one in found] == words
             # 53 hours, of which memory is a quarter, and 13 of 16 parts of that are spared.
             assert [one["saves"] for one in found] == [0.43] * len(words)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from app.workbench.marketplace import Instance, Shelf, built_in, job_from
+from app.workbench.marketplace import CatalogEntry, TemplateInstance, built_in, job_from_template
 from app.workbench.upgrade import plan_upgrade
 from engine.model.document import Defaults, parse_job
 from engine.model.template import Template
-from engine.model.template_document import checked_values, stand_ins
+from engine.model.template_document import sample_values, validate_template_values
 from tests.kit.jobs import known
 
 OLDER = [(shelf, old) for shelf in built_in() for old in shelf.versions[1:]]
@@ -17,12 +17,12 @@ OLDER = [(shelf, old) for shelf in built_in() for old in shelf.versions[1:]]
 @pytest.mark.parametrize(
     ("shelf", "old"), OLDER, ids=[f"{old.ref}@{old.version}" for _, old in OLDER]
 )
-def test_a_job_of_an_older_version_moves_to_the_newest(shelf: Shelf, old: Template) -> None:
+def test_a_job_of_an_older_version_moves_to_the_newest(shelf: CatalogEntry, old: Template) -> None:
     new = shelf.newest
-    spec, _ = parse_job(job_from(old, checked_values(old, stand_ins(old))))
-    instance = Instance(known("job_a", spec), old.ref, old.version, shelf)
+    spec, _ = parse_job(job_from_template(old, validate_template_values(old, sample_values(old))))
+    instance = TemplateInstance(known("job_a", spec), old.ref, old.version, shelf)
     plan = plan_upgrade(instance, new, {}, {}, Defaults())
-    samples = stand_ins(new)
+    samples = sample_values(new)
     asked = {variable.name: samples[variable.name] for variable, _ in plan.needs}
     assert set(asked) <= {variable.name for variable in new.variables}
     if asked:
@@ -30,7 +30,7 @@ def test_a_job_of_an_older_version_moves_to_the_newest(shelf: Shelf, old: Templa
     assert not plan.needs
     assert not plan.conflicts
     upgraded, _ = parse_job(plan.document, instance.job)
-    fresh, _ = parse_job(job_from(new, checked_values(new, samples)))
+    fresh, _ = parse_job(job_from_template(new, validate_template_values(new, samples)))
     assert upgraded.webhook.method == fresh.webhook.method
     assert upgraded.webhook.headers.keys() == fresh.webhook.headers.keys()
     assert upgraded.guarantee == fresh.guarantee

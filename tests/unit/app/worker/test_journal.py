@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from app.leases.exchange import Ended
+from app.leases.exchange import FinishedCommand
 from app.worker import journal
-from app.worker.journal import FILE, Journal, Taken
+from app.worker.journal import FILE, DataDirInUse, Journal
 from engine.dispatch.commands import Ran
 
 
-def ended(number: int) -> Ended:
-    return Ended(f"exe_{number}", 1, 5, Ran(began=True, exit_status=number))
+def ended(number: int) -> FinishedCommand:
+    return FinishedCommand(f"exe_{number}", 1, 5, Ran(began=True, exit_status=number))
 
 
 def test_what_was_not_delivered_is_there_after_a_kill(tmp_path: Path) -> None:
@@ -50,7 +50,7 @@ def test_it_stays_small_while_results_come_and_go(
 
 def test_two_workers_do_not_share_it(tmp_path: Path) -> None:
     first = Journal(tmp_path)
-    with pytest.raises(Taken, match="--data-dir"):
+    with pytest.raises(DataDirInUse, match="--data-dir"):
         Journal(tmp_path)
     first.close()
     Journal(tmp_path).close()

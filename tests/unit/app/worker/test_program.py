@@ -16,7 +16,7 @@ import pytest
 
 from app.worker import program
 from app.worker.journal import Journal
-from app.worker.link import Denied, Link, NoNode
+from app.worker.link import ClusterClient, Denied, NoNodeAvailable
 from app.worker.program import NameTaken, Settings, WorkerProgram
 from engine.core.clock import SystemClock
 from engine.core.supervisor import Supervisor
@@ -57,8 +57,8 @@ class Edge(httpx.AsyncBaseTransport):
         return answer
 
 
-def linked(*edges: httpx.AsyncBaseTransport) -> Link:
-    link = Link([], None)
+def linked(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
+    link = ClusterClient([], None)
     link._clients = deque(
         httpx.AsyncClient(transport=edge, base_url="http://127.0.0.1") for edge in edges
     )
@@ -70,7 +70,9 @@ async def good(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
     return Ran(began=True, exit_status=0, output="done")
 
 
-def made(link: Link, folder: Path, run: RunOrder = good, name: str = "w1") -> WorkerProgram:
+def made(
+    link: ClusterClient, folder: Path, run: RunOrder = good, name: str = "w1"
+) -> WorkerProgram:
     settings = Settings(name=name, labels={"host": "db1"}, places=2, grace_s=60.0)
     journal = Journal(folder)
     JOURNALS.append(journal)
@@ -136,7 +138,7 @@ async def test_a_node_that_is_down_is_passed_over(door: Door) -> None:
     assert await link.call("GET", "/api/v1/workers", None, dict) == {"workers": [], "missing": []}
     with pytest.raises(Denied):
         await link.call("POST", "/api/v1/workers/w1/claim", {"session": "s", "turn": 1}, dict)
-    with pytest.raises(NoNode, match="refused"):
+    with pytest.raises(NoNodeAvailable, match="refused"):
         await linked(Down(), Down()).call("GET", "/api/v1/workers", None, dict)
 
 
@@ -322,7 +324,7 @@ async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
 async def test_a_failed_task_is_restarted_and_the_command_continues(
     door, client, tmp_path, monkeypatch, task, method, is_draining
 ):
-    monkeypatch.setattr(program, "WAIT_S", 0.02)
+    monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.02)
     supervisor = Supervisor()
     supervisor.activate()
     run = await waiting(door, client)

@@ -2,14 +2,20 @@ from __future__ import annotations
 
 import pytest
 
-from engine.dispatch.answer import HEAD_BYTES_MAX, READ_BYTES_MAX, Answer, BadAnswer, read_head
+from engine.dispatch.answer import (
+    HEAD_BYTES_MAX,
+    READ_BYTES_MAX,
+    MalformedResponse,
+    ResponseParser,
+    read_head,
+)
 
 KEPT = 100
 OK = b"HTTP/1.1 200 OK\r\n"
 
 
-def taken(*pieces: bytes, bodiless: bool = False) -> tuple[Answer, bool]:
-    answer, over = Answer(KEPT, bodiless=bodiless), False
+def taken(*pieces: bytes, bodiless: bool = False) -> tuple[ResponseParser, bool]:
+    answer, over = ResponseParser(KEPT, bodiless=bodiless), False
     for piece in pieces:
         assert not over, "it was over before"
         over = answer.take(piece)
@@ -107,7 +113,7 @@ def test_a_long_answer_is_cut_and_little_of_it_kept() -> None:
     ],
 )
 def test_what_is_no_answer_is_refused(data: bytes) -> None:
-    with pytest.raises(BadAnswer):
+    with pytest.raises(MalformedResponse):
         taken(data)
 
 

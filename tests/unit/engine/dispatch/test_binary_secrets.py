@@ -12,9 +12,9 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError
-from engine.dispatch.secrets import settled
+from engine.dispatch.secrets import await_secrets
 from engine.dispatch.vaults.vaults import Vaults
-from engine.model.vault import Access, Vault
+from engine.model.vault import Vault, VaultAccess
 
 BINARY, TEXT = b64encode(b"\xff\xfekey").decode(), b64encode("käy".encode()).decode()
 
@@ -45,7 +45,7 @@ def vaults() -> Iterator[Vaults]:
         url = f"http://127.0.0.1:{server.server_port}"
 
         def vault(name: str) -> Vault:
-            return Vault(name, Access(name, url, username="a", password="b", region="r"))
+            return Vault(name, VaultAccess(name, url, username="a", password="b", region="r"))
 
         opened = Vaults(vault, str, SystemClock())
         yield opened
@@ -55,6 +55,6 @@ def vaults() -> Iterator[Vaults]:
 
 @pytest.mark.parametrize("name", ["aws/{}#", "kubernetes/default/db#{}"])
 async def test_only_text_is_accepted(vaults: Vaults, name: str) -> None:
-    assert (await settled(lambda: vaults.open(name.format("text")))).value == "käy"
+    assert (await await_secrets(lambda: vaults.open(name.format("text")))).value == "käy"
     with pytest.raises(ChronosError, match="is not UTF-8 text"):
-        await settled(lambda: vaults.open(name.format("binary")))
+        await await_secrets(lambda: vaults.open(name.format("binary")))

@@ -7,7 +7,7 @@ from typing import Any
 import orjson
 import pytest
 
-from engine.dispatch.source import TYPE, Came, event_in
+from engine.dispatch.source import TYPE, Came, event_from_message
 
 NOW = "2026-12-24T00:00:00Z"
 SAID = {"specversion": "1.0", "id": "7", "source": "/shop", "type": "order.paid"}
@@ -27,7 +27,7 @@ SAID = {"specversion": "1.0", "id": "7", "source": "/shop", "type": "order.paid"
     ],
 )
 def test_a_cloudevent_is_known_by_what_it_says(protocol: str, came: Came) -> None:
-    event = event_in(came, protocol, "orders", NOW)
+    event = event_from_message(came, protocol, "orders", NOW)
     assert event.items() >= (SAID | {"data": 1, "time": NOW}).items()
 
 
@@ -44,10 +44,10 @@ def test_a_cloudevent_is_known_by_what_it_says(protocol: str, came: Came) -> Non
     ],
 )
 def test_any_other_message_is_data(body: bytes, kind: str, data: Any) -> None:
-    event = event_in(Came("orders/0/7", body, kind=kind), "kafka", "orders", NOW)
+    event = event_from_message(Came("orders/0/7", body, kind=kind), "kafka", "orders", NOW)
     assert event["data"] == data
     assert (event["id"], event["source"], event["type"]) == ("orders/0/7", "/kafka/orders", TYPE)
 
 
 def test_bytes_are_base64() -> None:
-    assert event_in(Came("1", b"\xff"), "redis", "a", NOW)["data_base64"] == "/w=="
+    assert event_from_message(Came("1", b"\xff"), "redis", "a", NOW)["data_base64"] == "/w=="

@@ -121,7 +121,7 @@ class Bench:
 @pytest.fixture
 def bench(monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
     monkeypatch.setattr(module, "OVERRUN_US", 100 * MILLI)
-    monkeypatch.setattr(module, "LOOK_US", 20 * MILLI)
+    monkeypatch.setattr(module, "OVERDUE_CHECK_INTERVAL_US", 20 * MILLI)
     monkeypatch.setattr(module, "IDLE_S", 0.02)
     results: list[AttemptResult] = []
     worker = Worker(

@@ -3,7 +3,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
-from engine.dispatch.deadlines import AHEAD_US, SLOT_US, Deadlines
+from engine.dispatch.deadlines import HORIZON_US, SLOT_US, Deadlines
 from engine.dispatch.reactor import Reactor
 
 
@@ -58,5 +58,5 @@ def test_what_is_removed_is_not_told() -> None:
 def test_what_is_far_off_is_told_to_be_added_again() -> None:
     hand, deadlines, told = made()
     deadlines.add("far", 0, 1 << 60)
-    hand.go_to(AHEAD_US + SLOT_US)
+    hand.go_to(HORIZON_US + SLOT_US)
     assert [item for _, item in told] == ["far"]

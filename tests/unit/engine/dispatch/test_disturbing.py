@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 from msgspec import structs
 
-from engine.core.lasting import LASTS_US
+from engine.core.lasting import FAULT_TTL_US
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.disturbing import Disturber, Fault
+from engine.dispatch.disturbing import Fault, FaultInjector
 from engine.dispatch.reactor import Reactor
 from engine.model.execution import AttemptOutcome, AttemptResult, Effect, Execution, Status, Trigger
 from tests.kit.clocks import SetClock
@@ -49,7 +49,7 @@ def reactor(clock: SetClock) -> Iterator[Reactor]:
 def test_it_disturbs_the_share_and_the_jobs_that_are_meant(
     clock: SetClock, reactor: Reactor
 ) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("fails", percent=30)])
     taken = [disturber.takes(request(run)) for run in range(1_000)]
     assert 250 < sum(taken) < 350
@@ -61,10 +61,10 @@ def test_it_disturbs_the_share_and_the_jobs_that_are_meant(
 
 
 def test_no_fault_outlives_who_looks_after_it(clock: SetClock, reactor: Reactor) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("hangs")])
     assert disturber.takes(request(1))
-    clock.pass_(LASTS_US - 1)
+    clock.pass_(FAULT_TTL_US - 1)
     reactor.wait(0)
     assert disturber.takes(request(2))
     assert not disturber.collect()
@@ -78,7 +78,7 @@ def test_no_fault_outlives_who_looks_after_it(clock: SetClock, reactor: Reactor)
 
 
 def test_what_is_slow_ends_later_or_by_its_time_out(clock: SetClock, reactor: Reactor) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     for delay_us, outcome in ((SECOND, "success"), (90 * SECOND, "timeout")):
         disturber.obey([fault("slow", delay_us=delay_us)])
         assert not disturber.takes(request(1))
@@ -103,7 +103,7 @@ def test_what_is_slow_ends_later_or_by_its_time_out(clock: SetClock, reactor: Re
 def test_what_is_late_is_reported_as_it_was_once_the_fault_ends(
     clock: SetClock, reactor: Reactor
 ) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     results = [
         AttemptResult(
             execution_id=f"exe_{run}",
@@ -141,7 +141,7 @@ def response(clock: SetClock, outcome: AttemptOutcome, took_us: int = 0) -> Atte
 def test_a_fault_ends_with_its_own_experiment(clock: SetClock, reactor: Reactor, kind: str) -> None:
     own = fault(kind, delay_us=50 * SECOND)
     other = fault("hangs")._replace(experiment="other", jobs=("other",))
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([own, other])
     result = response(clock, AttemptOutcome.SUCCESS)
     assert disturber.takes(request(1)) or disturber.delays(request(1), result)
@@ -151,7 +151,7 @@ def test_a_fault_ends_with_its_own_experiment(clock: SetClock, reactor: Reactor,
 
 
 def test_a_delay_does_not_shadow_another_experiment(clock: SetClock, reactor: Reactor) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("slow"), fault("fails")])
     assert disturber.takes(request(1))
 
@@ -163,7 +163,7 @@ def test_a_delay_does_not_shadow_another_experiment(clock: SetClock, reactor: Re
 def test_a_delay_ends_at_the_timeout_and_hides_no_real_failure(
     clock: SetClock, reactor: Reactor, real: str, outcome: str, effect: str
 ) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("slow", delay_us=30 * SECOND)])
     assert disturber.delays(request(1), response(clock, AttemptOutcome(real), 59 * SECOND))
     clock.pass_(SECOND)
@@ -173,7 +173,7 @@ def test_a_delay_ends_at_the_timeout_and_hides_no_real_failure(
 
 
 def test_a_timeout_may_coincide_with_the_expiry(clock: SetClock, reactor: Reactor) -> None:
-    disturber = Disturber(reactor, clock)
+    disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("hangs")])
     assert disturber.takes(request(1))
     clock.pass_(60 * SECOND)

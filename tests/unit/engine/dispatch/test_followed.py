@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 import pytest
 
 from engine.dispatch import followed
-from engine.dispatch.followed import Work, follow, name_of
+from engine.dispatch.followed import RemoteWork, remote_work_name, run_remote_work
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.execution import Execution, Status, Trigger
 
@@ -51,11 +51,11 @@ class Server:
         return given
 
 
-class Kept(Work[str]):
+class Kept(RemoteWork[str]):
     """As one attempt sees it."""
 
     def __init__(self, server: Server, execution: Execution):
-        self.server, self.name = server, name_of(execution)
+        self.server, self.name = server, remote_work_name(execution)
 
     async def find(self) -> str | None:
         async def give() -> str | None:
@@ -86,7 +86,7 @@ class Kept(Work[str]):
 
 @pytest.fixture(autouse=True)
 def _without_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(followed, "AGAIN_S", 0.0)
+    monkeypatch.setattr(followed, "RETRY_DELAY_S", 0.0)
 
 
 @pytest.fixture
@@ -98,7 +98,9 @@ def following(
     server: Server, execution: Execution | None = None, *, is_leaving: bool = False
 ) -> asyncio.Task[Reply]:
     execution = execution or run()
-    return asyncio.create_task(follow(Kept(server, execution), execution, lambda: is_leaving))
+    return asyncio.create_task(
+        run_remote_work(Kept(server, execution), execution, lambda: is_leaving)
+    )
 
 
 async def reached(server: Server, call: str) -> None:
@@ -145,7 +147,7 @@ async def test_a_server_that_is_away_for_a_moment_is_asked_again(server: Server,
 async def test_a_server_that_stays_away_fails_the_attempt(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(followed, "GONE_S", 0.0)
+    monkeypatch.setattr(followed, "UNREACHABLE_TIMEOUT_S", 0.0)
     server.faults["start"] = [ConnectionError("refused")]
     with pytest.raises(ConnectionError, match="refused"):
         await following(server)
@@ -154,7 +156,7 @@ async def test_a_server_that_stays_away_fails_the_attempt(
 async def test_an_outage_is_counted_from_its_begin_and_not_from_that_of_the_work(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(followed, "GONE_S", 0.2)
+    monkeypatch.setattr(followed, "UNREACHABLE_TIMEOUT_S", 0.2)
     work, results = Kept(server, run()), [ConnectionError("restarts"), None]
 
     async def outcome(_: str) -> Reply:
@@ -164,7 +166,7 @@ async def test_an_outage_is_counted_from_its_begin_and_not_from_that_of_the_work
         return DONE
 
     monkeypatch.setattr(work, "outcome", outcome)
-    assert await follow(work, run(), lambda: False) == DONE
+    assert await run_remote_work(work, run(), lambda: False) == DONE
 
 
 @pytest.mark.parametrize("no", [Refusal("exit status 1"), NotSent("no such image")])
@@ -204,8 +206,8 @@ async def test_a_node_that_stops_leaves_it_to_the_next(server: Server) -> None:
 async def test_who_cancels_does_not_wait_for_a_server_that_is_away(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(followed, "STOP_S", 0.05)
-    monkeypatch.setattr(followed, "AGAIN_S", 1.0)
+    monkeypatch.setattr(followed, "STOP_TIMEOUT_S", 0.05)
+    monkeypatch.setattr(followed, "RETRY_DELAY_S", 1.0)
     server.faults["stop"] = [ConnectionError("refused")]
     task = following(server)
     await reached(server, "outcome")

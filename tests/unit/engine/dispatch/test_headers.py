@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from engine.dispatch.headers import identity, named_identity, own_headers
+from engine.dispatch.headers import identity_header_lines, identity_headers, job_header_lines
 from engine.model.job import Webhook, WebhookAuth
 from tests.unit.engine.dispatch.test_contained import request
 
@@ -13,13 +13,13 @@ URL = "http://127.0.0.1/"
 
 def test_messages_name_the_fire_as_calls_do() -> None:
     attempt = request("a", "http")
-    lines = [f"{name}: {value}" for name, value in named_identity(attempt).items()]
-    assert lines == identity(attempt).split("\r\n")
+    lines = [f"{name}: {value}" for name, value in identity_headers(attempt).items()]
+    assert lines == identity_header_lines(attempt).split("\r\n")
 
 
 def test_the_identity_of_a_fire_is_not_a_job_s_to_write() -> None:
     headers = {"idempotency-key": "mine", "Traceparent": "x", "X-Chronos-Attempt": "9", "Own": "1"}
-    lines = own_headers(headers, None, has_body=False)
+    lines = job_header_lines(headers, None, has_body=False)
     assert [line for line in lines if not line.startswith("User-Agent")] == ["Own: 1"]
 
 
@@ -31,7 +31,7 @@ def test_credentials_take_the_place_of_a_header_of_their_name() -> None:
     )
     assert [
         line
-        for line in own_headers(webhook.headers, webhook.auth, has_body=False)
+        for line in job_header_lines(webhook.headers, webhook.auth, has_body=False)
         if "uthorization" in line
     ] == ["Authorization: Bearer new"]
 
@@ -46,4 +46,4 @@ def test_credentials_take_the_place_of_a_header_of_their_name() -> None:
 )
 def test_a_line_break_never_becomes_a_header(webhook: Webhook) -> None:
     with pytest.raises(ValueError, match="line break"):
-        own_headers(webhook.headers, webhook.auth, has_body=False)
+        job_header_lines(webhook.headers, webhook.auth, has_body=False)

@@ -10,7 +10,7 @@ import pytest
 
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.kubernetes.api import lines_of
-from engine.dispatch.protocols.kubernetes.job import EMPTY, job_of
+from engine.dispatch.protocols.kubernetes.job import EMPTY, job_manifest
 from engine.dispatch.protocols.kubernetes.pods import Pod, pod_of
 from engine.model.execution import Execution, Status, Trigger
 from engine.model.targets import options_of
@@ -36,7 +36,7 @@ def made(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
     assert job.spec.target is not None
     read = options_of(job.spec.target)
     assert isinstance(read, Kubernetes)
-    return job_of(template, read, Request(execution=run, job=job), "chronos-exe-1-1")
+    return job_manifest(template, read, Request(execution=run, job=job), "chronos-exe-1-1")
 
 
 def first(job: dict[str, Any]) -> dict[str, Any]:

@@ -10,15 +10,15 @@ from msgspec import UNSET, structs
 from engine.core.errors import ChronosError
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.later import (
-    ASK_US,
+    POLL_INTERVAL_US,
     TOKEN_HEADER,
     URL_HEADER,
     Callback,
     NoCallbacks,
-    judged,
+    interpret_async_response,
     with_callback,
 )
-from engine.dispatch.notes import notes_of
+from engine.dispatch.notes import parse_response_metadata
 from engine.model.execution import AttemptOutcome, Execution, Lease, Status, Trigger
 from tests.kit.jobs import SECOND, known, spec
 
@@ -51,9 +51,13 @@ def asked(lease: Lease | None = None, **webhook: Any) -> Request:
 def judge(request: Request, status: int, body: bytes = b"", **headers: str) -> Any:
     good = 200 <= status < 300
     ended = (GOOD, "") if good else (FAILED, f"HTTP {status}")
-    notes = notes_of({name.replace("_", "-"): value for name, value in headers.items()})
+    notes = parse_response_metadata(
+        {name.replace("_", "-"): value for name, value in headers.items()}
+    )
     lasting = status in (400, 404)
-    return judged(request, status, notes, body, ended, is_lasting=lasting, now_us=5 * SECOND)[:3]
+    return interpret_async_response(
+        request, status, notes, body, ended, is_lasting=lasting, now_us=5 * SECOND
+    )[:3]
 
 
 def test_a_target_gets_a_token_and_a_place_to_show_it() -> None:
@@ -133,7 +137,10 @@ def test_what_a_status_says(
     found, error, lease = judge(request, status, body)
     assert (found, lease is not UNSET, bool(error)) == (outcome, goes_on, outcome is FAILED)
     if goes_on:
-        assert (lease.status_url, lease.ask_us) == ("http://a.example/s", 5 * SECOND + ASK_US)
+        assert (lease.status_url, lease.ask_us) == (
+            "http://a.example/s",
+            5 * SECOND + POLL_INTERVAL_US,
+        )
         assert bool(lease.heard_us) is (status in (200, 202)), "no answer is no sign"
 
 

@@ -42,7 +42,7 @@ async def read(data: bytes, piece: int, count: int) -> list[mqtt.Packet]:
 
     feeding = asyncio.create_task(feed())
     try:
-        return [await mqtt._next(reader) for _ in range(count)]
+        return [await mqtt._receive_packet(reader) for _ in range(count)]
     finally:
         await feeding
 

@@ -6,7 +6,7 @@ import asyncio
 
 from engine.core.clock import SystemClock
 from engine.core.supervisor import spawn
-from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, Outbox, bytes_max
+from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, Outbox, encoded_size_max
 from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.raft.pysync.node import COMMAND_BYTES_MAX
 from engine.raft.replica import Replica
@@ -31,7 +31,7 @@ def batches(*groups: list[AttemptResult]) -> list[list[AttemptResult]]:
     """What becomes of results that came in these groups."""
     made = Batches()
     for group in groups:
-        made.add(group, sum(map(bytes_max, group)))
+        made.add(group, sum(map(encoded_size_max, group)))
     assert list(made) == [result for group in groups for result in group], "in their order"
     popped = []
     while made:

@@ -14,7 +14,7 @@ import pytest
 from msgspec import structs
 from structlog.testing import capture_logs
 
-from engine.dispatch.prepared import shown_body
+from engine.dispatch.prepared import trace_body
 from engine.dispatch.redactor import (
     StreamRedactor,
     log_protocol_failure,
@@ -135,7 +135,7 @@ def test_a_stream_holds_back_only_what_may_be_a_secret():
         ([PEM], f"<{encodebytes(PEM.encode()).decode()[:-5]}", "<***"),
         ([PEM], f"<{PEM[:70]}... (truncated)", "<***... (truncated)"),
         ([ACCOUNT], f"<{PEM}>", "<***>"),
-        ([ACCOUNT], shown_body(ACCOUNT), "***"),
+        ([ACCOUNT], trace_body(ACCOUNT), "***"),
         (["hunter22"], b64encode(b"ann:hunter22\n").decode(), "YW5uOm***Cg=="),
     ],
     ids=range(12),

@@ -79,7 +79,7 @@ class Bench:
 def test_all_that_waits_is_sent_before_anything_is_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(reports, "REPORT_US", 3600 * SECOND)
+    monkeypatch.setattr(reports, "REPORT_DELAY_MAX_US", 3600 * SECOND)
     bench = Bench()
     bench.burst()
     assert bench.told == ["sent"] * COUNT + ["reported"] * COUNT
@@ -97,7 +97,7 @@ def test_each_burst_begins_with_few_so_that_the_first_leaves_early() -> None:
 
 
 def test_a_report_that_has_waited_for_long_goes_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reports, "REPORT_US", 0)
+    monkeypatch.setattr(reports, "REPORT_DELAY_MAX_US", 0)
     bench = Bench()
     bench.burst()
     assert bench.told.index("reported") < COUNT - 1 < len(bench.told) - 1
@@ -107,7 +107,7 @@ def test_a_report_that_has_waited_for_long_goes_first(monkeypatch: pytest.Monkey
 def test_what_had_ended_is_reported_before_the_worker_stops(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(module, "REPORTS_A_TURN", 1)
+    monkeypatch.setattr(module, "RESULTS_PER_TURN", 1)
     bench = Bench()
     bench.worker.submit([request(f"j{k}", "plain") for k in range(COUNT)])
     bench.worker.start()

@@ -15,8 +15,8 @@ from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.redactor import redact_result
 from engine.dispatch.secrets import (
     Secret,
-    from_vaults,
     no_connections,
+    resolve_vault_credentials,
     with_secrets,
     with_server,
 )
@@ -105,13 +105,17 @@ def test_a_secret_for_some_hosts_is_given_to_no_command() -> None:
 
 def test_a_secret_of_a_vault_goes_to_the_usual_port_of_its_server() -> None:
     server = Connection("postgresql://db.test/shop", "ann", "${secret:hv/db#password}")
-    opened = from_vaults(server, "default/shop", lambda _: Secret(VALUE, ("db.test:5432",)))
+    opened = resolve_vault_credentials(
+        server, "default/shop", lambda _: Secret(VALUE, ("db.test:5432",))
+    )
     assert opened.password == VALUE
     with pytest.raises(ChronosError, match=r"db\.test:5432 is not among the hosts"):
-        from_vaults(server, "default/shop", lambda _: Secret(VALUE, ("db.test:3306",)))
+        resolve_vault_credentials(
+            server, "default/shop", lambda _: Secret(VALUE, ("db.test:3306",))
+        )
 
 
 def test_the_key_by_which_to_log_in_may_be_in_a_vault() -> None:
     server = Connection("ssh://db.test", "ann", private_key="${secret:hv/ssh#key}")
-    opened = from_vaults(server, "default/db", lambda _: Secret(VALUE))
+    opened = resolve_vault_credentials(server, "default/db", lambda _: Secret(VALUE))
     assert (opened.private_key, opened.vaulted) == (VALUE, (("hv/ssh#key", VALUE),))

@@ -10,10 +10,12 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from engine.dispatch.signing import aws_headers
-from engine.dispatch.sigv4 import Access, access_of, authorization
+from engine.dispatch.sigv4 import AwsCredentials, authorization, aws_credentials_for
 from engine.model.connection import Connection
 
-ACCESS = Access("AKIDEXAMPLE", "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY", "us-east-1", "service")
+ACCESS = AwsCredentials(
+    "AKIDEXAMPLE", "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY", "us-east-1", "service"
+)
 EMPTY = sha256(b"").hexdigest()
 HEADERS = {"host": "example.amazonaws.com", "x-amz-date": "20150830T123600Z"}
 VANILLA = "5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31"
@@ -92,13 +94,13 @@ def test_a_request_is_signed_as_aws_says(
 def test_a_host_says_region_and_service_or_its_connection(
     host: str, scope: str, found: tuple[str, str]
 ) -> None:
-    assert access_of("id", "secret", scope, host)[2:] == found
+    assert aws_credentials_for("id", "secret", scope, host)[2:] == found
 
 
 @pytest.mark.parametrize("scope", ["", "eu-west-1", "a b/c"])
 def test_nobody_guesses_them(scope: str) -> None:
     with pytest.raises(ValueError, match="region and service"):
-        access_of("id", "secret", scope, "api.example.com")
+        aws_credentials_for("id", "secret", scope, "api.example.com")
 
 
 def test_a_function_is_called_as_by_the_client_of_aws() -> None:

@@ -11,7 +11,7 @@ from typing import IO, Any
 
 import pytest
 
-from engine.dispatch.protocols.ssh.script import START, script_of
+from engine.dispatch.protocols.ssh.script import START, build_ssh_script
 from engine.model.targets.ssh import Ssh
 from tests.kit.cluster import wait_for
 
@@ -32,7 +32,7 @@ class Host(subprocess.Popen[bytes]):
         super().__init__(start, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=has_session)
         if options:
             command = Ssh(url="ssh://ann@db1", **options)
-            self.stdin.write(script_of(command, {"CHRONOS_ATTEMPT": "1"}).encode())
+            self.stdin.write(build_ssh_script(command, {"CHRONOS_ATTEMPT": "1"}).encode())
             self.stdin.flush()
 
 

@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from engine.core.clock import SystemClock
-from engine.dispatch.secrets import Awaited, settled
+from engine.dispatch.secrets import SecretPending, await_secrets
 from engine.dispatch.vaults import vaults as vaults_module
 from engine.dispatch.vaults.providers.kubernetes import KubernetesSecrets
 from engine.dispatch.vaults.vaults import Vaults
-from engine.model.vault import Access, Vault
+from engine.model.vault import Vault, VaultAccess
 from tests.kit.cluster import wait_for
 from tests.kit.servers.clouds import Clouds
 
@@ -40,7 +40,7 @@ def vaults(monkeypatch: pytest.MonkeyPatch) -> Iterator[Vaults]:
 
     def find(name: str) -> Vault:
         url = f"http://{name}.test:{clouds.port}"
-        return Vault(name, Access("kubernetes", url, password=token))
+        return Vault(name, VaultAccess("kubernetes", url, password=token))
 
     made = Vaults(find, str, SystemClock())
     yield made
@@ -51,9 +51,9 @@ def vaults(monkeypatch: pytest.MonkeyPatch) -> Iterator[Vaults]:
 
 def test_a_name_that_nobody_answers_for_keeps_no_other_vault_waiting(vaults: Vaults) -> None:
     for number in range(50):
-        with pytest.raises(Awaited):
+        with pytest.raises(SecretPending):
             vaults.open(f"{SILENT}/default/db{number}#password")
-    found = asyncio.run(settled(lambda: vaults.open(f"{WELL}/default/db#password")))
+    found = asyncio.run(await_secrets(lambda: vaults.open(f"{WELL}/default/db#password")))
     assert found.value == "canary"
 
 
@@ -71,8 +71,8 @@ def test_logins_go_on_beside_a_vault_that_is_silent(
 
     monkeypatch.setattr(KubernetesSecrets, "keep_up", keep_up)
     monkeypatch.setattr(vaults_module, "SWEEP_S", 0.05)
-    monkeypatch.setattr(vaults_module, "CHECK_S", 0.05)
-    monkeypatch.setattr(vaults_module, "ASK_S", 3600.0)
+    monkeypatch.setattr(vaults_module, "CHECK_TIMEOUT_S", 0.05)
+    monkeypatch.setattr(vaults_module, "FETCH_TIMEOUT_S", 3600.0)
     for name in (SILENT, WELL):
         asyncio.run(vaults.check(name))
     both_are_known.set()

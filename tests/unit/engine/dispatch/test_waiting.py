@@ -9,7 +9,7 @@ from msgspec import structs
 
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.prepared import prepare_once, target_of, target_once
-from engine.dispatch.waiting import TURN, Taken, Waiting
+from engine.dispatch.waiting import ATTEMPTS_PER_TURN, FairQueue, QueuedAttempt
 from engine.model.execution import Execution, Status, Trigger
 from tests.kit.jobs import known, spec
 
@@ -32,26 +32,26 @@ def request(
     return made, host
 
 
-def taken(waiting: Waiting) -> list[Taken]:
+def taken(waiting: FairQueue) -> list[QueuedAttempt]:
     found = []
     while (one := waiting.take()) is not None:
         found.append(one)
     return found
 
 
-def ids(requests: list[Taken]) -> list[str]:
+def ids(requests: list[QueuedAttempt]) -> list[str]:
     return [one.request.execution.id for one in requests]
 
 
 def test_the_soonest_fire_time_goes_first_and_then_who_came_first() -> None:
-    waiting = Waiting(per_job_max=0, per_target_max=0)
+    waiting = FairQueue(per_job_max=0, per_target_max=0)
     for name, at in (("late", 9), ("early", 2), ("second", 2)):
         waiting.add(*request(name, scheduled_us=at))
     assert ids(taken(waiting)) == ["early", "second", "late"]
 
 
 def test_a_full_target_lets_others_pass() -> None:
-    waiting = Waiting(per_job_max=0, per_target_max=1)
+    waiting = FairQueue(per_job_max=0, per_target_max=1)
     for k in range(3):
         waiting.add(*request(f"one{k}", job=f"j{k}"))
     waiting.add(*request("two", job="b", host="two", scheduled_us=5))
@@ -63,7 +63,7 @@ def test_a_full_target_lets_others_pass() -> None:
 
 
 def test_what_is_dropped_while_parked_gives_its_place_to_the_next() -> None:
-    waiting = Waiting(per_job_max=1, per_target_max=0)
+    waiting = FairQueue(per_job_max=1, per_target_max=0)
     for k in range(4):
         waiting.add(*request(f"e{k}", scheduled_us=k))
     first = taken(waiting)
@@ -75,14 +75,14 @@ def test_what_is_dropped_while_parked_gives_its_place_to_the_next() -> None:
 
 
 def test_a_newer_attempt_takes_the_place_of_an_older_one() -> None:
-    waiting = Waiting(per_job_max=0, per_target_max=0)
+    waiting = FairQueue(per_job_max=0, per_target_max=0)
     waiting.add(*request("e"))
     waiting.add(*request("e"))
     assert ids(taken(waiting)) == ["e"]
 
 
 def test_what_runs_still_counts_after_all_that_waits_is_forgotten() -> None:
-    waiting = Waiting(per_job_max=1, per_target_max=0)
+    waiting = FairQueue(per_job_max=1, per_target_max=0)
     waiting.add(*request("e0"))
     first = taken(waiting)
     waiting.add(*request("e1"))
@@ -96,10 +96,10 @@ def test_what_runs_still_counts_after_all_that_waits_is_forgotten() -> None:
 def test_whatever_is_dropped_and_ends_all_else_runs_once_within_the_bounds() -> None:
     for seed in range(200):
         chance = random.Random(seed)
-        waiting = Waiting(per_job_max=chance.randint(0, 2), per_target_max=chance.randint(0, 3))
+        waiting = FairQueue(per_job_max=chance.randint(0, 2), per_target_max=chance.randint(0, 3))
         wanted: set[str] = set()
         ran: list[str] = []
-        running: list[Taken] = []
+        running: list[QueuedAttempt] = []
         for k in range(60):
             name = f"e{k}"
             host = chance.choice("xyz")
@@ -155,8 +155,8 @@ def test_who_goes_is_whom_a_look_at_all_would_find() -> None:
     for seed in range(300):
         chance = random.Random(seed)
         bounds = {"per_job_max": chance.randint(0, 2), "per_target_max": chance.randint(0, 3)}
-        waiting, plain = Waiting(**bounds, weight_of=lambda _: 1e9), PlainLook(**bounds)
-        running: list[Taken] = []
+        waiting, plain = FairQueue(**bounds, weight_of=lambda _: 1e9), PlainLook(**bounds)
+        running: list[QueuedAttempt] = []
         for k in range(80):
             what = chance.random()
             if what < 0.5:
@@ -216,18 +216,18 @@ def of(namespace: str, job: str, execution: str) -> tuple[Request, str]:
 
 
 def test_a_burst_of_one_namespace_leaves_the_others_their_turns() -> None:
-    waiting = Waiting(per_job_max=0, per_target_max=0)
+    waiting = FairQueue(per_job_max=0, per_target_max=0)
     for k in range(2_000):
         waiting.add(*of("large", f"l{k}", f"large{k}"))
     for k in range(20):
         waiting.add(*of("small", f"s{k}", f"small{k}"))
     order = ids(taken(waiting))
-    assert max(order.index(f"small{k}") for k in range(20)) < 4 * TURN
+    assert max(order.index(f"small{k}") for k in range(20)) < 4 * ATTEMPTS_PER_TURN
 
 
 def test_a_burst_of_one_job_leaves_its_neighbours_their_turns_and_weights_count() -> None:
     weights = {"heavy": 4.0}
-    waiting = Waiting(
+    waiting = FairQueue(
         per_job_max=0, per_target_max=0, weight_of=lambda name: weights.get(name, 1.0)
     )
     for k in range(1_000):
@@ -235,13 +235,13 @@ def test_a_burst_of_one_job_leaves_its_neighbours_their_turns_and_weights_count(
         waiting.add(*of("heavy", "busier", f"heavy{k}"))
     waiting.add(*of("light", "quiet", "quiet"))
     order = ids(taken(waiting))
-    assert order.index("quiet") < 10 * TURN
-    first = [name.rstrip("0123456789") for name in order[: 20 * TURN]]
+    assert order.index("quiet") < 10 * ATTEMPTS_PER_TURN
+    first = [name.rstrip("0123456789") for name in order[: 20 * ATTEMPTS_PER_TURN]]
     assert 3 < first.count("heavy") / first.count("light") < 5
 
 
 def test_what_waited_for_a_slow_target_does_not_hold_up_others_once_it_is_well() -> None:
-    waiting, slow = Waiting(per_job_max=0, per_target_max=4), list[Taken]()
+    waiting, slow = FairQueue(per_job_max=0, per_target_max=4), list[QueuedAttempt]()
     for second in range(10):
         for k in range(100):
             name, host = f"{second}-{k}", "slow" if k % 10 == 0 else f"well{k}"

@@ -11,12 +11,12 @@ from msgspec.structs import replace
 
 from engine.federation.load import next_load
 from engine.federation.members import AWAY, RETURNED, Member, Membership
-from engine.federation.placing import Choice, Placements, Placing, choose
-from engine.federation.whereabouts import Whereabouts
+from engine.federation.placing import EffectivePlacement, Placements, RegionChoice, choose_regions
+from engine.federation.whereabouts import JobLocator
 from engine.model.job import JobSpec
 from engine.model.region_config import RegionConfig, Routing
 from engine.model.resource import Resource
-from engine.state.replicated import Replicated
+from engine.state.replicated import ReplicationView
 from engine.state.state import State
 
 FRANKFURT = Member(name="fra", country="DE", latitude=50.1, longitude=8.7, priority=1)
@@ -26,40 +26,42 @@ ALL = (FRANKFURT, PARIS, TOKYO)
 JOBS = [f"default/job-{number}" for number in range(3_000)]
 
 
-def spread(placing: Placing, members: tuple[Member, ...] = ALL) -> dict[str, float]:
+def spread(placing: EffectivePlacement, members: tuple[Member, ...] = ALL) -> dict[str, float]:
     """Which share of many jobs each region runs."""
-    found = Counter(choose(placing, job, members).regions for job in JOBS)
+    found = Counter(choose_regions(placing, job, members).regions for job in JOBS)
     return {name: round(count / len(JOBS), 1) for (name,), count in found.items()}
 
 
 @pytest.mark.parametrize(
     ("placing", "shares"),
     [
-        (Placing(routing="priority"), {"fra": 1}),
-        (Placing(routing="nearest", latitude=51.5, longitude=0), {"par": 1}),
-        (Placing(routing="nearest", latitude=-17, longitude=-179.9), {"tok": 1}),
-        (Placing(routing="round_robin"), {"fra": 0.3, "par": 0.3, "tok": 0.3}),
-        (Placing(routing="least_loaded"), {"fra": 0.2, "par": 0.2, "tok": 0.6}),
-        (Placing(routing="fixed", regions=("tok", "fra")), {"tok": 1}),
-        (Placing(mode="failover", regions=("par", "*")), {"par": 1}),
-        (Placing(mode="partition"), {"fra": 0.2, "par": 0.2, "tok": 0.6}),
-        (Placing(mode="partition", countries=("DE", "FR")), {"fra": 0.5, "par": 0.5}),
+        (EffectivePlacement(routing="priority"), {"fra": 1}),
+        (EffectivePlacement(routing="nearest", latitude=51.5, longitude=0), {"par": 1}),
+        (EffectivePlacement(routing="nearest", latitude=-17, longitude=-179.9), {"tok": 1}),
+        (EffectivePlacement(routing="round_robin"), {"fra": 0.3, "par": 0.3, "tok": 0.3}),
+        (EffectivePlacement(routing="least_loaded"), {"fra": 0.2, "par": 0.2, "tok": 0.6}),
+        (EffectivePlacement(routing="fixed", regions=("tok", "fra")), {"tok": 1}),
+        (EffectivePlacement(mode="failover", regions=("par", "*")), {"par": 1}),
+        (EffectivePlacement(mode="partition"), {"fra": 0.2, "par": 0.2, "tok": 0.6}),
+        (EffectivePlacement(mode="partition", countries=("DE", "FR")), {"fra": 0.5, "par": 0.5}),
     ],
-    ids=lambda one: f"{one.mode}-{one.routing}" if isinstance(one, Placing) else "",
+    ids=lambda one: f"{one.mode}-{one.routing}" if isinstance(one, EffectivePlacement) else "",
 )
-def test_jobs_go_where_their_placement_says(placing: Placing, shares: dict[str, float]) -> None:
+def test_jobs_go_where_their_placement_says(
+    placing: EffectivePlacement, shares: dict[str, float]
+) -> None:
     assert spread(placing) == shares
 
 
 def test_regions_of_one_priority_share_jobs_by_capacity() -> None:
     equals = tuple(replace(one, priority=0) for one in ALL)
-    assert spread(Placing(), equals) == {"fra": 0.2, "par": 0.2, "tok": 0.6}
-    assert spread(Placing(regions=("par", "fra", "tok")), equals) == {"par": 1}
+    assert spread(EffectivePlacement(), equals) == {"fra": 0.2, "par": 0.2, "tok": 0.6}
+    assert spread(EffectivePlacement(regions=("par", "fra", "tok")), equals) == {"par": 1}
 
 
 def test_a_region_that_has_much_to_do_draws_fewer_jobs() -> None:
     busy = (FRANKFURT, replace(PARIS, load=75))
-    assert spread(Placing(routing="least_loaded"), busy) == {"fra": 0.8, "par": 0.2}
+    assert spread(EffectivePlacement(routing="least_loaded"), busy) == {"fra": 0.8, "par": 0.2}
 
 
 @pytest.mark.parametrize(
@@ -85,15 +87,17 @@ def test_a_region_that_has_much_to_do_draws_fewer_jobs() -> None:
     ],
 )
 def test_it_says_why(said: dict[str, Any], first: dict[str, Any], choice: Any) -> None:
-    found = choose(Placing(**said), "default/job", (replace(FRANKFURT, **first), PARIS, TOKYO))
+    found = choose_regions(
+        EffectivePlacement(**said), "default/job", (replace(FRANKFURT, **first), PARIS, TOKYO)
+    )
     assert (found.regions, found.reason) == choice
 
 
 def test_a_full_region_passes_jobs_on_until_it_has_room_and_none_run_to_and_fro() -> None:
-    placing, members = Placing(runs="preferred"), ALL
+    placing, members = EffectivePlacement(runs="preferred"), ALL
     jobs, ran = JOBS[:300], []
     for _ in range(20):
-        ran.append([choose(placing, job, members).regions[0] for job in jobs])
+        ran.append([choose_regions(placing, job, members).regions[0] for job in jobs])
         busy = Counter(ran[-1])  # three jobs take a hundredth of a capacity of 100
         members = tuple(
             replace(one, load=next_load(one.load, min(100, busy[one.name] * 40 / one.capacity)))
@@ -105,7 +109,9 @@ def test_a_full_region_passes_jobs_on_until_it_has_room_and_none_run_to_and_fro(
 
 
 def test_without_regions_nobody_runs_it() -> None:
-    assert choose(Placing(), "default/job", ()) == Choice((), "", "no region runs jobs")
+    assert choose_regions(EffectivePlacement(), "default/job", ()) == RegionChoice(
+        (), "", "no region runs jobs"
+    )
 
 
 def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
@@ -131,7 +137,9 @@ def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
     own = RegionConfig(data_residency=("FR", "DE"), regions=("par",), routing=Routing.NEAREST)
     spec = JobSpec(name="job", schedule="@daily", namespace="pay-eu", region_config=own)
     placing = placements.placing_of(spec)
-    assert placing == Placing(name="b", routing="nearest", regions=("par",), countries=("DE",))
+    assert placing == EffectivePlacement(
+        name="b", routing="nearest", regions=("par",), countries=("DE",)
+    )
     assert Placements([]).placing_of(JobSpec(name="job", schedule="@daily")) is None
 
 
@@ -145,8 +153,8 @@ def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
 )
 def test_a_job_without_a_placement_stays_in_its_countries(own: dict[str, str], reason: str) -> None:
     regions = [Resource(kind="region", namespace="", name="here", body=own)]
-    copies = Replicated(State, nullcontext())
-    where = Whereabouts(
+    copies = ReplicationView(State, nullcontext())
+    where = JobLocator(
         lambda kind: regions if kind == "region" else [], lambda: 1, Membership, copies
     )
     countries = RegionConfig(data_residency=("DE", "FR"))

@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as some
 
 from engine.guard.directory import Directory
-from engine.guard.giving import gifts, lacking
+from engine.guard.giving import access_granted_by, first_missing_permission
 from engine.model.kinds.key import KeySpec
 from engine.model.resource import Resource
 
@@ -68,8 +68,8 @@ def test_nobody_gets_more_than_the_giver_has(
     before = Directory(there.resources, identity={}.get)
     ann = before.access("ann")
     kind, name, body = change
-    given_by_it = [one for one in gifts(there, kind, name, body) if one.to != "ann"]
-    if any(lacking(ann, gift.access) for gift in given_by_it):
+    given_by_it = [one for one in access_granted_by(there, kind, name, body) if one.to != "ann"]
+    if any(first_missing_permission(ann, gift.access) for gift in given_by_it):
         return
     things.pop((kind, name), None)
     if body is not None:

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.history.changes import incident_changes
 from engine.history.schema import INCIDENTS
-from engine.model.incident import Incident, News
+from engine.model.incident import Incident, NotificationReason
 from engine.state.messages.incidents import IncidentChanged
 from tests.kit.incidents import incident
 
@@ -28,7 +28,7 @@ def test_an_incident_is_followed_from_its_beginning_to_its_end() -> None:
     assert (row["change"], row["namespace"], row["jobs"]) == ("opened", "ops", JOBS)
     assert told(structs.replace(begun, last_us=5_000_000), begun) == []
 
-    message = begun.message("channel/ops/chat", News.OPENED, AT)
+    message = begun.message("channel/ops/chat", NotificationReason.OPENED, AT)
     waiting = structs.replace(begun, messages=(message,))
     assert told(waiting, begun) == []
     sent = structs.replace(message, due_us=None, delivered_us=AT + 1, attempts=2)

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 import duckdb
 import pytest
 
-from app.workbench.query_shelf import built_in
+from app.workbench.query_shelf import built_in_queries
 from engine.core.errors import InvalidDocument
-from engine.history.gate import check
+from engine.history.gate import validate_sql
 from engine.history.published import PUBLISHED
 
 
@@ -63,7 +63,7 @@ def parser() -> Iterator[duckdb.DuckDBPyConnection]:
 def test_reading_published_tables_passes(
     parser: duckdb.DuckDBPyConnection, sql: str, tables: set[str]
 ) -> None:
-    assert check(parser, sql, PUBLISHED).tables == tables
+    assert validate_sql(parser, sql, PUBLISHED).tables == tables
 
 
 @pytest.mark.parametrize(
@@ -161,7 +161,7 @@ def test_everything_else_is_refused_with_a_reason(
     parser: duckdb.DuckDBPyConnection, sql: str
 ) -> None:
     with pytest.raises(InvalidDocument) as refused:
-        check(parser, sql, PUBLISHED)
+        validate_sql(parser, sql, PUBLISHED)
     (problem,) = refused.value.problems
     assert problem.field == "sql"
     assert problem.reason
@@ -184,12 +184,12 @@ def test_everything_else_is_refused_with_a_reason(
 )
 def test_a_cte_name_is_valid_only_in_its_scope(parser, sql):
     with pytest.raises(InvalidDocument, match="'duckdb_views', which is not published"):
-        check(parser, sql, PUBLISHED)
+        validate_sql(parser, sql, PUBLISHED)
 
 
 def test_a_refused_function_is_named_and_located(parser):
     with pytest.raises(InvalidDocument) as refused:
-        check(parser, "SELECT 1,\n  lenght(id) FROM jobs", PUBLISHED)
+        validate_sql(parser, "SELECT 1,\n  lenght(id) FROM jobs", PUBLISHED)
     (problem,) = refused.value.problems
     assert problem.reason.splitlines() == [
         "calls lenght(), which is not an allowed function",
@@ -238,10 +238,10 @@ def test_a_refused_function_is_named_and_located(parser):
     ],
 )
 def test_ordinary_syntax_passes_and_duckdb_agrees(parser, sql):
-    check(parser, sql, PUBLISHED)
+    validate_sql(parser, sql, PUBLISHED)
     parser.execute(f"EXPLAIN {sql}").fetchall()
 
 
 def test_the_built_in_queries_pass(parser):
-    for query in built_in().values():
-        check(parser, query.sql, PUBLISHED)
+    for query in built_in_queries().values():
+        validate_sql(parser, query.sql, PUBLISHED)

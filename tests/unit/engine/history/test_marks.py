@@ -9,8 +9,8 @@ from pathlib import Path
 import pyarrow as pa
 
 from engine.core.clock import SystemClock
-from engine.history.events import taken_before
-from engine.history.marks import Marks
+from engine.history.events import runs_of_accepted_events
+from engine.history.marks import EventBloomFilter
 from engine.history.store import History
 from engine.model.event_batch import Intake
 from engine.state.messages.events import TakeEvents, TakenEvent
@@ -18,11 +18,11 @@ from tests.kit.jobs import DAY, Log, new_job
 
 
 def test_whatever_was_added_is_found_and_hardly_anything_else() -> None:
-    marks, added = Marks(), [random.getrandbits(63) for _ in range(100_000)]
+    marks, added = EventBloomFilter(), [random.getrandbits(63) for _ in range(100_000)]
     marks.add(pa.table({"mark": pa.array(added, pa.int64())}))
-    assert marks.among(added) == added
-    assert len(marks.among([random.getrandbits(63) for _ in range(1_000)])) < 10
-    assert marks.among([]) == []
+    assert marks.possibly_present(added) == added
+    assert len(marks.possibly_present([random.getrandbits(63) for _ in range(1_000)])) < 10
+    assert marks.possibly_present([]) == []
 
 
 def test_a_history_knows_its_events_again_after_a_start(tmp_path: Path) -> None:
@@ -37,6 +37,6 @@ def test_a_history_knows_its_events_again_after_a_start(tmp_path: Path) -> None:
             for committed in log.committed:
                 history.project(committed)
             assert history.wait_for(log.index, 30)
-            assert taken_before(history, [7, 8]) == {7: "exe_1"}
+            assert runs_of_accepted_events(history, [7, 8]) == {7: "exe_1"}
         finally:
             history.stop()

@@ -7,15 +7,15 @@ import duckdb
 import pytest
 
 from engine.core.clock import SystemClock
-from engine.guard.places import Places
-from engine.guard.sight import Sight
+from engine.guard.places import NamespaceSet
+from engine.guard.sight import Visibility
 from engine.history.profile import week_profile
 from engine.history.readable import VisibleHistory
 from engine.history.sqlfiles import sql
 from engine.history.store import History
 from tests.unit.engine.history.events import story
 
-OPS = Places(frozenset({"ops"}))
+OPS = NamespaceSet(frozenset({"ops"}))
 QUERIES = {
     file.name.removesuffix(".sql")
     for file in files("engine.history").joinpath("sql").iterdir()
@@ -52,7 +52,7 @@ def histories(tmp_path_factory):
     for entry in story():
         history.project(entry)
     assert history.wait_for(12, 120)
-    yield history, VisibleHistory(history, Sight(OPS, OPS, OPS, (("secret", OPS), ("", OPS))))
+    yield history, VisibleHistory(history, Visibility(OPS, OPS, OPS, (("secret", OPS), ("", OPS))))
     history.stop()
 
 

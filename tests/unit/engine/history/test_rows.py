@@ -21,7 +21,7 @@ from tests.unit.engine.history.events import NOON, SECOND, begun, committed, end
 
 
 def projected(*entries: object) -> rowing.Rows:
-    rows = rowing.empty()
+    rows = rowing.empty_rows()
     for entry in entries:
         rowing.project(entry, rows)  # type: ignore[arg-type]  # committed entries
     return rows
@@ -117,7 +117,7 @@ def test_what_no_person_can_ask_for_is_not_audited() -> None:
 
 
 def test_an_entry_without_anything_to_tell_gives_no_rows() -> None:
-    assert projected(begun(1), committed(2, "Barrier")) == rowing.empty()
+    assert projected(begun(1), committed(2, "Barrier")) == rowing.empty_rows()
 
 
 @pytest.mark.parametrize("text", ["\ud800", "a\x00b", "ü" * 10])
@@ -166,8 +166,10 @@ def test_an_entry_weighs_nothing_exactly_where_it_makes_no_rows() -> None:
     imported = ExecutionsImported(label="airflow", index=9, jobs=past.jobs, runs=past.runs)
     entries = [*story(), begun(1), committed(2, "Barrier"), committed(9, "ImportJobs", imported)]
     for entry in entries:
-        assert bool(rowing.weight(entry)) == bool(rowing.project(entry, rowing.empty()))
-    assert rowing.weight(entries[-1]) == 3  # two runs and the audit
+        assert bool(rowing.estimate_row_count(entry)) == bool(
+            rowing.project(entry, rowing.empty_rows())
+        )
+    assert rowing.estimate_row_count(entries[-1]) == 3  # two runs and the audit
 
 
 def test_a_row_says_what_its_own_version_of_the_job_says() -> None:

@@ -6,7 +6,7 @@ import pytest
 from msgspec import structs
 
 from engine.core.errors import InvalidDocument
-from engine.model.change import change_document, changed
+from engine.model.change import change_document, job_with_change
 from engine.model.change_document import parse_change
 from engine.model.job import JobSpec, Webhook
 from tests.kit.jobs import known
@@ -27,11 +27,11 @@ def faults(document: Any) -> set[str]:
 
 
 def test_nothing_changed_is_the_job_itself() -> None:
-    assert changed(JOB, None) is JOB
+    assert job_with_change(JOB, None) is JOB
 
 
 def test_only_what_is_set_is_changed() -> None:
-    run = changed(JOB, parse_change({"method": "PUT", "timeout": "7s"}, JOB))
+    run = job_with_change(JOB, parse_change({"method": "PUT", "timeout": "7s"}, JOB))
     assert run.spec.webhook == structs.replace(WEBHOOK, method="PUT")
     assert run.spec.timeout_us == 7_000_000
 
@@ -43,7 +43,7 @@ def test_secrets_written_back_hidden_are_kept() -> None:
         "body": '{"day": 2, "password": "***"}',
     }
     change = parse_change(written, JOB)
-    webhook = changed(JOB, change).spec.webhook
+    webhook = job_with_change(JOB, change).spec.webhook
     assert webhook.url == "https://example.org/other?token=t0p"
     assert webhook.headers == {"X-Api-Key": "k3y"}
     assert webhook.body == '{"day": 2, "password": "pw"}'

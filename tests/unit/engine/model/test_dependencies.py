@@ -8,7 +8,7 @@ import pytest
 
 from engine.core.errors import InvalidDocument
 from engine.model.document import job_document
-from engine.model.written import as_written, noted
+from engine.model.written import as_written, explicit_field_markers
 from tests.kit.jobs import known, spec
 
 USUAL = {"depends_on": ["extract"], "condition": "all_success", "timeout": "24h"}
@@ -30,7 +30,7 @@ def test_they_are_read_as_they_are_written_elsewhere(fields: dict[str, Any]) -> 
     assert read.depends_on == ("etl/extract",)
     assert job_document(known("job_a", read))["dependencies"] == USUAL
     document = {"name": "backup", "schedule": "@daily", **fields}
-    assert not any("dependencies" in path for path in noted(document, read))
+    assert not any("dependencies" in path for path in explicit_field_markers(document, read))
     assert as_written(read, True)["dependencies"] == USUAL
 
 

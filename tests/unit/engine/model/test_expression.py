@@ -9,11 +9,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.model.expression import (
-    Faulty,
+    ExpressionError,
     check,
     evaluate,
     expressions_in,
-    filled,
+    interpolate,
     json_pieces_of,
     url_pieces_of,
 )
@@ -62,7 +62,7 @@ def test_a_value_is_as_json_has_it(text, value):
     ],
 )
 def test_a_fault_is_one_sentence_that_names_it(text, reason):
-    with pytest.raises(Faulty, match=re.escape(reason)) as caught:
+    with pytest.raises(ExpressionError, match=re.escape(reason)) as caught:
         evaluate(text, KNOWN)
     assert "\n" not in str(caught.value)
 
@@ -70,7 +70,7 @@ def test_a_fault_is_one_sentence_that_names_it(text, reason):
 def test_an_expression_is_checked_before_there_is_anything_to_know():
     check("steps.any.output.rows")
     check("event.data.size > 10")
-    with pytest.raises(Faulty, match="syntax error"):
+    with pytest.raises(ExpressionError, match="syntax error"):
         check("event.data.size >")
 
 
@@ -84,7 +84,7 @@ def test_an_expression_is_checked_before_there_is_anything_to_know():
 )
 def test_what_would_run_for_long_is_refused(text):
     began = time.monotonic()
-    with pytest.raises(Faulty):
+    with pytest.raises(ExpressionError):
         evaluate(text, {"inputs": {"list": list(range(900)), "text": "a" * 5_000}})
     assert time.monotonic() - began < 5
 
@@ -92,14 +92,15 @@ def test_what_would_run_for_long_is_refused(text):
 def test_a_large_value_is_passed_on_whole():
     rows = list(range(200_000))
     assert evaluate("steps.list.output", {"steps": {"list": {"output": rows}}}) is rows
-    with pytest.raises(Faulty, match="more than 1,000 values"):
+    with pytest.raises(ExpressionError, match="more than 1,000 values"):
         evaluate("steps.list.output.map(x, x)", {"steps": {"list": {"output": rows}}})
 
 
 def test_texts_hold_expressions():
     assert expressions_in("/${{ inputs.day }}/${secret:key}") == [" inputs.day "]
     assert (
-        filled("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN) == "2026-01-31 ${HOME} [1, 2]"
+        interpolate("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN)
+        == "2026-01-31 ${HOME} [1, 2]"
     )
     assert "".join(url_pieces_of("/runs/${{ item }}", {"item": "../a?b"})) == "/runs/..%2Fa%3Fb"
 

@@ -5,10 +5,10 @@ import json
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.change import changed
+from engine.model.change import job_with_change
 from engine.model.document import parse_job
-from engine.model.expression import Faulty
-from engine.model.inputs import misplaced, with_values
+from engine.model.expression import ExpressionError
+from engine.model.inputs import evaluate_request, expression_problems
 from engine.model.targets import options_of
 from tests.kit.jobs import known
 
@@ -20,7 +20,7 @@ def spec_of(**target):
 
 
 def sent(spec):
-    return changed(known("job_a", spec), with_values(spec, KNOWN)).spec
+    return job_with_change(known("job_a", spec), evaluate_request(spec, KNOWN)).spec
 
 
 def test_a_request_gets_its_values():
@@ -46,7 +46,7 @@ def test_options_of_other_protocols_do_too():
 
 
 def test_a_request_without_expressions_is_sent_as_it_is():
-    assert with_values(spec_of(webhook={"url": "http://h/${secret:a}"}), KNOWN) is None
+    assert evaluate_request(spec_of(webhook={"url": "http://h/${secret:a}"}), KNOWN) is None
 
 
 @pytest.mark.parametrize(
@@ -67,13 +67,13 @@ def test_a_request_without_expressions_is_sent_as_it_is():
     ],
 )
 def test_a_value_is_no_code_and_no_server(target, field):
-    assert [problem.field for problem in misplaced(spec_of(**target))] == [field]
+    assert [problem.field for problem in expression_problems(spec_of(**target))] == [field]
 
 
 def test_a_value_that_does_not_fit_is_refused():
-    with pytest.raises(Faulty, match="X-Odd would have a line break"):
+    with pytest.raises(ExpressionError, match="X-Odd would have a line break"):
         sent(spec_of(webhook={"url": "http://h", "headers": {"X-Odd": "${{ inputs.odd }}"}}))
-    with pytest.raises(Faulty, match="inputs has no week"):
+    with pytest.raises(ExpressionError, match="inputs has no week"):
         sent(spec_of(webhook={"url": "http://h/${{ inputs.week }}"}))
 
 
@@ -84,7 +84,7 @@ def test_a_url_may_not_have_blanks_elsewhere():
 
 def test_a_stored_job_does_not_pass_a_value_to_a_shell():
     container = {"image": "i", "command": "env A=b /bin/sh -ec 'load ${{ inputs.day }}'"}
-    with pytest.raises(Faulty, match="in a shell script"):
+    with pytest.raises(ExpressionError, match="in a shell script"):
         sent(spec_of(dispatch={"type": "container", "container": container}))
 
 

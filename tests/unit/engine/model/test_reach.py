@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as some
 
-from engine.model.reach import Reach, read_rule
+from engine.model.reach import EgressPolicy, read_rule
 
-ALLOWED = Reach("etl", allowed=("*.example.com", "10.0.0.0/8", "[fd00::1]:443"))
-DENIED = Reach("etl", denied=("169.254.0.0/16", "admin.example.com", "127.0.0.1"))
+ALLOWED = EgressPolicy("etl", allowed=("*.example.com", "10.0.0.0/8", "[fd00::1]:443"))
+DENIED = EgressPolicy("etl", denied=("169.254.0.0/16", "admin.example.com", "127.0.0.1"))
 
 
 @pytest.mark.parametrize(
@@ -38,7 +38,7 @@ DENIED = Reach("etl", denied=("169.254.0.0/16", "admin.example.com", "127.0.0.1"
     ],
 )
 def test_what_is_denied_goes_before_what_is_allowed(
-    reach: Reach, host: str, port: int, address: str, passes: bool
+    reach: EgressPolicy, host: str, port: int, address: str, passes: bool
 ) -> None:
     assert (reach.refusal(host, port, address) == "") is passes
 
@@ -60,7 +60,7 @@ def test_what_is_neither_host_nor_network_is_none(text: str) -> None:
 @given(some.ip_addresses(), some.ip_addresses(), some.integers(0, 32))
 def test_a_network_denies_its_addresses_and_no_others(first, second, bits) -> None:
     network = ip_network(f"{first}/{bits}", strict=False)
-    reach = Reach("etl", denied=(str(network),))
+    reach = EgressPolicy("etl", denied=(str(network),))
     mapped = getattr(second, "ipv4_mapped", None) or second
     is_in = mapped.version == network.version and mapped in network
     assert bool(reach.refusal("a.test", 80, str(second))) is is_in

@@ -10,8 +10,17 @@ from hypothesis import strategies as st
 
 from engine.model.document import job_document, parse_job
 from engine.model.job import Job, JobSpec, Webhook, WebhookAuth
-from engine.model.redaction import redacted_body, redacted_headers, redacted_url, refers
-from engine.model.references import filled, in_vault, named_in
+from engine.model.redaction import (
+    is_secret_reference,
+    redacted_body,
+    redacted_headers,
+    redacted_url,
+)
+from engine.model.references import (
+    parse_vault_reference,
+    resolve_webhook_secrets,
+    secrets_in_webhook,
+)
 
 VALUES = {"etl/k": 'a"b+c/d'}
 
@@ -48,23 +57,27 @@ def written(**fields: object) -> dict[str, object]:
 def test_a_value_is_written_as_its_place_wants_it(
     webhook: Webhook, field: str, expected: object
 ) -> None:
-    assert getattr(filled(webhook, "etl", VALUES), field) == expected
+    assert getattr(resolve_webhook_secrets(webhook, "etl", VALUES), field) == expected
 
 
 def test_credentials_are_filled_in_too() -> None:
     webhook = Webhook(url="http://h", auth=WebhookAuth(type="bearer", token="${secret:k}"))
-    assert named_in(webhook, "etl") == {"etl/k"}
-    assert filled(webhook, "etl", VALUES).auth == WebhookAuth(type="bearer", token=VALUES["etl/k"])
+    assert secrets_in_webhook(webhook, "etl") == {"etl/k"}
+    assert resolve_webhook_secrets(webhook, "etl", VALUES).auth == WebhookAuth(
+        type="bearer", token=VALUES["etl/k"]
+    )
 
 
 def test_what_was_copied_from_a_url_is_not_encoded_again() -> None:
     webhook = Webhook(url="http://h/?sig=${secret:k}")
-    assert filled(webhook, "etl", {"etl/k": "a%2Bb="}).url == "http://h/?sig=a%2Bb="
+    assert (
+        resolve_webhook_secrets(webhook, "etl", {"etl/k": "a%2Bb="}).url == "http://h/?sig=a%2Bb="
+    )
 
 
 def test_a_name_is_shown_where_a_secret_is_hidden() -> None:
     name = "Bearer ${secret:k}"
-    assert refers(name)
+    assert is_secret_reference(name)
     assert redacted_headers({"Authorization": name, "X-Token": "t"}) == {
         "Authorization": name,
         "X-Token": "***",
@@ -106,9 +119,9 @@ def _job(spec: JobSpec, enabled: bool) -> Job:
 
 def test_what_a_node_has_is_filled_in_as_well() -> None:
     webhook = Webhook(url="http://h/?k=${env:KEY}", headers={"A": "${file:/run/secrets/a}"})
-    names = named_in(webhook, "etl")
+    names = secrets_in_webhook(webhook, "etl")
     assert names == {"env:KEY", "file:/run/secrets/a"}
-    sent = filled(webhook, "etl", dict.fromkeys(names, "x y"))
+    sent = resolve_webhook_secrets(webhook, "etl", dict.fromkeys(names, "x y"))
     assert (sent.url, sent.headers) == ("http://h/?k=x%20y", {"A": "x y"})
 
 
@@ -122,17 +135,17 @@ def test_the_text_alone_tells_a_vault_from_a_namespace(
     first: str, name: str, path: list[str], field: str
 ) -> None:
     own = f"${{secret:{first}/{name}}}"
-    assert named_in(Webhook(url="http://h", body=own), "etl") == {f"{first}/{name}"}
-    assert in_vault(f"{first}/{name}") is None
+    assert secrets_in_webhook(Webhook(url="http://h", body=own), "etl") == {f"{first}/{name}"}
+    assert parse_vault_reference(f"{first}/{name}") is None
     place = f"{first}/{'/'.join(path)}#{field}"
     webhook = Webhook(url=f"http://h/?token=${{secret:{place}}}&key=k1", body="x")
-    assert named_in(webhook, "etl") == {place}
-    assert in_vault(place) == (first, "/".join(path), field)
+    assert secrets_in_webhook(webhook, "etl") == {place}
+    assert parse_vault_reference(place) == (first, "/".join(path), field)
     assert redacted_url(webhook.url) == webhook.url.replace("k1", "***")
-    assert filled(webhook, "etl", {place: "v"}).url == "http://h/?token=v&key=k1"
+    assert resolve_webhook_secrets(webhook, "etl", {place: "v"}).url == "http://h/?token=v&key=k1"
 
 
 @pytest.mark.parametrize("path", ["../sys/x#", "kv/../x#", "kv//x#", "/x#", "kv/x y#", "kv/x#a}#b"])
 def test_what_is_no_path_of_a_vault_names_nothing(path: str) -> None:
-    named = named_in(Webhook(url="http://h", body=f"${{secret:hv/{path}}}"), "etl")
+    named = secrets_in_webhook(Webhook(url="http://h", body=f"${{secret:hv/{path}}}"), "etl")
     assert not any("}" in one or ".." in one or " " in one or "//" in one for one in named)

@@ -9,9 +9,9 @@ import pytest
 from engine.core.errors import InvalidDocument
 from engine.model.template import Template, version_order
 from engine.model.template_document import (
-    checked_values,
     parse_template,
     template_document,
+    validate_template_values,
 )
 
 
@@ -49,7 +49,7 @@ def template(**variable: Any) -> Template:
     ],
 )
 def test_a_value_is_read_as_its_type(variable: dict[str, Any], given: Any, value: Any) -> None:
-    found = checked_values(template(**variable), {"v": given})["v"]
+    found = validate_template_values(template(**variable), {"v": given})["v"]
     assert (found, type(found)) == (value, type(value))
 
 
@@ -79,7 +79,7 @@ def test_a_wrong_value_is_refused_in_words(
     variable: dict[str, Any], given: Any, reason: str
 ) -> None:
     with pytest.raises(InvalidDocument) as caught:
-        checked_values(template(**variable), {"v": given})
+        validate_template_values(template(**variable), {"v": given})
     (problem,) = caught.value.problems
     assert (problem.field, problem.reason) == ("values.v", reason)
 

@@ -65,7 +65,7 @@ def test_a_file_at_night_waits_for_its_hour(now: str, starts: str) -> None:
     spec = TriggerSpec(job="a", between="02:00-03:00", timezone="Europe/Berlin")
     at = parse_moment(now, "Europe/Berlin", 0)
     due = parse_moment(starts, "Europe/Berlin", 0) if starts else 0
-    assert spec.opens(at) == due
+    assert spec.next_window_start(at) == due
 
 
 def test_who_has_a_server_read_needs_the_permission_to_use_it() -> None:

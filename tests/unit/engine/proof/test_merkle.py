@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from engine.proof.merkle import (
     EMPTY,
     Frontier,
-    consistency,
-    inclusion,
+    consistency_proof,
+    inclusion_proof,
     is_consistent,
     is_included,
     leaf_hash,
@@ -66,8 +66,8 @@ def test_roots_and_proofs_are_those_of_the_reference() -> None:
     assert EMPTY.hex() == sha256(b"").hexdigest()
     assert [root_of(LEAVES[:size]).hex() for size in range(1, 9)] == ROOTS
     subtree = partial(part, LEAVES)
-    assert [one.hex() for one in inclusion(5, 8, subtree)] == FIFTH_OF_EIGHT
-    assert [one.hex() for one in consistency(3, 8, subtree)] == THREE_TO_EIGHT
+    assert [one.hex() for one in inclusion_proof(5, 8, subtree)] == FIFTH_OF_EIGHT
+    assert [one.hex() for one in consistency_proof(3, 8, subtree)] == THREE_TO_EIGHT
 
 
 @settings(max_examples=60, deadline=None, derandomize=True)
@@ -77,7 +77,7 @@ def test_every_proof_holds_and_no_other_does(data: st.DataObject, size: int) -> 
     root, subtree = naive(leaves), partial(part, leaves)
     assert root_of(leaves) == root
     number, before = data.draw(st.integers(0, size - 1)), data.draw(st.integers(1, size))
-    path = inclusion(number, size, subtree)
+    path = inclusion_proof(number, size, subtree)
     assert is_included(leaves[number], number, size, path, root)
     assert not is_included(leaves[number], number, size, path, EMPTY)
     assert not is_included(EMPTY, number, size, path, root)
@@ -86,7 +86,7 @@ def test_every_proof_holds_and_no_other_does(data: st.DataObject, size: int) -> 
         other = (number + 1) % size
         assert not is_included(leaves[number], other, size, path, root)
     old = naive(leaves[:before])
-    path = consistency(before, size, subtree)
+    path = consistency_proof(before, size, subtree)
     assert is_consistent(before, size, path, old, root)
     assert not is_consistent(before, size, path, EMPTY, root)
     assert not is_consistent(before, size, [*path, EMPTY], old, root)

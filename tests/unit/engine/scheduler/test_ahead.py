@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from engine.scheduler.ahead import AHEAD_US, Ahead
+from engine.scheduler.ahead import AHEAD_US, AdvancePlans
 from engine.scheduler.planner import Plan
 from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.calendars import CalendarDeleted
@@ -20,28 +20,28 @@ def committed(*events: Event) -> Committed:
 
 
 @pytest.fixture
-def ahead() -> Ahead:
-    made = Ahead()
+def ahead() -> AdvancePlans:
+    made = AdvancePlans()
     made.add(AT, ["job_1"], PLAN)
     return made
 
 
-def test_only_what_is_near_is_planned_and_one_moment_at_a_time(ahead: Ahead) -> None:
-    assert not Ahead().takes(AT, AT - AHEAD_US - 1)
-    assert Ahead().takes(AT, AT - AHEAD_US)
-    assert not Ahead().takes(AT, AT)
+def test_only_what_is_near_is_planned_and_one_moment_at_a_time(ahead: AdvancePlans) -> None:
+    assert not AdvancePlans().takes(AT, AT - AHEAD_US - 1)
+    assert AdvancePlans().takes(AT, AT - AHEAD_US)
+    assert not AdvancePlans().takes(AT, AT)
     assert ahead.takes(AT, AT - 1)
     assert not ahead.takes(AT + 1, AT - 1)
 
 
-def test_a_plan_is_handed_out_once_when_its_moment_has_come(ahead: Ahead) -> None:
+def test_a_plan_is_handed_out_once_when_its_moment_has_come(ahead: AdvancePlans) -> None:
     assert ahead.pop(AT - 1) == []
     assert ahead.pop(AT) == [(["job_1"], PLAN)]
     assert ahead.pop(AT) == []
     assert ahead.at is None
 
 
-def test_the_first_plan_of_several_is_handed_out_alone(ahead: Ahead) -> None:
+def test_the_first_plan_of_several_is_handed_out_alone(ahead: AdvancePlans) -> None:
     ahead.add(AT, ["job_2"], PLAN)
     ahead.add(AT, ["job_3"], PLAN)
     assert ahead.pop(AT) == [(["job_1"], PLAN)]
@@ -50,7 +50,7 @@ def test_the_first_plan_of_several_is_handed_out_alone(ahead: Ahead) -> None:
     assert not ahead.is_due(AT)
 
 
-def test_a_change_of_what_a_plan_rests_on_ends_it(ahead: Ahead) -> None:
+def test_a_change_of_what_a_plan_rests_on_ends_it(ahead: AdvancePlans) -> None:
     assert not ahead.is_changed_by(committed(FindingsForgotten(before_us=1)))
     assert ahead.is_changed_by(committed(CalendarDeleted(name="bank")))
     ahead.drop()

@@ -38,8 +38,8 @@ async def test_a_run_begins_once_the_other_is_over() -> None:
 async def test_a_result_is_not_gathered_with_others_while_a_run_waits_for_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(outbox, "GATHER_S", outbox.BUSY_GATHER_S)
-    monkeypatch.setattr(outbox, "BUSY_GATHER_S", 3_600)
+    monkeypatch.setattr(outbox, "BATCH_DELAY_S", outbox.BUSY_BATCH_DELAY_S)
+    monkeypatch.setattr(outbox, "BUSY_BATCH_DELAY_S", 3_600)
     async with led("ignore") as it:
         other, waiting = await claimed(it)
         results = outbox.Outbox("n1", it.store)

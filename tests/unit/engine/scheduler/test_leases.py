@@ -9,7 +9,7 @@ import pytest
 
 from engine.core.clock import SECOND_US
 from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Lease
-from engine.scheduler.leases import AGAIN_US, Leases
+from engine.scheduler.leases import POLL_RETRY_US, LeaseMonitor
 from engine.state.messages.executions import RecordExecutions, TriggerJob
 from engine.state.messages.jobs import CreateJobs
 from engine.state.messages.pings import Ping, RecordPings, Signal
@@ -24,7 +24,7 @@ class Hands:
         self.door = door
         self.ahead_us = 0
         self.asked: list[str] = []
-        self.leases = Leases("n1", door.store, self, level=lambda: 3, ask=self.ask)
+        self.leases = LeaseMonitor("n1", door.store, self, level=lambda: 3, ask=self.ask)
 
     def now_us(self) -> int:
         return self.door.store.now_us()
@@ -71,7 +71,7 @@ async def test_a_status_is_asked_when_it_is_due_and_once(door: Door) -> None:
     for _ in range(3):
         await hands.leases.look()
     assert hands.asked == ["exe_1"]
-    hands.ahead_us += AGAIN_US
+    hands.ahead_us += POLL_RETRY_US
     await hands.leases.look()
     assert hands.asked == ["exe_1"] * 2, "nobody heard the answer"
     accept(door, status_url="sealed", ask_us=2)

@@ -9,7 +9,7 @@ import pytest
 from engine.core.ids import Instant
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
-from engine.scheduler.lines import Line, line_after
+from engine.scheduler.lines import Backlog, backlog_after_run
 from engine.scheduler.planner import PAUSED_STRETCH_US, Plan, plan
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import (
@@ -36,7 +36,7 @@ class Leader:
         wanted = {"schedule": "*/10 * * * * *", "missed_run_policy": "execute_all", **fields}
         self.log = Log().with_jobs(new_job(**wanted))  # type: ignore[arg-type]
         lead(self.log)
-        self.lines: dict[str, Line] = {}
+        self.lines: dict[str, Backlog] = {}
         self.since = 0
         self.run_us = run_us
         self.starts: list[tuple[int, int]] = []
@@ -76,7 +76,7 @@ class Leader:
                 ended = event.events[-1]
                 assert isinstance(ended, ExecutionEnded)
                 if self.lines:
-                    self.lines[JOB] = line_after(self.lines[JOB], ended.execution, now)
+                    self.lines[JOB] = backlog_after_run(self.lines[JOB], ended.execution, now)
             for _ in range(3):  # what follows a skip, and finds its job busy
                 self.log.ok(self.plan(now).command)
             if ends is None and self.log.state.executions:

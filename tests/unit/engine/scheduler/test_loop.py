@@ -14,7 +14,7 @@ from engine.core.version import LEVEL
 from engine.model.execution import Status
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.raft.replica import Replica
-from engine.scheduler.agenda import FIRST_MAX
+from engine.scheduler.agenda import FIRST_BATCH_MAX
 from engine.scheduler.loop import Scheduler
 from engine.state.messages import Committed
 from engine.state.messages.cluster import ClaimLeadership
@@ -153,7 +153,7 @@ async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
     is_planned_ahead: bool,
 ) -> None:
     async with led("ignore") as it:
-        names = [f"b{number}" for number in range(FIRST_MAX)]
+        names = [f"b{number}" for number in range(FIRST_BATCH_MAX)]
         it.store.apply(
             CreateJobs(
                 jobs=tuple(new_job(k, next_us=START + SECOND, namespace="etl") for k in names)
@@ -168,10 +168,10 @@ async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
         it.scheduler._is_sending = is_sending
         if is_planned_ahead:
             it.clock.pass_(SECOND // 2)
-            await it.until(lambda: len(it.planned) == FIRST_MAX + 1)
+            await it.until(lambda: len(it.planned) == FIRST_BATCH_MAX + 1)
         it.clock.pass_(SECOND // 2 if is_planned_ahead else SECOND)
-        await it.until(lambda: len(it.fired) == FIRST_MAX + 1)
-        assert claimed == [FIRST_MAX] * 3
+        await it.until(lambda: len(it.fired) == FIRST_BATCH_MAX + 1)
+        assert claimed == [FIRST_BATCH_MAX] * 3
 
 
 async def test_a_job_that_is_disabled_after_it_was_planned_does_not_fire() -> None:

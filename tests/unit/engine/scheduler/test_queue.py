@@ -85,7 +85,7 @@ def test_a_job_that_moved_comes_out_once_and_at_its_new_moment(log: Log) -> None
 def test_what_was_put_off_waits_until_then_or_until_a_pause_ends() -> None:
     log = Log().with_jobs(new_job(next_us=NOW))
     queue = queue_of(log)
-    queue.put_off([(NOW + 60 * SECOND, "job_backup", NOW)])
+    queue.postpone([(NOW + 60 * SECOND, "job_backup", NOW)])
     assert queue.pop_fires(NOW + SECOND, 10) == []
     assert queue.wait_us(NOW, 0) == 60 * SECOND
     every = Scope(ScopeKind.ALL, "")

@@ -5,11 +5,11 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.execution import Status
 from engine.model.job import QUEUED_RUNS_MAX
 from engine.scheduler.queue import DueQueue
-from engine.state.features import needed_by
+from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
     Begin,
     CancelExecution,
@@ -109,7 +109,7 @@ def test_only_allow_releases_runs_that_are_already_queued() -> None:
 
 
 def test_a_queue_needs_all_nodes_upgraded() -> None:
-    assert needed_by(spec(concurrency="queue")) == (4, "concurrency: queue")
+    assert level_needed_by(spec(concurrency="queue")) == (4, "concurrency: queue")
 
 
 def test_a_long_wait_in_the_queue_is_reported_when_nothing_else_waits():
@@ -119,4 +119,4 @@ def test_a_long_wait_in_the_queue_is_reported_when_nothing_else_waits():
     assert view.long_waits(leader.log.now + 2 * HOUR, HOUR) == {
         "another run of default/a to end": 1
     }
-    assert not view.long_waits(leader.log.now + 2 * HOUR, HOUR, Places(frozenset({"other"})))
+    assert not view.long_waits(leader.log.now + 2 * HOUR, HOUR, NamespaceSet(frozenset({"other"})))

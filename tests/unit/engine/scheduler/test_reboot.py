@@ -7,7 +7,7 @@ import pytest
 from engine.core.errors import InvalidDocument
 from engine.scheduler.planner import GRACE_US
 from engine.scheduler.queue import DueQueue
-from engine.state.features import needed_by
+from engine.state.features import level_needed_by
 from engine.state.messages.cluster import ClusterStarted, ReportNodeStart
 from engine.state.messages.executions import CancelExecution, FiresSkipped
 from engine.state.messages.jobs import DisableJob
@@ -107,6 +107,6 @@ def test_a_start_counts_after_the_time_was_set_back():
 
 def test_the_schedule_is_explained_and_needs_upgraded_nodes():
     job = spec(schedule="@Reboot")
-    assert (explain(job.timing), needed_by(job)[0]) == ("Each time Chronos starts", 4)
+    assert (explain(job.timing), level_needed_by(job)[0]) == ("Each time Chronos starts", 4)
     with pytest.raises(InvalidDocument, match="cannot be combined with @reboot"):
         spec(schedule="@reboot", calendar="de")

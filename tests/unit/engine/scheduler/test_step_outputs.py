@@ -9,15 +9,15 @@ from itertools import count
 import pytest
 from msgspec import structs
 
-from app.plugins.said import Judged, with_answer
-from engine.dispatch.notes import notes_of
+from app.plugins.said import ResponseVerdict, with_answer
+from engine.dispatch.notes import parse_response_metadata
 from engine.dispatch.step_outputs import http_output, with_output
 from engine.model.document import parse_job
 from engine.model.execution import AttemptOutcome, AttemptResult, Status
 from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, parse_output, unavailable_reason
 from engine.model.workflow_document import as_job
 from engine.scheduler import workflows
-from engine.state.features import needed_by
+from engine.state.features import level_needed_by
 from engine.state.messages.executions import ExecutionAdded, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.kit.flows import Flows
@@ -81,7 +81,7 @@ def test_the_outputs_of_a_fan_out_count_towards_the_limit_of_the_run():
 
 
 def test_a_compressed_response_is_measured_after_decompression():
-    notes = notes_of({"Content-Encoding": "gzip"})
+    notes = parse_response_metadata({"Content-Encoding": "gzip"})
     small, large = gzip.compress(b"[1]"), gzip.compress(b"1" * (OUTPUT_BYTES_MAX + 1))
     assert http_output(small, notes, len(small)) == "[1]"
     assert http_output(large, notes, len(large)) == TOO_LARGE
@@ -94,7 +94,7 @@ def test_a_plugin_replaces_the_output_unless_it_saw_a_truncated_response():
             execution_id="exe_1", attempt=1, outcome=AttemptOutcome.SUCCESS, **times
         )
         result = with_output(structs.replace(result, response=response), response)
-        return parse_output(with_answer(None, result, Judged(body="[2]"), "filter").output)
+        return parse_output(with_answer(None, result, ResponseVerdict(body="[2]"), "filter").output)
 
     assert replaced("[1, 2]") == [2]
     assert "rewritten by a plugin" in unavailable_reason(replaced("x" * 100_000))
@@ -111,8 +111,8 @@ def test_null_and_booleans_reach_sql_parameters():
 
 
 def test_a_literal_null_parameter_needs_upgraded_nodes():
-    assert needed_by(workflow_spec({"a": sql(note=None)}))[0] == 4
-    assert needed_by(workflow_spec({"a": sql(note="text")}))[0] == 3
+    assert level_needed_by(workflow_spec({"a": sql(note=None)}))[0] == 4
+    assert level_needed_by(workflow_spec({"a": sql(note="text")}))[0] == 3
 
 
 @pytest.mark.parametrize("key", ["customer-1", "${{ inputs.customer }}"])

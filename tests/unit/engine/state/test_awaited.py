@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from engine.model.execution import AttemptOutcome, Status, Trigger
-from engine.state.awaited import next_asked
+from engine.state.awaited import runs_to_recheck
 from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages import Committed
@@ -73,7 +73,7 @@ def end(log: Log, run: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) ->
 
 def ask(log: Log) -> Committed:
     """What the leader does once something was decided."""
-    begins = tuple(Begin(one.id, one.attempt) for one in next_asked(log.state, 100))
+    begins = tuple(Begin(one.id, one.attempt) for one in runs_to_recheck(log.state, 100))
     log.ok(StartExecutions(epoch=log.state.epoch, begins=begins))
     assert not log.state.awaited.ready
     return log.committed[-1]
@@ -97,7 +97,7 @@ def test_it_waits_for_the_run_of_the_same_moment_whichever_is_claimed_first(
     log = started("extract", "extract")
     (extract,) = fire(log, *order)
     waits = run_of(log)
-    assert (waits.status, waits.is_timed, waits.started_us) == (Status.PENDING, False, 0)
+    assert (waits.status, waits.starts_at_due_time, waits.started_us) == (Status.PENDING, False, 0)
     assert waits.waits_for == "default/extract of 1970-01-01T02:00:00Z"
     assert not log.state.awaited.ready
     log.now += HOUR // 2
@@ -437,7 +437,7 @@ class World:
                 skips.append(Skip(key, 1, at, end, count, end + period, "missed"))
             else:
                 fires.append(Fire(key, 1, at, at + period))
-        begins = tuple(Begin(one.id, one.attempt) for one in next_asked(state, 100))
+        begins = tuple(Begin(one.id, one.attempt) for one in runs_to_recheck(state, 100))
         self.log.ok(
             StartExecutions(epoch=self.epoch, skips=tuple(skips), fires=tuple(fires), begins=begins)
         )

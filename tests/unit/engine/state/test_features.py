@@ -53,7 +53,11 @@ def test_every_field_of_a_job_has_a_level() -> None:
     known = set(JobSpec.__struct_fields__)
     from engine.state import features
 
-    assert known == LEVEL_0 | set(features._FIELDS) | {"window_start", "on_closed", "has_escapes"}
+    assert known == LEVEL_0 | set(features._FIELD_LEVELS) | {
+        "window_start",
+        "on_closed",
+        "has_escapes",
+    }
 
 
 def test_commands_need_what_they_need() -> None:

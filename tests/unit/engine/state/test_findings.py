@@ -7,7 +7,7 @@ from dataclasses import replace
 from engine.model.finding import FindingState
 from engine.state.messages.findings import ChangeFinding, RecordFindings
 from engine.state.messages.jobs import DeleteJob
-from engine.state.rules.findings import KEPT_US
+from engine.state.rules.findings import ANOMALY_RETENTION_US
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import Log, new_job
 from tests.unit.engine.history.events import make_finding
@@ -97,10 +97,10 @@ def test_a_finding_of_an_imported_job_is_recorded_and_judged_by_people() -> None
 
 def test_a_judged_finding_of_years_ago_is_kept_from_the_day_it_was_recorded() -> None:
     given = log()
-    given.now = IMPORTED.last_us + 10 * KEPT_US
+    given.now = IMPORTED.last_us + 10 * ANOMALY_RETENTION_US
     given.ok(RecordFindings(findings=(IMPORTED,)))
     given.ok(ChangeFinding(id=IMPORTED.id, state=FindingState.RESOLVED))
-    given.live(KEPT_US)
+    given.live(ANOMALY_RETENTION_US)
     given.ok(RecordFindings(findings=()))
     assert IMPORTED.id in given.state.findings
     given.now += 1
@@ -113,7 +113,7 @@ def test_what_is_long_over_is_forgotten() -> None:
     over = replace(FINDING, state=FindingState.RESOLVED)
     given.ok(RecordFindings(findings=(over,)))
     given.now = FINDING.last_us
-    given.live(KEPT_US)
+    given.live(ANOMALY_RETENTION_US)
     given.ok(RecordFindings(findings=()))
     assert FINDING.id in given.state.findings
     given.now += 1

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.model.incident import AlertKind, Incident
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
-from engine.state.rules.incidents import INCIDENTS_MAX, KEPT_US
+from engine.state.rules.incidents import INCIDENT_RETENTION_US, INCIDENTS_MAX
 from tests.kit.jobs import Log
 
 
@@ -48,7 +48,7 @@ def test_a_leader_that_was_replaced_records_nothing() -> None:
 def test_what_is_long_over_is_forgotten_and_what_lasts_is_not() -> None:
     log = Log()
     record(log, incident("lasts"), incident("over", resolved_us=9))
-    log.live(KEPT_US + 10)
+    log.live(INCIDENT_RETENTION_US + 10)
     record(log)
     assert list(log.state.incidents) == ["lasts"]
     over = [incident(f"{number}", resolved_us=log.now + number) for number in range(INCIDENTS_MAX)]

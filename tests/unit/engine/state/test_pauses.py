@@ -11,7 +11,7 @@ from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.pauses import PauseJobs, ResumeJobs
-from engine.state.rules.pauses import KEPT_US, PAUSES_MAX
+from engine.state.rules.pauses import PAUSE_RETENTION_US, PAUSES_MAX
 from engine.state.view import View
 from tests.kit.jobs import SECOND, Log, new_job
 
@@ -84,7 +84,7 @@ def test_old_pauses_make_room(log: Log) -> None:
     for number in range(PAUSES_MAX):
         log.ok(pause(f"pau_{number}", until=SECOND))
     assert log.refused(pause("one_more")).code == "CONFLICT"
-    log.live(KEPT_US + 2 * SECOND)
+    log.live(PAUSE_RETENTION_US + 2 * SECOND)
     log.ok(pause("one_more"))
     assert list(log.state.pauses) == ["one_more"]
 

@@ -9,7 +9,7 @@ import pytest
 
 from engine.core.ids import Instant, execution_id
 from engine.model.execution import Status, Trigger
-from engine.scheduler.elsewhere import answering
+from engine.scheduler.elsewhere import assign_fire_time
 from engine.state.messages.executions import ExecutionEnded, RecoverExecutions
 from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.pings import Ping, RecordPings, Signal
@@ -35,7 +35,7 @@ def ping(log: Log, signal: Signal, at: Instant, **fields: Any) -> list[Execution
     view = View(log.state, threading.Lock())
     given = {"execution_id": f"exe_{at}"} | fields
     sent = Ping(job_id="job_a", signal=signal, at_us=at, **given)
-    log.ok(RecordPings(pings=(answering(view, log.state.jobs["job_a"], sent),)))
+    log.ok(RecordPings(pings=(assign_fire_time(view, log.state.jobs["job_a"], sent),)))
     return [one for one in log.committed[-1].events if isinstance(one, ExecutionEnded)]
 
 

@@ -11,7 +11,15 @@ from engine.state.machine import apply
 from engine.state.messages import Accepted, Command, Origin, Result
 from engine.state.messages.replicas import DecideConflict, NoteReplicas
 from engine.state.messages.resources import ApplyResources, Draft
-from engine.state.replicas import DECIDED, OPEN, SETTLED, Conflict, Notes, Replica, mark_of
+from engine.state.replicas import (
+    DECIDED,
+    OPEN,
+    SETTLED,
+    Conflict,
+    Replica,
+    ReplicationUpdate,
+    edit_fingerprint,
+)
 from engine.state.rules import replicas as rules
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.state import State
@@ -27,33 +35,35 @@ class Log:
         self.state = State()
         self.index = 0
 
-    def take(self, command: Command, notes: Notes | None = None) -> Result:
+    def take(self, command: Command, notes: ReplicationUpdate | None = None) -> Result:
         self.index += 1
         origin = Origin(salt="s" * 32, notes=notes)
         entry = Entry(at=self.index, actor="a", request_id="", command=command, origin=origin)
         return apply(self.state, self.index, decode(encode(entry))).result
 
-    def save(self, permits: int, notes: Notes | None = None) -> Result:
+    def save(self, permits: int, notes: ReplicationUpdate | None = None) -> Result:
         draft = Draft(kind="semaphore", namespace="default", name="disk", body={"permits": permits})
         return self.take(ApplyResources(save=(draft,)), notes)
 
     def note(self, **notes: Any) -> Result:
-        return self.take(NoteReplicas(epoch=0, notes=Notes(**notes)))
+        return self.take(NoteReplicas(epoch=0, notes=ReplicationUpdate(**notes)))
 
 
 def test_what_comes_from_a_region_is_written_and_noted_at_once_or_not_at_all() -> None:
     log = Log()
     log.save(1)
-    seen = mark_of(log.state.resources[DISK])
+    seen = edit_fingerprint(log.state.resources[DISK])
     log.save(2)
-    late = Notes(things={DISK: STAMP}, before={DISK: seen})
+    late = ReplicationUpdate(things={DISK: STAMP}, before={DISK: seen})
     assert log.save(3, late).code == "CONFLICT"
     assert log.state.resources[DISK].body == {"permits": 2}
     assert not log.state.replicas.known
-    now = Notes(things={DISK: STAMP}, before={DISK: mark_of(log.state.resources[DISK])})
+    now = ReplicationUpdate(
+        things={DISK: STAMP}, before={DISK: edit_fingerprint(log.state.resources[DISK])}
+    )
     assert isinstance(log.save(3, now), Accepted)
     known = log.state.replicas.known[DISK]
-    assert (known.mark, known.entry) == (mark_of(log.state.resources[DISK]), log.index)
+    assert (known.mark, known.entry) == (edit_fingerprint(log.state.resources[DISK]), log.index)
     assert log.state.replicas.latest == 5
     assert decode_state(encode_state(log.state)) == log.state
 

@@ -22,7 +22,7 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.jobs import CreateJobs, DeleteJob, UpdateJob
 from engine.state.messages.resources import ApplyResources, Draft
-from engine.state.shares import next_in_line
+from engine.state.shares import startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import SECOND, Log, new_job, spec
 from tests.unit.engine.state.test_executions import lead, result
@@ -57,7 +57,7 @@ def due(log: Log, epoch: int) -> list[str]:
 
 def begin_next(log: Log, epoch: int) -> list[str]:
     """What the leader does with those in line."""
-    begins = tuple(Begin(one.id, one.attempt) for one in next_in_line(log.state, 100))
+    begins = tuple(Begin(one.id, one.attempt) for one in startable_queued_runs(log.state, 100))
     return list(log.ok(StartExecutions(epoch=epoch, begins=begins))) if begins else []
 
 

@@ -17,7 +17,7 @@ from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.events import TakeEvents, TakenEvent
 from engine.state.messages.jobs import CreateJobs, DisableJob, UpdateJob
 from engine.state.messages.resources import ApplyResources, Draft
-from engine.state.snapshot import JOBS_A_LINE, decode_state, encode_state
+from engine.state.snapshot import JOBS_PER_LINE, decode_state, encode_state
 from tests.kit.jobs import new_job, spec
 
 OLD = Path(__file__).parents[3] / "data" / "snapshots" / "level-1.json"
@@ -104,7 +104,7 @@ def test_a_format_of_later_nodes_is_refused() -> None:
 
 
 def test_many_jobs_take_several_lines_and_come_back_in_their_order() -> None:
-    jobs = tuple(new_job(f"j{number}") for number in range(JOBS_A_LINE + 1))
+    jobs = tuple(new_job(f"j{number}") for number in range(JOBS_PER_LINE + 1))
     given = replica(CreateJobs(jobs=jobs))
     lines = list(encode_state(given._state))
     assert len(lines) == 3

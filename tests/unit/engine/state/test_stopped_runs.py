@@ -7,7 +7,7 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from engine.history.rows import empty, project
+from engine.history.rows import empty_rows, project
 from engine.model.execution import AttemptOutcome, AttemptResult, Status, Trigger
 from engine.state.entry import Entry
 from engine.state.machine import apply
@@ -80,7 +80,7 @@ def test_an_attempt_that_is_stopped_has_its_row_and_steps(
     log.now += 3 * SECOND
     command: Command = stop(run)  # type: ignore[operator]
     committed = log.do(command)
-    rows = empty()
+    rows = empty_rows()
     project(committed, rows)
     (attempt,) = rows["attempts"]
     assert attempt[3:10] == (run, JOB, "backup", "default", 1, "cancelled", "n1")
@@ -182,7 +182,7 @@ def edit(log: Log, name: str = "renamed", **fields: object) -> None:
 
 def rows_of(committed: Committed) -> tuple[object, ...]:
     """Name, version, URL and method that the history has of the one run that ended."""
-    rows = empty()
+    rows = empty_rows()
     project(committed, rows)
     (row,) = rows["executions"]
     return row[5], row[7], row[23], row[24]

@@ -18,7 +18,7 @@ from engine.state.messages.targets import (
     RecordTargets,
     SwitchTarget,
 )
-from engine.state.shares import next_in_line
+from engine.state.shares import startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import SECOND, Log, new_job
 from tests.unit.engine.state.test_executions import fire, lead
@@ -76,7 +76,7 @@ def held_retry(limit, outcome):
     end_attempt(log, "exe_a", outcome)
     log.now += 60 * SECOND
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_a", 2),)))
-    assert not next_in_line(log.state, 9)
+    assert not startable_queued_runs(log.state, 9)
     assert put_off(log, epoch, "exe_a", attempt=2) == 1
     return log, epoch
 
@@ -86,14 +86,14 @@ def test_a_held_retry_lets_other_jobs_run_and_then_waits_for_its_turn(limit):
     log, epoch = held_retry(limit, AttemptOutcome.FAILED)
     runs = log.state.executions
     started_us = runs["exe_a"].started_us
-    assert [run.id for run in next_in_line(log.state, 9)] == ["exe_b"]
+    assert [run.id for run in startable_queued_runs(log.state, 9)] == ["exe_b"]
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_b", 1), Begin("exe_a", 2))))
     assert (runs["exe_a"].status, runs["exe_b"].status) == ("pending", "running")
     assert [*long_waits(log.state, log.now + 2 * SECOND, SECOND)] == [runs["exe_a"].waits_for]
     assert decode_state(encode_state(log.state, LEVEL)).executions == runs
 
     end_attempt(log, "exe_b", AttemptOutcome.SUCCESS)
-    assert [run.id for run in next_in_line(log.state, 9)] == ["exe_a"]
+    assert [run.id for run in startable_queued_runs(log.state, 9)] == ["exe_a"]
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_a", 2),)))
     assert (runs["exe_a"].status, runs["exe_a"].started_us) == ("running", started_us)
     assert [*log.state.shares.holders.values()] == [{"exe_a": None}]
@@ -101,7 +101,7 @@ def test_a_held_retry_lets_other_jobs_run_and_then_waits_for_its_turn(limit):
 
 def test_a_run_that_may_still_be_working_keeps_its_permit_and_the_alarm_says_why():
     log, _ = held_retry("semaphore", AttemptOutcome.LOST)
-    assert not next_in_line(log.state, 9)
+    assert not startable_queued_runs(log.state, 9)
     assert long_waits(log.state, log.now, SECOND) == {
         "the semaphore default/db, held by a run that waits for api:80": 1
     }

@@ -21,7 +21,7 @@ from engine.state.messages.jobs import UpdateJob
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.targets import GiveUpRuns
 from engine.state.messages.workers import ReportAttempts
-from engine.state.shares import lines_at, next_in_line
+from engine.state.shares import queue_keys, startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import SECOND, Log, new_job, spec
 from tests.unit.engine.state.test_executions import fire, lead, result
@@ -83,7 +83,7 @@ def test_who_leaves_a_line_begins_at_once_though_its_target_kept_it_before(log: 
     assert log.state.executions[run].in_line
     edit(log, wanted("a"))
     free = log.state.executions[run]
-    assert (free.is_timed, free.due_us <= log.now) == (True, True)
+    assert (free.starts_at_due_time, free.due_us <= log.now) == (True, True)
     assert begin(log, run) == [run]
 
 
@@ -135,10 +135,12 @@ def _hold(log: Log) -> None:
     """Each run waits for one thing at most, and stands where that is looked for."""
     runs, shares = log.state.executions, log.state.shares
     for one in runs.values():
-        waits = [one.in_line, bool(one.wants), bool(one.awaits), one.is_timed]
+        waits = [one.in_line, bool(one.wants), bool(one.awaits), one.starts_at_due_time]
         assert sum(waits) == (one.status is Status.PENDING), one
     holders = {(key, one.id) for one in runs.values() if not one.in_line for key in one.permits}
-    lines = {(key, one.id) for one in runs.values() if one.in_line for key in lines_at(one.permits)}
+    lines = {
+        (key, one.id) for one in runs.values() if one.in_line for key in queue_keys(one.permits)
+    }
     assert holders == {(key, run) for key, having in shares.holders.items() for run in having}
     assert lines == {(key, run) for key, having in shares.lines.items() for run in having}
 
@@ -146,8 +148,8 @@ def _hold(log: Log) -> None:
 def _lead(log: Log, *, are_open: bool) -> None:
     """What a leader does: have those begin whose time, places or targets are there."""
     runs = list(log.state.executions.values())
-    able = [one for one in runs if one.is_timed and one.due_us <= log.now]
-    able += next_in_line(log.state, 100)
+    able = [one for one in runs if one.starts_at_due_time and one.due_us <= log.now]
+    able += startable_queued_runs(log.state, 100)
     if not are_open:
         able += [one for one in runs if one.awaits]
     begins = tuple(Begin(one.id, one.attempt) for one in able)

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from engine.model.execution import AttemptOutcome, AttemptResult, Lease, Status
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (
@@ -40,7 +40,7 @@ from engine.state.messages.workers import (
 )
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.view import View
-from engine.state.workers import FORGOTTEN_US, SILENCE_US
+from engine.state.workers import SILENCE_US, WORKER_EXPIRY_US
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 
@@ -173,7 +173,7 @@ def test_a_silent_worker_loses_what_others_can_run(guarantee: str, follows: Stat
     assert (left.status if left else None) == follows
     log.ok(NoteWorkers(heard=("w1", "gone")))
     assert not log.state.workers.known["w1"].is_lost
-    log.now += FORGOTTEN_US + 1
+    log.now += WORKER_EXPIRY_US + 1
     log.ok(EndLeases(workers=("w1", "w2", "gone")))
     assert log.state.workers.known == {}
 
@@ -339,7 +339,7 @@ def test_who_waits_in_vain_is_known() -> None:
     view = View(log.state, threading.Lock())
     (missed,) = view.missed_workers(log.now)
     assert (missed.labels, missed.runs) == ("host=web", 1)
-    assert view.missed_workers(log.now, Places(frozenset({"blue"}))) == []
+    assert view.missed_workers(log.now, NamespaceSet(frozenset({"blue"}))) == []
 
 
 def test_a_snapshot_has_the_workers_and_their_turns() -> None:

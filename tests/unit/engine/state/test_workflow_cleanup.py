@@ -3,7 +3,7 @@
 import pytest
 
 from engine.model.execution import Status
-from engine.state.features import needed_by
+from engine.state.features import level_needed_by
 from engine.state.messages.executions import CancelExecution, Lost, RecoverExecutions
 from engine.state.messages.workers import EndLeases
 from engine.state.snapshot import decode_state, encode_state
@@ -59,7 +59,7 @@ def advance(flows):
 @pytest.mark.parametrize(("abort", "status"), [(cancel, "cancelled"), (time_out, "failed")])
 def test_cleanup_steps_and_compensations_run_before_an_aborted_run_ends(abort, status):
     flows = waiting_saga(cleanup_timeout="10m")
-    assert needed_by(flows.state.jobs["job_nightly"].spec)[0] == 4
+    assert level_needed_by(flows.state.jobs["job_nightly"].spec)[0] == 4
     abort(flows)
     flows.take_over()
     flows.finish()

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from app.health import wait_alarms
-from app.notify.alerts import Heard
+from app.notify.alerts import AlertCollector
 from engine.model.execution import Status
 from engine.state.entry import Entry
 from engine.state.machine import apply
@@ -197,7 +197,7 @@ def test_the_later_of_two_deadlocked_runs_fails_with_the_reason(fan_out):
     assert "deadlock: this step waits for a run that waits for it (early, later)" in (
         flows.end("later").reason
     )
-    heard = Heard(flows.view)
+    heard = AlertCollector(flows.view)
     for committed in flows.committed:
         heard.take(committed)
     _, alerts = heard.after(0, now=0)

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from engine.timing.closures import ClosedRule, Closures, Observing, closed_at
+from engine.timing.closures import CalendarSchedule, ClosedRule, Closures, closed_at
 from engine.timing.parse import parse_schedule
 from engine.timing.zones import find_zone
 
@@ -34,8 +34,10 @@ def fires(
     return [f"{datetime.fromtimestamp(fire / 1e6, info):%a %Y-%m-%d %H:%M:%S}" for fire in found]
 
 
-def observing(text: str, closures: Closures, rule: ClosedRule, zone: str = "UTC") -> Observing:
-    return Observing(parse_schedule(text, zone, "job_1"), closures, rule, find_zone(zone))
+def observing(
+    text: str, closures: Closures, rule: ClosedRule, zone: str = "UTC"
+) -> CalendarSchedule:
+    return CalendarSchedule(parse_schedule(text, zone, "job_1"), closures, rule, find_zone(zone))
 
 
 @pytest.mark.parametrize(
@@ -209,7 +211,7 @@ def test_closures_out_of_shape_are_refused(parts: dict[str, Any], fault: str) ->
 def test_no_closures_change_nothing() -> None:
     plain = parse_schedule("*/7 * * * *", "UTC")
     for rule in ClosedRule:
-        same = Observing(plain, Closures(), rule, find_zone("UTC"))
+        same = CalendarSchedule(plain, Closures(), rule, find_zone("UTC"))
         start, end = at("2026-01-01"), at("2026-01-03")
         assert same.between(start, end) == plain.between(start, end)
         assert same.count(start, end) == plain.count(start, end)

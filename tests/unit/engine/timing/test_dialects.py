@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from engine.timing.dialects import Dialect, canonical, takers
+from engine.timing.dialects import Dialect, accepting_dialects, canonical
 from engine.timing.fields import FieldError
 
 
@@ -41,6 +41,6 @@ def test_a_year_is_not_drawn() -> None:
 
 
 def test_the_dialects_that_take_an_expression_are_known() -> None:
-    assert takers("0 0 12 ? * MON-FRI 2027") == [Dialect.QUARTZ]
-    assert takers("*/5 * * * *") == [Dialect.DEBIAN, Dialect.ROBFIG, Dialect.KUBERNETES]
-    assert takers("nonsense") == []
+    assert accepting_dialects("0 0 12 ? * MON-FRI 2027") == [Dialect.QUARTZ]
+    assert accepting_dialects("*/5 * * * *") == [Dialect.DEBIAN, Dialect.ROBFIG, Dialect.KUBERNETES]
+    assert accepting_dialects("nonsense") == []

@@ -7,11 +7,11 @@ from datetime import UTC, date, datetime, timedelta
 from engine.timing.local_days import (
     DAY_US,
     day_at,
+    first_instant_showing,
     gaps_over_midnight,
     highest_wall,
-    landing,
     missing_days,
-    shown,
+    periods_showing,
     wall_at,
 )
 from engine.timing.zones import find_zone
@@ -33,7 +33,7 @@ def day(text: str) -> int:
 def lengths(zone: str, text: str) -> list[float]:
     """The hours of each piece of a day."""
     first = day(text) * DAY_US
-    pieces = shown(find_zone(zone), first, first + DAY_US)
+    pieces = periods_showing(find_zone(zone), first, first + DAY_US)
     return [(end - start) / HOUR_US for start, end, _ in pieces]
 
 
@@ -53,13 +53,13 @@ def test_a_day_comes_back_where_the_clocks_go_back_over_midnight() -> None:
 
 def test_a_wall_in_a_gap_is_where_the_gap_ends_without_its_fraction() -> None:
     berlin = find_zone("Europe/Berlin")
-    assert landing(berlin, at("2026-03-29T02:30:00.5")) == at("2026-03-29T01:00")
-    assert landing(berlin, at("2026-03-29T03:30:00.5")) == at("2026-03-29T01:30:00.5")
+    assert first_instant_showing(berlin, at("2026-03-29T02:30:00.5")) == at("2026-03-29T01:00")
+    assert first_instant_showing(berlin, at("2026-03-29T03:30:00.5")) == at("2026-03-29T01:30:00.5")
 
 
 def test_a_wall_that_comes_twice_is_where_it_comes_first() -> None:
     berlin = find_zone("Europe/Berlin")
-    assert landing(berlin, at("2026-10-25T02:30")) == at("2026-10-25T00:30")
+    assert first_instant_showing(berlin, at("2026-10-25T02:30")) == at("2026-10-25T00:30")
     again = at("2026-10-25T01:30")
     assert wall_at(berlin, again) == at("2026-10-25T02:30")
     assert highest_wall(berlin, again) == at("2026-10-25T03:00") - 1
@@ -68,7 +68,7 @@ def test_a_wall_that_comes_twice_is_where_it_comes_first() -> None:
 def test_a_gap_at_the_end_of_a_day_leads_into_the_next() -> None:
     nuuk = find_zone("America/Nuuk")
     [gap] = gaps_over_midnight(nuuk, at("2026-01-01"), at("2026-12-31"))
-    assert landing(nuuk, at("2026-03-28T23:30")) == gap
+    assert first_instant_showing(nuuk, at("2026-03-28T23:30")) == gap
     assert day_at(nuuk, gap - 1) + 1 == day_at(nuuk, gap) == day("2026-03-29")
 
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from analytics.charts.clock import zoned
+from analytics.charts.clock import format_in_zone
 from app.console.widgets.format import ago, clock
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.errors import InvalidDocument
@@ -71,7 +71,7 @@ def test_what_is_no_moment_is_refused_with_what_would_be(written: str) -> None:
 def test_what_is_shown_is_read_back(second: int, zone: str) -> None:
     at = second * 1_000_000
     shown = rfc3339(at)
-    assert parse_moment(zoned(shown, zone), zone, NOW) == at
+    assert parse_moment(format_in_zone(shown, zone), zone, NOW) == at
     assert clock(rfc3339(parse_moment(clock(shown, zone), zone, NOW)), zone) == clock(shown, zone)
     away = ago(shown, to_datetime(NOW))
     assert ago(rfc3339(parse_moment(away, zone, NOW)), to_datetime(NOW)) == away

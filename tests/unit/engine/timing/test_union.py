@@ -8,7 +8,7 @@ import pytest
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument
-from engine.state.features import needed_by
+from engine.state.features import level_needed_by
 from engine.timing.clock_changes import next_change
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
@@ -82,4 +82,4 @@ def test_errors_name_the_expression(fields: dict[str, str], message: str) -> Non
 def test_several_schedules_are_not_moved_and_need_all_nodes_upgraded() -> None:
     job = spec(schedule="0 1 * * *; @weekly")
     assert (shifted(job.timing, 5), hours_of(job.timing)) == (None, None)
-    assert needed_by(job) == (4, "several schedules for one job")
+    assert level_needed_by(job) == (4, "several schedules for one job")

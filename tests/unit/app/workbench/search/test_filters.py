@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from app.workbench.search.filters import Asked, read
-from app.workbench.search.rhythm import rhythm_of, span_of
+from app.workbench.search.filters import SearchQuery, parse_search_query
+from app.workbench.search.rhythm import frequency_of, interval_range
 from engine.core.clock import from_datetime
 from engine.timing.parse import Timing
 
@@ -13,8 +13,8 @@ NOW = from_datetime(datetime(2027, 3, 10, 12, 30, tzinfo=UTC))  # a Wednesday
 NAMES = {("team", "shop"), ("namespace", "etl"), ("target", "api.example.com")}
 
 
-def asked(question: str) -> Asked:
-    return read(question, lambda key, value: (key, value) in NAMES, NOW)
+def asked(question: str) -> SearchQuery:
+    return parse_search_query(question, lambda key, value: (key, value) in NAMES, NOW)
 
 
 @pytest.mark.parametrize(
@@ -97,12 +97,12 @@ def test_each_filter_can_be_taken_away() -> None:
 def test_a_rhythm_is_that_of_the_schedule(
     schedule: str, zone: str, rhythm: str, is_nightly: bool
 ) -> None:
-    found = rhythm_of(Timing(text=schedule, timezone=zone))
-    least, most = span_of(rhythm)
+    found = frequency_of(Timing(text=schedule, timezone=zone))
+    least, most = interval_range(rhythm)
     assert least <= found.period_s <= most
     assert found.is_nightly == is_nightly or schedule.startswith("@every")
 
 
 @pytest.mark.parametrize("schedule", ["@manually", "@at 2027-01-01T09:00:00Z", "no schedule"])
 def test_what_fires_at_most_once_has_none(schedule: str) -> None:
-    assert rhythm_of(Timing(text=schedule)).period_s == 0
+    assert frequency_of(Timing(text=schedule)).period_s == 0

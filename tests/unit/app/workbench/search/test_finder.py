@@ -7,10 +7,10 @@ import pytest
 from msgspec.structs import replace as changed
 
 from app.workbench.search import jobs
-from app.workbench.search.finder import UNREAD
-from app.workbench.search.meanings import NO_MODEL, Meanings, NotYet
+from app.workbench.search.finder import INDEXING_NOTE
+from app.workbench.search.meanings import NO_MODEL, EmbeddingStore, EmbeddingUnavailable
 from engine.guard.access import Access, Grant
-from engine.guard.places import Places
+from engine.guard.places import NamespaceSet
 from tests.kit.questions import Asked, questions
 
 
@@ -45,7 +45,7 @@ def test_what_is_called_like_a_filter_is_found_by_its_name(cluster: Asked) -> No
 
 def test_what_somebody_may_not_see_is_neither_found_nor_known() -> None:
     cluster = Asked()
-    grant = Grant(("job:read", "execution:read"), Places(frozenset({"hr"})))
+    grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     cluster.seen = replace(cluster.seen, access=Access([grant]))
     for question in ("jobs", "failing jobs", "orders", "payroll", "jobs in shop"):
         found = cluster.results(question, 50)
@@ -70,18 +70,18 @@ def test_changes_of_jobs_are_followed() -> None:
 
 
 def test_of_many_jobs_some_answer_at_once_and_the_others_soon(monkeypatch) -> None:
-    monkeypatch.setattr(jobs, "PORTION", 40)
+    monkeypatch.setattr(jobs, "INDEX_BATCH_SIZE", 40)
     cluster = Asked()
     first = cluster.finder.find("payroll", cluster.seen, 5)
-    assert first.note == UNREAD
+    assert first.note == INDEXING_NOTE
     cluster.finder.jobs.read()
     again = cluster.finder.find("payroll", cluster.seen, 5)
     assert (again.results[0].title, again.note) == ("payroll", NO_MODEL)
 
 
 def test_many_edits_leave_what_is_there(monkeypatch) -> None:
-    monkeypatch.setattr(jobs, "GONE_MAX", 10)
-    cluster = Asked(Meanings(lambda _text: np.array([1, 0], np.float32)))
+    monkeypatch.setattr(jobs, "STALE_ROWS_MAX", 10)
+    cluster = Asked(EmbeddingStore(lambda _text: np.array([1, 0], np.float32)))
     view = cluster.seen.view
     for version in range(5):
         for job in view.jobs():
@@ -103,7 +103,7 @@ def test_what_means_the_same_is_found_without_a_common_word() -> None:
     def mean(text: str) -> np.ndarray:
         return np.array([1, 0] if "payroll" in text or text == "wages" else [0, 1], np.float32)
 
-    meanings = Meanings(mean)
+    meanings = EmbeddingStore(mean)
     cluster = Asked(meanings)
     assert "payroll" not in cluster.names("wages")
     while texts := meanings.waiting(100):
@@ -115,7 +115,7 @@ def test_what_was_learned_is_kept_and_a_damaged_file_says_nothing(tmp_path) -> N
     def ask(_text: str) -> np.ndarray:
         return np.array([1, 0], np.float32)
 
-    first, again = Meanings(ask), Meanings(ask)
+    first, again = EmbeddingStore(ask), EmbeddingStore(ask)
     number = first.number("a text")
     first.learn(first.waiting(1), np.array([[1, 0]], np.float32))
     file = tmp_path / "meanings.npz"
@@ -123,11 +123,11 @@ def test_what_was_learned_is_kept_and_a_damaged_file_says_nothing(tmp_path) -> N
     again.read(file)
     assert again.number("a text") == number
     assert again.waiting(1) == {}
-    likeness, _ = again.of_question("x")
+    likeness, _ = again.similarities("x")
     assert likeness is not None
     assert likeness[number] == 1
     file.write_bytes(file.read_bytes()[:100])
-    other = Meanings(ask)
+    other = EmbeddingStore(ask)
     other.read(file)
     other.number("a text")
     assert len(other.waiting(1)) == 1
@@ -135,15 +135,15 @@ def test_what_was_learned_is_kept_and_a_damaged_file_says_nothing(tmp_path) -> N
 
 def test_while_a_model_is_busy_words_answer_and_the_reason_is_said() -> None:
     def ask(_text: str) -> np.ndarray:
-        raise NotYet("the model is busy")
+        raise EmbeddingUnavailable("the model is busy")
 
-    cluster = Asked(Meanings(ask))
+    cluster = Asked(EmbeddingStore(ask))
     answer = cluster.finder.find("payroll", cluster.seen, 5)
     assert (answer.results[0].title, "busy" in answer.note) == ("payroll", True)
 
 
 def test_what_nobody_has_any_more_makes_room_for_others() -> None:
-    meanings = Meanings(lambda _text: np.array([1, 0], np.float32))
+    meanings = EmbeddingStore(lambda _text: np.array([1, 0], np.float32))
     first, second = meanings.number("one"), meanings.number("two")
     assert meanings.number("one") == first
     waited = meanings.waiting(2)
@@ -154,7 +154,7 @@ def test_what_nobody_has_any_more_makes_room_for_others() -> None:
     assert meanings.number("three") == first
     meanings.learn(waited, np.array([[1, 0], [1, 0]], np.float32))
     assert meanings.waiting(2) == {first: "three"}
-    likeness, _ = meanings.of_question("x")
+    likeness, _ = meanings.similarities("x")
     assert likeness is not None
     assert (likeness[first], likeness[second]) == (0, 1)
 
@@ -166,7 +166,7 @@ def test_a_job_that_comes_while_a_question_is_asked_does_no_harm() -> None:
         cluster.finder.refresh()
         return np.array([1, 0], np.float32)
 
-    meanings = Meanings(ask)
+    meanings = EmbeddingStore(ask)
     cluster = Asked(meanings)
     meanings.number("x")
     meanings.learn(meanings.waiting(1), np.array([[1, 0]], np.float32))
@@ -174,7 +174,7 @@ def test_a_job_that_comes_while_a_question_is_asked_does_no_harm() -> None:
 
 
 def test_how_words_are_weighed_says_nothing_of_what_is_not_seen() -> None:
-    grant = Grant(("job:read", "execution:read"), Places(frozenset({"hr"})))
+    grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     scores = []
     for hidden in ("payroll-of-others", "something"):
         cluster = Asked()

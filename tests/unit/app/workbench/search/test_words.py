@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from app.workbench.places import ACTIONS, places
-from app.workbench.search.words import score, words_of
+from app.workbench.places import ACTIONS, palette_destinations
+from app.workbench.search.words import query_words, score
 
 
 def test_every_word_must_be_found() -> None:
@@ -31,7 +31,7 @@ def test_the_title_counts_more_than_the_rest() -> None:
 
 
 def test_words_are_bounded() -> None:
-    assert len(words_of("a " * 500)) == 8
+    assert len(query_words("a " * 500)) == 8
 
 
 def test_a_new_page_is_found_by_itself(tmp_path: Path) -> None:
@@ -39,10 +39,12 @@ def test_a_new_page_is_found_by_itself(tmp_path: Path) -> None:
         '"""Costs: what runs cost."""\nPAGE = Page("Costs", "i", 1, "Build", keywords="money")\n'
     )
     (tmp_path / "detail.py").write_text('PAGE = Page("Detail", "i", 1, "Build", hidden=True)\n')
-    (found,) = [one for one in places(tmp_path) if one not in ACTIONS]
+    (found,) = [one for one in palette_destinations(tmp_path) if one not in ACTIONS]
     assert (found.title, found.page, found.words) == ("Costs", "costs", "money")
     assert found.detail == "What runs cost."
 
 
 def test_the_pages_of_the_console_are_found() -> None:
-    assert {"timeline", "jobs", "sql", "anomalies"} <= {place.page for place in places()}
+    assert {"timeline", "jobs", "sql", "anomalies"} <= {
+        place.page for place in palette_destinations()
+    }

@@ -8,7 +8,7 @@ from itertools import pairwise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from engine.dispatch.commands.live import KEPT_MAX, LiveOutput
+from engine.dispatch.commands.live import BUFFER_CHARS_MAX, LiveOutput
 from engine.dispatch.commands.output import Output
 from engine.dispatch.redactor import StreamRedactor
 
@@ -71,8 +71,8 @@ def test_a_reader_goes_on_where_it_was_and_hears_of_what_it_missed() -> None:
     second = live.after("exe_1", first.place)
     assert (second.text, second.missed) == ("two\n", False)
     assert live.after("exe_1", second.place).text == ""
-    live.put("exe_1", 1, "x" * (KEPT_MAX + 5))
+    live.put("exe_1", 1, "x" * (BUFFER_CHARS_MAX + 5))
     third = live.after("exe_1", second.place)
-    assert (len(third.text), third.missed) == (KEPT_MAX, True)
+    assert (len(third.text), third.missed) == (BUFFER_CHARS_MAX, True)
     live.put("exe_1", 2, "again")
     assert live.after("exe_1", third.place).text == "again"

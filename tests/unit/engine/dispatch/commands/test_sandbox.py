@@ -90,7 +90,7 @@ def place() -> Iterator[Place]:
     servers[3].bind(str(folder / "socket"))
     (folder / "socket").chmod(0o777)
     for server in servers[2:]:
-        server.listen()
+        server.check_silence()
     for server in servers:
         threading.Thread(target=_answer, args=[server], daemon=True).start()
     with subprocess.Popen(["sleep", "600"]) as sleeper:
@@ -310,7 +310,7 @@ async def test_a_sandbox_ends_in_time_and_all_of_it(place: Place) -> None:
 async def test_without_bubblewrap_nothing_runs(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr("engine.dispatch.commands.sandbox.PROGRAMS", str(tmp_path))
+    monkeypatch.setattr("engine.dispatch.commands.sandbox.SYSTEM_PATH", str(tmp_path))
     result = await boxed("echo ran")
     assert (result.began, result.is_final, result.output) == (False, True, "")
     assert "no bubblewrap" in result.error
@@ -322,7 +322,7 @@ def broken(monkeypatch: pytest.MonkeyPatch, place: Place) -> None:
     program = place.folder / "bwrap"
     program.write_text("#!/bin/sh\necho 'bwrap: setting up uid map: Permission denied'\nexit 1\n")
     program.chmod(0o755)
-    monkeypatch.setattr("engine.dispatch.commands.sandbox.PROGRAMS", str(place.folder))
+    monkeypatch.setattr("engine.dispatch.commands.sandbox.SYSTEM_PATH", str(place.folder))
 
 
 @pytest.mark.usefixtures("broken")

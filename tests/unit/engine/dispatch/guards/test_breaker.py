@@ -7,11 +7,11 @@ from hypothesis import strategies as st
 
 from engine.dispatch.guards.breaker import (
     CALLS_MIN,
+    IDLE_CLOSE_US,
     JOBS_MIN,
-    PROBE_US,
-    REST_US,
-    REST_US_MAX,
-    UNASKED_US,
+    OPEN_DURATION_US,
+    OPEN_DURATION_US_MAX,
+    PROBE_TIMEOUT_US,
     Breaker,
 )
 from engine.model.circuit import State
@@ -82,7 +82,13 @@ def test_it_opens_says_why_and_rests_for_longer_each_time() -> None:
     breaker, now = broken(), 0
     assert breaker.state is State.OPEN
     assert breaker.reason == "10 of 10 calls failed, the last with no answer"
-    for rest_us in (REST_US, 2 * REST_US, 4 * REST_US, REST_US_MAX, REST_US_MAX):
+    for rest_us in (
+        OPEN_DURATION_US,
+        2 * OPEN_DURATION_US,
+        4 * OPEN_DURATION_US,
+        OPEN_DURATION_US_MAX,
+        OPEN_DURATION_US_MAX,
+    ):
         breaker.tick(now + rest_us - 1)
         assert not breaker.takes
         now += rest_us
@@ -95,32 +101,32 @@ def test_it_opens_says_why_and_rests_for_longer_each_time() -> None:
 
 def test_it_closes_once_all_probes_went_well() -> None:
     breaker = broken()
-    breaker.tick(REST_US)
+    breaker.tick(OPEN_DURATION_US)
     for number in range(PROBES):
-        breaker.begun(f"probe{number}", REST_US)
+        breaker.begun(f"probe{number}", OPEN_DURATION_US)
     assert not breaker.takes
     for number in range(PROBES):
         assert breaker.state is State.HALF_OPEN
-        breaker.ended(f"probe{number}", "job_a", "", REST_US)
+        breaker.ended(f"probe{number}", "job_a", "", OPEN_DURATION_US)
     assert breaker.state is State.CLOSED
 
 
 def test_silent_probes_keep_no_place_and_a_late_answer_still_counts() -> None:
     breaker = broken()
-    breaker.tick(REST_US)
-    breaker.begun("slow", REST_US)
-    breaker.tick(REST_US + PROBE_US)
+    breaker.tick(OPEN_DURATION_US)
+    breaker.begun("slow", OPEN_DURATION_US)
+    breaker.tick(OPEN_DURATION_US + PROBE_TIMEOUT_US)
     assert breaker.state is State.OPEN
-    breaker.ended("slow", "job_a", "", REST_US + PROBE_US)
+    breaker.ended("slow", "job_a", "", OPEN_DURATION_US + PROBE_TIMEOUT_US)
     assert breaker.state is State.CLOSED
 
 
 def test_what_nobody_calls_any_more_does_not_stay_open() -> None:
     breaker = broken()
-    breaker.tick(REST_US)
-    breaker.tick(REST_US + UNASKED_US - 1)
+    breaker.tick(OPEN_DURATION_US)
+    breaker.tick(OPEN_DURATION_US + IDLE_CLOSE_US - 1)
     assert breaker.state is State.HALF_OPEN
-    breaker.tick(REST_US + UNASKED_US)
+    breaker.tick(OPEN_DURATION_US + IDLE_CLOSE_US)
     assert breaker.state is State.CLOSED
 
 

@@ -6,13 +6,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.core.rates import Rate
-from engine.dispatch.guards.budget import ALWAYS, SPAN_US, Budget, Pace
+from engine.dispatch.guards.budget import RETRIES_ALWAYS_ALLOWED, SPAN_US, RateLimiter, RetryBudget
 from tests.kit.jobs import SECOND
 
 
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, 2 * SECOND)), max_size=300))
 def test_retries_are_at_most_their_share(calls: list[tuple[bool, int]]) -> None:
-    budget, now, since, sent, again = Budget(0.1), 0, 0, 0, 0
+    budget, now, since, sent, again = RetryBudget(0.1), 0, 0, 0, 0
     for is_retry, us in calls:
         now += us
         if now >= since + SPAN_US or not since:
@@ -21,19 +21,19 @@ def test_retries_are_at_most_their_share(calls: list[tuple[bool, int]]) -> None:
             continue
         budget.called(now)
         sent, again = sent + 1, again + is_retry
-        assert again <= max(ALWAYS, 0.1 * sent)
+        assert again <= max(RETRIES_ALWAYS_ALLOWED, 0.1 * sent)
 
 
 def test_where_much_is_sent_a_tenth_may_be_retries() -> None:
-    budget = Budget(0.1)
+    budget = RetryBudget(0.1)
     for _ in range(1_000):
         budget.called(0)
     assert sum(budget.take(0) for _ in range(500)) == 100
-    assert budget.room(SPAN_US) == ALWAYS
+    assert budget.room(SPAN_US) == RETRIES_ALWAYS_ALLOWED
 
 
 def test_retries_that_succeed_make_room_for_all_others() -> None:
-    budget, left, rounds = Budget(0.1), 5_000, 0
+    budget, left, rounds = RetryBudget(0.1), 5_000, 0
     while left:
         sent = sum(budget.take(0) for _ in range(left))
         for _ in range(sent):
@@ -47,7 +47,7 @@ def test_retries_that_succeed_make_room_for_all_others() -> None:
     st.lists(st.integers(0, 3 * SECOND), min_size=1, max_size=200),
 )
 def test_a_pace_is_kept_and_says_when_the_next_may_leave(rate: Rate, steps: list[int]) -> None:
-    pace, now = Pace(rate, 0), 0
+    pace, now = RateLimiter(rate, 0), 0
     burst = max(1.0, rate.requests / rate.window_s)
     for left, us in enumerate(steps, 1):
         now += us

@@ -21,11 +21,11 @@ from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.disturbing import Fault
 from engine.dispatch.guards import breaker as breaker_module
 from engine.dispatch.guards import guard as guard_module
-from engine.dispatch.guards.guard import Shown
-from engine.dispatch.guards.keeper import TargetKeeper
-from engine.dispatch.reached import reached_by
+from engine.dispatch.guards.guard import TargetStatus
+from engine.dispatch.guards.keeper import TargetCoordinator
+from engine.dispatch.reached import job_target_name
 from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Awaited, Secret
+from engine.dispatch.secrets import Secret, SecretPending
 from engine.dispatch.worker import Worker
 from engine.model.canary import CanaryRule
 from engine.model.circuit import Circuit, State
@@ -64,7 +64,7 @@ class Web:
         self._ended: list[AttemptResult] = []
 
     def target(self, request: Request) -> str:
-        return reached_by(request.job.spec)
+        return job_target_name(request.job.spec)
 
     def expect(self, job: Any) -> None: ...
 
@@ -122,7 +122,7 @@ class Leader:
         )
         self.worker.start()
         self.feed = DispatchFeed(self.view, self.worker, lambda: self.view.epoch)
-        self.keeper = TargetKeeper(
+        self.keeper = TargetCoordinator(
             "n1",
             self.store,
             self.worker.guards,
@@ -142,7 +142,7 @@ class Leader:
     def _secret(self, name: str) -> Secret:
         """A vault that never answers."""
         self.asked.append(name)
-        raise Awaited(name, lambda _: None)
+        raise SecretPending(name, lambda _: None)
 
     def jobs(self, count: int, target: str, **fields: Any) -> None:
         webhook = {"url": f"http://{target}/"}
@@ -184,10 +184,10 @@ class Leader:
 
 @pytest.fixture
 def leader(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Leader]:
-    monkeypatch.setattr(worker_module, "LOOK_US", 20 * MILLI)
+    monkeypatch.setattr(worker_module, "OVERDUE_CHECK_INTERVAL_US", 20 * MILLI)
     monkeypatch.setattr(worker_module, "IDLE_S", 0.02)
-    monkeypatch.setattr(breaker_module, "REST_US", 100 * MILLI)
-    monkeypatch.setattr(breaker_module, "REST_US_MAX", 100 * MILLI)
+    monkeypatch.setattr(breaker_module, "OPEN_DURATION_US", 100 * MILLI)
+    monkeypatch.setattr(breaker_module, "OPEN_DURATION_US_MAX", 100 * MILLI)
     before = set(threading.enumerate())
     made = Leader()
     yield made
@@ -269,7 +269,7 @@ def test_an_old_failure_no_longer_holds_back_a_new_run(
 def test_a_rate_limit_does_not_leave_a_healthy_job_behind_the_breaker(
     leader: Leader, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(guard_module, "AHEAD_US", 0)
+    monkeypatch.setattr(guard_module, "MEMORY_QUEUE_US", 0)
     written = KINDS["target"].read({"name": "d", "address": DOWN, "rate": "5/s"})
     draft = Draft(kind="target", namespace="", name="d", body=written.body)
     leader.store.apply(ApplyResources(save=(draft,)))
@@ -390,9 +390,9 @@ def test_a_target_is_tried_first_by_jobs_that_did_well(leader: Leader) -> None:
     )
     leader.store.apply(PutOffAttempts(epoch=epoch, attempts=waiting))
 
-    shown = {DOWN: Shown(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
+    shown = {DOWN: TargetStatus(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
     guards: Any = SimpleNamespace(aside={}, heed=lambda *_: None, shown=shown)
-    keeper = TargetKeeper("n1", leader.store, guards, epoch=lambda: epoch, level=lambda: LEVEL)
+    keeper = TargetCoordinator("n1", leader.store, guards, epoch=lambda: epoch, level=lambda: LEVEL)
     asyncio.run(keeper.look(epoch))
     tried = [run for run in runs if not leader.view.execution(run).awaits]
     assert tried == [runs[0], runs[1], runs[5]]
@@ -401,7 +401,7 @@ def test_a_target_is_tried_first_by_jobs_that_did_well(leader: Leader) -> None:
 def test_runs_that_wait_for_a_vault_do_not_keep_a_target_open(
     leader: Leader, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(breaker_module, "PROBE_US", 3600 * SECOND)
+    monkeypatch.setattr(breaker_module, "PROBE_TIMEOUT_US", 3600 * SECOND)
     leader.jobs(12, DOWN)
     key = {"url": f"http://{DOWN}/", "headers": {"X-Key": "${env:KEY}"}}
     leader.jobs(3, "locked", webhook=key)

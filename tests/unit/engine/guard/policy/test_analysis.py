@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from engine.guard.policy.analysis import advice_on, always_holds, is_impossible
-from engine.guard.policy.conditions import Fields, compiled
-from engine.model.kinds.policy import ALONE, Condition, Operator, PolicyRule, PolicySpec
+from engine.guard.policy.analysis import always_holds, is_impossible, rule_warnings
+from engine.guard.policy.conditions import FieldIndex, compile_condition
+from engine.model.kinds.policy import UNARY_OPERATORS, Condition, Operator, PolicyRule, PolicySpec
 
 TEXTS = ["", "a", "ab", "b", "ba", "5", "5.0", "10", "5m", "300s", "1h", "true", "false", "0", "0s"]
 SCALARS = st.sampled_from([*TEXTS, 0, 5, 5.0, 10, True, False])
@@ -17,7 +17,7 @@ DOCUMENTS = st.fixed_dictionaries({}, optional={"x": VALUES, "y": VALUES})
 
 
 def value_of(operator: Operator) -> st.SearchStrategy:
-    if operator in ALONE:
+    if operator in UNARY_OPERATORS:
         return st.none()
     if operator in (Operator.IN, Operator.NOT_IN):
         return st.lists(SCALARS, min_size=0, max_size=3)
@@ -49,8 +49,8 @@ CONDITIONS = st.recursive(
 
 
 def holds(condition: Condition, document: dict) -> bool:
-    fields = Fields()
-    test = compiled(condition, fields)
+    fields = FieldIndex()
+    test = compile_condition(condition, fields)
     return test(fields.of(document))
 
 
@@ -103,5 +103,5 @@ def test_what_always_holds_is_found() -> None:
         PolicyRule(name="d", condition=of("equals", "b")),
         PolicyRule(name="meant"),
     )
-    found = [tuple(one) for one in advice_on(PolicySpec(rules=rules))]
+    found = [tuple(one) for one in rule_warnings(PolicySpec(rules=rules))]
     assert found == [("a", "always", ""), ("b", "never", ""), ("c", "contradicts", "d")]

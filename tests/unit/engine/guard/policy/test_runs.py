@@ -6,7 +6,7 @@ import threading
 from typing import Any
 
 from engine.core.ids import Instant
-from engine.guard.policy.book import Book
+from engine.guard.policy.book import PolicyCache
 from engine.guard.policy.runs import RunPolicies
 from engine.model.kinds import KINDS
 from engine.scheduler.planner import plan
@@ -28,7 +28,7 @@ class Cluster:
         self.log.ok(ClaimLeadership(node="n", nonce="n"))
         self.view = View(self.log.state, threading.Lock())
         self.changes = 0
-        self.policies = RunPolicies(Book(self.view.resources, lambda: self.changes))
+        self.policies = RunPolicies(PolicyCache(self.view.resources, lambda: self.changes))
         self.log.ok(CreateJobs(jobs=(new_job("a", next_us=MONDAY + 9 * HOUR, **job),)))
 
     def save(self, kind: str, **document: Any) -> None:
@@ -73,45 +73,45 @@ def test_a_fire_time_in_denied_hours_is_skipped_with_its_reason() -> None:
 def test_jobs_are_judged_before_they_are_due() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.policies = RunPolicies(
-        Book(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
+        PolicyCache(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
     )
     cluster.save("policy", id="stop", type="execution", rules=[{}])
     assert cluster.policies
-    assert not cluster.policies.judge_some(cluster.view.job)
-    (verdicts,) = cluster.policies._broke.values()
+    assert not cluster.policies.evaluate_ahead(cluster.view.job)
+    (verdicts,) = cluster.policies._violating.values()
     assert cluster.plan(MONDAY + 9 * HOUR).skips[0].reason == "policy stop: rule 1 does not hold"
-    assert cluster.policies._broke["job_a"] is verdicts
+    assert cluster.policies._violating["job_a"] is verdicts
 
 
 def test_jobs_are_judged_while_there_is_time() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.log.ok(CreateJobs(jobs=(new_job("b"), new_job("c"))))
     policies = cluster.policies = RunPolicies(
-        Book(cluster.view.resources, lambda: cluster.changes), lambda: ["job_b", "job_a"]
+        PolicyCache(cluster.view.resources, lambda: cluster.changes), lambda: ["job_b", "job_a"]
     )
     cluster.save("policy", id="stop", type="execution", rules=[{}])
     assert policies
     policies.note("job_c")
     for judged in (["job_c"], ["job_c", "job_b"], ["job_c", "job_b", "job_a"]):
         times = iter([True, False])
-        assert policies.judge_some(cluster.view.job, lambda times=times: next(times))
-        assert list(policies._broke) == judged
-    assert not policies.judge_some(cluster.view.job, lambda: True)
+        assert policies.evaluate_ahead(cluster.view.job, lambda times=times: next(times))
+        assert list(policies._violating) == judged
+    assert not policies.evaluate_ahead(cluster.view.job, lambda: True)
 
 
 def test_a_new_leader_judges_ahead_what_was_written_under_another() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.policies = RunPolicies(
-        Book(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
+        PolicyCache(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
     )
     cluster.save("policy", id="stop", type="execution", rules=[{}])
     assert cluster.policies
-    cluster.policies.judge_some(cluster.view.job)
+    cluster.policies.evaluate_ahead(cluster.view.job)
     cluster.log.ok(CreateJobs(jobs=(new_job("b"),)))
     cluster.policies.forget()
     assert cluster.policies
-    cluster.policies.judge_some(cluster.view.job)
-    assert set(cluster.policies._broke) == {"job_a", "job_b"}
+    cluster.policies.evaluate_ahead(cluster.view.job)
+    assert set(cluster.policies._violating) == {"job_a", "job_b"}
 
 
 def test_jobs_written_before_a_policy_run_on_unless_it_says_otherwise() -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from engine.core.clock import SECOND_US
-from engine.raft.pysync.links import Disturbed
+from engine.raft.pysync.links import LinkFault
 from tests.unit.engine.raft.pysync.group import Member, free_addresses, group, leader, stop, until
 
 
@@ -27,7 +27,7 @@ def members(tmp_path: Path) -> list[Member]:
 
 def test_a_leader_that_is_cut_off_is_replaced_and_follows_later(members: list[Member]) -> None:
     former, *others = members
-    links = Disturbed(frozenset(member.node.config.address for member in others))
+    links = LinkFault(frozenset(member.node.config.address for member in others))
     former.node.links.give(links, 3 * SECOND_US)
     until(lambda: not hears(former), "it is cut off")
     until(lambda: any(member.node.lease_valid() for member in others), "another leads")
@@ -40,7 +40,7 @@ def test_a_leader_that_is_cut_off_is_replaced_and_follows_later(members: list[Me
 def test_one_link_may_be_cut_alone(members: list[Member]) -> None:
     head, one, other = members
     address = other.node.config.address
-    one.node.links.give(Disturbed(frozenset({address})), 3600 * SECOND_US)
+    one.node.links.give(LinkFault(frozenset({address})), 3600 * SECOND_US)
     until(lambda: hears(one) == {head.node.config.address}, "the link is cut")
     leader(members).must(b"x")
     until(lambda: all(member.machine.commands() == [b"x"] for member in members))
@@ -51,7 +51,7 @@ def test_a_slow_link_delays_what_is_agreed_on_and_loses_nothing(members: list[Me
     head, *others = members
     peers = frozenset(member.node.config.address for member in others)
     head.must(b"before")
-    head.node.links.give(Disturbed(peers, 0.1), 2 * SECOND_US)
+    head.node.links.give(LinkFault(peers, 0.1), 2 * SECOND_US)
     began = time.monotonic()
     head.must(b"0")
     assert time.monotonic() - began >= 0.2, "there and back"

@@ -48,7 +48,7 @@ def test_a_dial_that_nobody_answers_does_not_hold_the_link(
     gone = ("127.0.0.2", int(a.rpartition(":")[2]))
     with socket.socket() as silent, socket.socket() as first, socket.socket() as next_:
         silent.bind(gone)
-        silent.listen(0)
+        silent.check_silence(0)
         for caller in () if taken else (first, next_):
             caller.setblocking(False)
             caller.connect_ex(gone)  # then the queue is full: whoever calls now hears nothing
@@ -76,7 +76,9 @@ def test_a_name_that_points_to_another_member_does_not_disturb_that_member(
     monkeypatch.setattr(names, "look_up", look_up)
     (port,) = free_ports(1)
     a, b, c = (f"{name}:{port}" for name in known)
-    monkeypatch.setattr(node, "located", lambda own: f"{known[own.partition(':')[0]]}:{port}")
+    monkeypatch.setattr(
+        node, "resolve_bind_address", lambda own: f"{known[own.partition(':')[0]]}:{port}"
+    )
     members = [Member(tmp_path / a, a, (b, c), secret=SECRET)]
     members.append(Member(tmp_path / c, c, (a, b), secret=SECRET))
     last = members[1].node  # dials both others, and finds a.test at either address
@@ -103,7 +105,7 @@ def _calls(address: tuple[str, int], state: str) -> bool:
 
 def test_a_name_server_that_is_silent_holds_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     answers = threading.Event()
-    found = names.Names()
+    found = names.PeerResolver()
     monkeypatch.setattr(names, "look_up", lambda _: "10.0.0.1")
     until(lambda: found.resolve("peer"))
 
@@ -119,8 +121,8 @@ def test_a_name_server_that_is_silent_holds_nobody(monkeypatch: pytest.MonkeyPat
 
 def test_an_address_needs_no_name_server(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(names, "look_up")
-    assert names.Names().resolve("127.0.0.1") == "127.0.0.1"
-    assert names.Names().resolve("[::1]") == "::1"
+    assert names.PeerResolver().resolve("127.0.0.1") == "127.0.0.1"
+    assert names.PeerResolver().resolve("[::1]") == "::1"
 
 
 def test_a_name_that_nobody_knows_is_asked_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -132,7 +134,7 @@ def test_a_name_that_nobody_knows_is_asked_for_again(monkeypatch: pytest.MonkeyP
         return known[host]
 
     monkeypatch.setattr(names, "look_up", look_up)
-    found = names.Names()
+    found = names.PeerResolver()
     assert found.resolve("peer") is None
     known["peer"] = "10.0.0.1"
     until(lambda: found.resolve("peer") == "10.0.0.1")

@@ -31,7 +31,7 @@ PREV, LAST = (b"\x00a", 8, 2), (b"\x00b", 9, 2)
 
 
 def _read(path: Path) -> tuple[Entry, Entry, bytes]:
-    with snapshots.opened(path) as (prev, last, state):
+    with snapshots.open_snapshot(path) as (prev, last, state):
         return prev, last, state.read()
 
 
@@ -110,7 +110,7 @@ def test_a_snapshot_that_took_long_is_rested_from(
     store.serialize(((None, slow), LAST, PREV, None), PREV[1])
     assert store.checkSerializing()[0] == SERIALIZER_STATE.SUCCESS
     assert store.checkSerializing() == (SERIALIZER_STATE.SERIALIZING, None)
-    at[0] += 2.0 * snapshots.REST
+    at[0] += 2.0 * snapshots.SNAPSHOT_PAUSE_FACTOR
     assert store.checkSerializing() == (SERIALIZER_STATE.NOT_SERIALIZING, None)
 
 
@@ -304,7 +304,7 @@ def test_a_snapshot_that_cannot_be_written_is_told_of_and_tried_again(
                 raise OSError(errno.ENOSPC, "no room")
             return super().snapshot()
 
-    monkeypatch.setattr(snapshots, "AGAIN_S", 0.2)
+    monkeypatch.setattr(snapshots, "SNAPSHOT_RETRY_S", 0.2)
     (address,) = free_addresses(1)
     member = Member(tmp_path / "n", address, machine=Full())
     member.must(b"x")
