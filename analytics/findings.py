@@ -14,8 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.models.detector import Detector, Judgement, Signal, SustainedAnomaly
+from analytics.models.formatting import format_with_unit
 from analytics.models.runs import Runs
-from analytics.models.words import format_with_unit
 from engine.core.ids import JobId, finding_id
 from engine.model.finding import Finding, FindingState
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from analytics.findings import ANALYST
 from analytics.models.detector import Signal
-from analytics.models.words import format_with_unit
+from analytics.models.formatting import format_with_unit
 from engine.core.ids import Instant, JobId, finding_id
 from engine.model.finding import Finding, FindingState
 

@@ -19,11 +19,11 @@ from app.console.login import (
 )
 from app.console.navigation import SECTIONS, Found, find_pages, is_offered
 from app.console.session import Console, connect, show_error, sync_browser_url
-from app.console.together.people import show_presence
+from app.console.together.presence import show_presence
+from app.console.widgets.browser_history import install_back_button_handler
 from app.console.widgets.format import plain
 from app.console.widgets.layout import not_permitted, show_invalid_key, unreachable
 from app.console.widgets.palette import palette
-from app.console.widgets.way_back import install_back_button_handler
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
 STYLE = Path(__file__).parent / "console" / "style.css"

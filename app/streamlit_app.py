@@ -16,13 +16,13 @@ import streamlit as st  # noqa: E402  # as above
 from starlette.middleware import Middleware  # noqa: E402  # as above
 from starlette.routing import Route, WebSocketRoute  # noqa: E402  # as above
 
+from app.config.environment import has_node_url  # noqa: E402  # as above
 from app.console import cookie, rooms, sso  # noqa: E402  # as above
 from app.console.address import console_url  # noqa: E402  # as above
 from app.console.changes import PATH, changes  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.console.page_switch import drop_stale_fragment_reruns  # noqa: E402  # as above
-from app.environment import has_node_url  # noqa: E402  # as above
 from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 
 

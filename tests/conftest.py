@@ -21,7 +21,7 @@ settings.register_profile("random", deadline=None, suppress_health_check=[Health
 settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
 settings.load_profile("seeded")
 
-# Also for tests that import ONNX Runtime without `app.operate.embedding_worker`.
+# Also for tests that import ONNX Runtime without `app.features.search.embedding_worker`.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 
 # With Python's 5, some connections of a burst are not accepted for 30 s on a busy machine.

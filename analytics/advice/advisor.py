@@ -17,7 +17,7 @@ from analytics.advice.retry import RetryAdvice, suggest_retry
 from analytics.advice.schedule import ScheduleAdvice
 from analytics.advice.slots import Slot, score_slots
 from analytics.models.runs import Runs
-from engine.model.job import RetryPolicy
+from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
 
 RUNS_MAX: Final = 5_000

@@ -9,8 +9,8 @@ from numpy.typing import NDArray
 
 from analytics.advice.schedule import Comparison, compare
 from analytics.advice.slots import LEAST, Slot, hours_of_day, turnaround_ms
+from analytics.models.formatting import format_local_day
 from analytics.models.runs import Runs
-from analytics.models.words import format_local_day
 from analytics.stats.hours import hours_of_week
 from analytics.stats.onset import onset
 

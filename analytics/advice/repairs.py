@@ -15,8 +15,8 @@ from analytics.advice.retry import suggest_retry
 from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_more, wilson
 from engine.core.durations import format_duration
-from engine.history.recoveries import FailureRecovery
-from engine.model.job import JobSpec, RetryPolicy
+from engine.history.queries.recoveries import FailureRecovery
+from engine.model.jobs.job import JobSpec, RetryPolicy
 
 MINUTE_US: Final = 60_000_000
 SPANS_US: Final = (MINUTE_US, 5 * MINUTE_US, 15 * MINUTE_US, 60 * MINUTE_US)

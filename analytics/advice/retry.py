@@ -10,7 +10,7 @@ import numpy as np
 from analytics.advice.backtest import split
 from analytics.models.runs import Runs
 from analytics.stats.compare import wilson
-from engine.model.job import RetryPolicy
+from engine.model.jobs.job import RetryPolicy
 
 LEAST: Final = 30
 """Minimum number of failed first attempts needed to recommend a retry policy."""

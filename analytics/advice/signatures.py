@@ -16,7 +16,7 @@ from urllib.parse import parse_qs, parse_qsl, unquote_plus, urlencode
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.signatures import (
+from engine.model.events.signatures import (
     AGE_S_MAX,
     SCHEMES,
     Hook,

@@ -14,7 +14,7 @@ from analytics.cost.periods import EPOCH, day_spans, format_day
 from analytics.cost.prices import PricedVersion, Rate, Service, price_versions
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.costs import (
+from engine.history.queries.costs import (
     CostSums,
     JobVersionKey,
     JobVersionUsage,
@@ -23,7 +23,7 @@ from engine.history.costs import (
     versions_run_in,
 )
 from engine.history.readable import Readable
-from engine.model.workflow import workflow_id
+from engine.model.workflows.workflow import workflow_id
 from engine.timing.local_days import DAY_US
 from engine.timing.zones import find_zone
 

@@ -8,9 +8,9 @@ from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 from analytics.cost.money import DOLLAR, exact_decimal
-from engine.history.costs import Charge, JobVersionKey, JobVersionUsage
+from engine.history.queries.costs import Charge, JobVersionKey, JobVersionUsage
+from engine.model.jobs.selectors import selects
 from engine.model.kinds.rate import RateSpec
-from engine.model.selecting import selects
 
 HOUR_MS: Final = 3_600_000
 MIB: Final = Decimal(1024)

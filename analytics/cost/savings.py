@@ -9,8 +9,8 @@ from analytics.advice.backtest import suggest_and_backtest_schedule
 from analytics.advice.retry import suggest_retry
 from analytics.models.runs import Runs
 from engine.core.ids import JobId
-from engine.history.costs import CostSums
-from engine.model.job import RetryPolicy
+from engine.history.queries.costs import CostSums
+from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
 
 MIN_FAILURES: Final = 10

@@ -24,7 +24,7 @@ from numpy.typing import NDArray
 from analytics.models.batch_fires import FIRES_MAX, HOUR_US
 from analytics.models.runs import Runs
 from engine.core.ids import Instant, JobId
-from engine.model.dependencies import sort_by_dependencies
+from engine.model.jobs.dependencies import sort_by_dependencies
 
 FinishTimes: TypeAlias = list[tuple[Instant, NDArray[np.float64]]]
 """For each fire time, when a job's runs up to then finish in each simulation (microseconds UTC)."""

@@ -15,7 +15,7 @@ from functools import lru_cache
 from importlib.resources import files
 from typing import Any, Final
 
-from analytics.policy import digest
+from analytics.csp import digest
 from analytics.replay.breakpoints import BREAKPOINTS_MAX, Breakpoint, hits, parse_breakpoint
 from analytics.replay.recording import FACTS, KINDS, Recording, assemble, attempt_of
 from analytics.replay.session import Session

@@ -14,7 +14,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from analytics.replay.state import EMPTY, State, Step, evolve
-from engine.model.redaction import (
+from engine.model.credentials.redaction import (
     HIDDEN,
     is_sensitive,
     redacted_body,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import ClassVar, Final
 
-from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Report
+from analytics.reports.parameters import ReportParameters
 from engine.core.registry import Registry
-from engine.history.reader import NamedQueryRunner, SegmentReader
+from engine.history.export.reader import NamedQueryRunner, SegmentReader
 
 
 class ReportKind(ABC):

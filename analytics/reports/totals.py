@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from analytics.reports.wording import share
-from engine.history.reader import NamedQueryRunner
+from engine.history.export.reader import NamedQueryRunner
 
 
 class Totals(NamedTuple):

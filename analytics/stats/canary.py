@@ -15,7 +15,7 @@ from analytics.stats.compare import wilson
 from analytics.stats.evidence import evidence_of_more
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
-from engine.model.canary import Canary
+from engine.model.jobs.canary import Canary
 
 WORSE_EVIDENCE: Final = 100.0
 """Evidence at which a canary is declared worse. An equally good version rarely reaches it."""

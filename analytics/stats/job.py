@@ -15,7 +15,7 @@ from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend, trend
 from analytics.stats.windows import rolling_rate
 from engine.core.ids import Instant
-from engine.history.profile import HourOfWeek, SampleMoments
+from engine.history.storage.profile import HourOfWeek, SampleMoments
 
 DAY_US: Final = 86_400_000_000
 ROLLING_RUNS: Final = 20

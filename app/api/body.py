@@ -12,12 +12,12 @@ import orjson
 from starlette.requests import Request
 
 from app.api.problems import Refusal, invalid
-from app.files.document import reject_duplicate_keys
-from app.files.text import NotUnicode, decode
-from app.workbench.source import read_yaml
+from app.formats.definitions import read_yaml
+from app.formats.document import reject_duplicate_keys
+from app.formats.text import NotUnicode, decode
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.job import Document
-from engine.model.reader import one_of
+from engine.model.jobs.job import Document
+from engine.model.validation.reader import one_of
 
 BODY_BYTES_MAX: Final = 64 * 1024 * 1024
 YAML_TYPES: Final = frozenset(

@@ -15,7 +15,7 @@ import uvicorn
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from app.api.problems import failure
-from app.api.secured import HANDSHAKE_S, NAMES, certificate_names
+from app.api.tls import HANDSHAKE_S, NAMES, certificate_names
 from app.api.wire import CapturingConnection
 
 IDLE_S: Final = 30

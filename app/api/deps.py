@@ -15,25 +15,25 @@ from starlette.requests import Request
 from app.api.body import body_of
 from app.api.middleware.paths import original_path
 from app.api.problems import Refusal, invalid, not_found
-from app.gate.refused import refused
-from app.visible.capabilities import may_ping
+from app.auth.scoped.capabilities import may_ping
+from app.writes.refused import refused
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import IdempotentRequestId, Instant, new_request_id
 from engine.guard.caller import Caller, access_of
-from engine.model.canary import Canary
-from engine.model.document import job_document
-from engine.model.job import Document, Job
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document, Job
+from engine.model.jobs.tags import split_tag
+from engine.model.jobs.target_document import heartbeat_with_key
 from engine.model.pause import Pause, ScopeKind
 from engine.model.pause_document import pause_document
-from engine.model.tags import split_tag
-from engine.model.target_document import heartbeat_with_key
 from engine.model.targets.heartbeat import key_of
 from engine.state.machine import IDEMPOTENCY_KEY_REUSED
 
 if TYPE_CHECKING:
-    from app.services import Services
+    from app.node.services import Services
 
 LIMIT_MAX: Final = 1000
 _IDEMPOTENCY_KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from app.api.present import count_open
+from app.api.current_runs import count_open
 from engine.core.clock import SECOND_US
 
 if TYPE_CHECKING:
-    from app.services import Services
+    from app.node.services import Services
 
 OVERDUE_US: Final = 120 * SECOND_US
 """Age at which an undecided fire time is overdue. Even under a pause, deciding takes a minute."""

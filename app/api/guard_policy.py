@@ -12,13 +12,13 @@ from starlette.responses import Response
 
 from app.api.middleware.authenticate import is_open
 from app.api.problems import failure
-from app.peers import Peers, peer_client_options
+from app.node.peers import Peers, peer_client_options
 from app.request_guard import exposure
 from app.request_guard.exposure import Exposure, fetch_exposure
 from app.request_guard.rules import Policy, Rejection, Request
 
 if TYPE_CHECKING:
-    from app.services import Services
+    from app.node.services import Services
 
 _READ_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _COMMAND_SCHEMES: Final = ("ssh:", "docker:", "docker+tcp:")

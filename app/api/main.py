@@ -10,36 +10,36 @@ from starlette.convertors import Convertor, register_url_convertor
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api import bins
-from app.api.aws.operations import ROUTES
 from app.api.gauges import is_leader_node, read_gauges
 from app.api.guard_policy import ApiPolicy, error_response
-from app.api.indexed import IndexedRouter
+from app.api.limits.limits import Limits
 from app.api.middleware.authenticate import Authenticate
 from app.api.middleware.cors import CorsMiddleware
-from app.api.middleware.familiar import HealthchecksMiddleware
+from app.api.middleware.healthchecks import HealthchecksMiddleware
 from app.api.middleware.limit import AddressRateLimitMiddleware, CallerRateLimitMiddleware
 from app.api.middleware.paths import JOB_NAME_SEPARATOR, PathMiddleware
-from app.api.middleware.patience import TimeoutMiddleware
 from app.api.middleware.refusals import AuditRefusalsMiddleware
 from app.api.middleware.silence import SilenceMiddleware
+from app.api.middleware.timeouts import TimeoutMiddleware
 from app.api.middleware.trace import RequestLogMiddleware
 from app.api.middleware.warn import PolicyWarningsMiddleware
 from app.api.openapi import openapi_document, served_document
 from app.api.problems import answer, install_handlers
+from app.api.route_index import IndexedRouter
 from app.api.routing import check
-from app.limits.limits import Limits
-from app.observe.backups import BackupMetrics
-from app.observe.metrics import CONTENT_TYPE, Metrics
-from app.observe.subscriptions import SubscriptionMetrics
-from app.observe.targets import TargetMetrics
-from app.regions.health import RegionMetrics
+from app.auth.scoped.services import Visible
+from app.features.backups.metrics import BackupMetrics
+from app.features.eventbridge.operations.operations import ROUTES
+from app.features.regions.health import RegionMetrics
+from app.features.subscriptions.metrics import SubscriptionMetrics
+from app.features.targets.metrics import TargetMetrics
+from app.features.webhook_studio import bins_api
+from app.node.metrics import CONTENT_TYPE, Metrics
 from app.request_guard import exposure
 from app.request_guard.middleware import RequestGuard
-from app.visible.services import Visible
 
 if TYPE_CHECKING:
-    from app.services import Services
+    from app.node.services import Services
 
 VERSION: Final = "1.0.0"
 DESCRIPTION: Final = """A distributed cron. Every answer under `/api/v1` is an envelope:
@@ -65,116 +65,96 @@ class JobRef(Convertor[str]):
 register_url_convertor("jobref", JobRef())
 
 # Routes name the convertor, so they are read after it is registered.
-from app.api.routes import (  # noqa: E402
-    accounts,
-    answers,
-    apply,
-    apply_documents,
-    assistant,
-    assistant_questions,
-    assistant_repairs,
-    assistant_schedules,
-    audit,
-    auth,
-    backfills,
-    backups,
-    balance,
-    baselines,
-    batch_forecast,
-    bulk,
-    calendar,
-    calendars,
-    callbacks,
-    canaries,
-    capacity,
-    captures,
-    chats,
-    checks,
-    cluster,
-    comments,
-    compliance,
-    connections,
-    costs,
-    dead_letters,
-    demo,
-    depots,
-    echo,
-    events,
-    executions,
-    experiments,
-    exports,
-    findings,
-    fleet,
-    forecasts,
-    groups,
-    health,
-    heartbeats,
-    history,
-    hooks,
-    imports,
-    incidents,
-    job_edits,
-    jobs,
-    keys,
-    kinds,
-    login,
-    models,
-    moved_secrets,
-    overview,
-    owners,
-    pauses,
-    peers,
-    phone,
-    pings,
-    plugins,
-    policies,
-    protocols,
-    queries,
-    recommendations,
-    region_edits,
-    region_peers,
-    regions,
-    replay,
-    reports,
-    repositories,
-    resource_versions,
-    resources,
-    rooms,
-    run_again,
-    scalers,
-    schedules,
-    search,
-    sent_events,
-    shares,
-    sql,
-    statistics,
-    subscriptions,
-    targets,
-    templates,
-    timeline,
-    vaults,
-    versions,
-    workers,
-    workflow_plan,
-    workflows,
-)
+from app.features.access import accounts_api, keys_api, login_api, owners_api
+from app.features.access import api as auth
+from app.features.advice import api as recommendations
+from app.features.advice import balance_api
+from app.features.anomalies import api as findings
+from app.features.assistant import api as assistant
+from app.features.assistant import questions_api, repairs_api, schedules_api
+from app.features.audit import api as audit
+from app.features.autoscaling import api as capacity
+from app.features.autoscaling import scalers_api
+from app.features.backfills import api as backfills
+from app.features.backups import api as backups
+from app.features.calendars import api as calendars
+from app.features.canaries import api as canaries
+from app.features.chaos import api as experiments
+from app.features.chatops import api as chats
+from app.features.cluster import api as cluster
+from app.features.cluster import health_api, peers_api
+from app.features.cold_storage import api as depots
+from app.features.collaboration import api as comments
+from app.features.collaboration import rooms_api
+from app.features.compliance import api as compliance
+from app.features.costs import api as costs
+from app.features.dead_letters import api as dead_letters
+from app.features.demo import api as demo
+from app.features.demo import echo_api
+from app.features.executions import api as executions
+from app.features.executions import rerun_api
+from app.features.fleet import api as fleet
+from app.features.fleet import baselines_api
+from app.features.forecasts import api as forecasts
+from app.features.forecasts import batch_api, models_api
+from app.features.gitops import api as repositories
+from app.features.heartbeats import api as heartbeats
+from app.features.heartbeats import healthchecks_api, pings_api
+from app.features.imports import api as imports
+from app.features.imports import exports_api, history_api
+from app.features.jobs import api as jobs
+from app.features.jobs import apply_api, bulk_api, edit_api, groups_api, statistics_api
+from app.features.jobs import schedules_api as schedules
+from app.features.jobs import versions_api as versions
+from app.features.notifications import acknowledge_api, phone_api
+from app.features.notifications import api as incidents
+from app.features.overview import api as overview
+from app.features.overview import events_api, heatmap_api, timeline_api
+from app.features.pauses import api as pauses
+from app.features.plugins import api as plugins
+from app.features.policies import api as policies
+from app.features.quotas import api as shares
+from app.features.regions import api as regions
+from app.features.regions import edits_api
+from app.features.regions import peers_api as region_peers
+from app.features.replay import api as replay
+from app.features.reports import api as reports
+from app.features.resources import api as resources
+from app.features.resources import apply_api as apply_documents
+from app.features.resources import kinds_api, versions_api
+from app.features.search import api as search
+from app.features.secrets import api as moved_secrets
+from app.features.secrets import vaults_api
+from app.features.sql import api as sql
+from app.features.sql import saved_queries_api
+from app.features.subscriptions import api as subscriptions
+from app.features.targets import api as targets
+from app.features.targets import connections_api, protocols_api
+from app.features.templates import api as templates
+from app.features.triggers import api as sent_events
+from app.features.triggers import webhook_api
+from app.features.webhook_studio import api as captures
+from app.features.workers import api as workers
+from app.features.workers import callbacks_api
+from app.features.workflows import api as workflows
+from app.features.workflows import plan_api
 
 # What stands under a job comes before the job itself, whose path takes `namespace/name`.
 ROUTERS: Final = (
-    health.router,
-    apply.router,
+    health_api.router,
+    apply_api.router,
     apply_documents.router,
     assistant.router,
-    assistant_questions.router,
-    assistant_repairs.router,
-    assistant_schedules.router,
+    questions_api.router,
+    repairs_api.router,
+    schedules_api.router,
     executions.router,
-    callbacks.router,
+    callbacks_api.router,
     replay.router,
-    run_again.router,
+    rerun_api.router,
     dead_letters.router,
     search.router,
-    groups.router,
+    groups_api.router,
     versions.router,
     canaries.router,
     capacity.router,
@@ -183,26 +163,26 @@ ROUTERS: Final = (
     pauses.router,
     backfills.router,
     calendars.router,
-    statistics.router,
+    statistics_api.router,
     forecasts.job_router,
     recommendations.router,
     templates.of_jobs,
     jobs.router,
-    job_edits.router,
-    workflow_plan.router,
+    edit_api.router,
+    plan_api.router,
     workflows.router,
     forecasts.router,
-    batch_forecast.router,
-    models.router,
-    scalers.router,
+    batch_api.router,
+    models_api.router,
+    scalers_api.router,
     schedules.router,
     overview.router,
-    owners.router,
-    timeline.router,
-    calendar.router,
-    balance.router,
-    bulk.router,
-    events.router,
+    owners_api.router,
+    timeline_api.router,
+    heatmap_api.router,
+    balance_api.router,
+    bulk_api.router,
+    events_api.router,
     sent_events.router,
     sent_events.all_triggers,
     sent_events.of_triggers,
@@ -217,46 +197,46 @@ ROUTERS: Final = (
     fleet.router,
     regions.router,
     region_peers.router,
-    region_edits.router,
-    baselines.router,
+    edits_api.router,
+    baselines_api.router,
     workers.router,
     sql.router,
-    queries.router,
+    saved_queries_api.router,
     templates.router,
-    history.router,
+    history_api.router,
     imports.router,
-    exports.router,
+    exports_api.router,
     reports.router,
     costs.router,
     demo.router,
-    echo.router,
-    peers.router,
+    echo_api.router,
+    peers_api.router,
     auth.router,
-    login.router,
-    accounts.router,
-    keys.router,
+    login_api.router,
+    accounts_api.router,
+    keys_api.router,
     audit.router,
     compliance.router,
     moved_secrets.router,
-    connections.router,
-    vaults.router,
+    connections_api.router,
+    vaults_api.router,
     incidents.router,
     shares.router,
     targets.router,
     policies.router,
     captures.router,
     captures.test_request_router,
-    *resource_versions.routers,
+    *versions_api.routers,
     *resources.routers,
-    kinds.router,
-    protocols.router,
-    checks.router,
+    kinds_api.router,
+    protocols_api.router,
+    healthchecks_api.router,
     heartbeats.router,
-    pings.router,
-    hooks.router,
-    answers.router,
+    pings_api.router,
+    webhook_api.router,
+    acknowledge_api.router,
     chats.router,
-    phone.router,
+    phone_api.router,
 )
 
 
@@ -288,7 +268,7 @@ def create_app(services: Services) -> FastAPI:
     )
     metrics = Metrics(lambda: read_gauges(services), *shown)
     prometheus = services.config.metrics.prometheus
-    open_paths = phone.FILES.keys() | ({prometheus.path} if prometheus.public else set())
+    open_paths = phone_api.FILES.keys() | ({prometheus.path} if prometheus.public else set())
     if prometheus.enabled:
 
         @app.get(prometheus.path, include_in_schema=False)
@@ -303,8 +283,8 @@ def create_app(services: Services) -> FastAPI:
     async def report_exposure(local: bool = False) -> Response:
         return answer((await guard_policy.exposure(local=local))._asdict())
 
-    app.router.routes.extend(rooms.ROUTES)
-    app.router.routes.append(bins.ROUTE)
+    app.router.routes.extend(rooms_api.ROUTES)
+    app.router.routes.append(bins_api.ROUTE)
     if services.config.server.eventbridge:
         app.router.routes.extend(ROUTES)
     app.router.middleware_stack = IndexedRouter(app.router)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any, Final, TypeVar
 
-from app.gate.refused import Refused
+from app.writes.refused import Refused
 
 T = TypeVar("T")
 

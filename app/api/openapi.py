@@ -11,11 +11,11 @@ from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 from pydantic.json_schema import models_json_schema
 
+from app.api.envelope import PATCH, REQUEST_MODELS, documents
 from app.api.middleware.authenticate import is_open
 from app.api.routing import GuardedRoute
-from app.api.schemas.envelope import PATCH, REQUEST_MODELS, documents
 from engine.core.program import ROOT, program
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 
 CHECKED_IN_DOCUMENT: Final = ROOT / "docs" / "reference" / "openapi.json"
 """Path of the checked-in OpenAPI document. It is too large to include in installed packages."""

@@ -21,9 +21,9 @@ from starlette.routing import Match, Route
 
 from app.api.middleware.paths import original_path
 from app.api.middleware.refusals import REFUSAL_AUDITED
-from app.auth.attempts import LoginThrottled
-from app.gate.policies import PolicyViolationError
-from app.gate.refused import Refused
+from app.auth.throttle import LoginThrottled
+from app.writes.policies import PolicyViolationError
+from app.writes.refused import Refused
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown, Problem
 from engine.core.extras import explain
 from engine.guard.policy.rules import Violation

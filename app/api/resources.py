@@ -8,11 +8,11 @@ from collections.abc import Sequence
 import structlog
 
 from app.api.problems import not_found
-from app.operate.watched_folders import WatchedFolders
-from app.services import Services
-from app.visible.capabilities import may_fill
+from app.auth.scoped.capabilities import may_fill
+from app.node.services import Services
+from app.node.watched_folders import WatchedFolders
 from engine.core.clock import rfc3339
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
 from engine.model.resource import Resource, as_written

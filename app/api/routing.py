@@ -20,8 +20,8 @@ from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
 from app.api.middleware.paths import redacted_path
 from app.api.problems import Refusal
-from app.audit.attempts import AccessEvent
-from app.gate.refused import Refused, forbidden
+from app.auth.audit_events import AccessEvent
+from app.writes.refused import Refused, forbidden
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of, address_of
 from engine.guard.need import Need

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from app.auth.attempts import LoginThrottle, LoginThrottled
 from app.auth.callers import Callers
 from app.auth.passwords import Passwords
-from app.keyring import Keyring, KeyringError
+from app.auth.throttle import LoginThrottle, LoginThrottled
+from app.node.keyring import Keyring, KeyringError
 from engine.core.clock import Clock
 from engine.core.errors import NotReady
 from engine.guard.directory import PASSWORD

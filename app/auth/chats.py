@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from app.auth.jwks import Untrusted
-from app.keyring import Keyring, KeyringError
+from app.node.keyring import Keyring, KeyringError
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, RequestId

@@ -10,8 +10,8 @@ from app.auth.jwks import Issuer
 from app.auth.oidc_login import Login, pkce_challenge
 from app.auth.oidc_tokens import Principal, TokenVerifier
 from app.auth.sealed import SealedTokens
-from app.config import OidcSettings
-from app.keyring import Keyring
+from app.config.load import OidcSettings
+from app.node.keyring import Keyring
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 

@@ -20,7 +20,7 @@ import structlog
 from app.auth.jwks import Issuer, IssuerUnavailable, Json, Untrusted, fetch_json
 from app.auth.oidc_tokens import Principal, groups_in, person_of
 from app.auth.sealed import SealedTokens
-from app.config import OidcSettings
+from app.config.load import OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 

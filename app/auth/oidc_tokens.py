@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 import jwt
 
 from app.auth.jwks import Issuer, Json, Untrusted
-from app.config import IssuerSettings, OidcSettings
+from app.config.load import IssuerSettings, OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 

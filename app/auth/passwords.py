@@ -10,7 +10,7 @@ from typing import Final
 from argon2 import PasswordHasher
 from argon2.exceptions import InvalidHashError, VerificationError
 
-from app.auth.attempts import LoginThrottled
+from app.auth.throttle import LoginThrottled
 from engine.core.errors import InvalidDocument, Problem
 
 _DUMMY_HASH: Final = (

@@ -7,7 +7,7 @@ from typing import Any
 
 import orjson
 
-from app.keyring import Keyring, KeyringError
+from app.node.keyring import Keyring, KeyringError
 from engine.core.clock import Clock
 
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 import orjson
 
-from app.keyring import Keyring, KeyringError
+from app.node.keyring import Keyring, KeyringError
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 

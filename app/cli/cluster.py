@@ -11,8 +11,8 @@ from typing import Final
 
 import typer
 
-from app.config import Config, load_config
-from app.ports import free_ports
+from app.config.load import Config, load_config
+from app.node.ports import free_ports
 from engine.core.program import program
 
 DATA: Final = Path("data/var")

@@ -9,8 +9,8 @@ from typing import Annotated, Final
 
 import typer
 
-from app.config import load_config, split_address
-from app.environment import URL, has_node_url
+from app.config.environment import URL, has_node_url
+from app.config.load import load_config, split_address
 from engine.core.certificates import TlsFiles, certificate_file_problems, certificate_key_problem
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra

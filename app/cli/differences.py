@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from app.client.jobs import SET_BY_CHRONOS
-from app.files.document import write_yaml
-from app.files.workflow_text import workflow_source_text
-from engine.model.job import WORKFLOW
-from engine.model.workflow_document import as_workflow
+from app.formats.document import write_yaml
+from app.formats.workflow_text import workflow_source_text
+from engine.model.jobs.job import WORKFLOW
+from engine.model.workflows.workflow_document import as_workflow
 
 
 def difference(

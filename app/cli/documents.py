@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Any
 
 from app.cli.files import read_text
-from app.files.document import parse
-from app.files.text import file_display_name
-from app.files.workflow_text import attach_source_texts
+from app.formats.document import parse
+from app.formats.text import file_display_name
+from app.formats.workflow_text import attach_source_texts
 from engine.core.errors import InvalidDocument, Problem
 
 

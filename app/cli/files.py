@@ -13,8 +13,8 @@ from typing import Annotated, Any, BinaryIO, Final
 
 import typer
 
-from app.files.document import parse
-from app.files.text import (
+from app.formats.document import parse
+from app.formats.text import (
     BYTES_MAX,
     STDIN,
     declared_charset,

@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 from typing import Any, Final
 
-from app.environment import user_config_dir
+from app.config.environment import user_config_dir
 
 NAME: Final = "sessions.json"
 

@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.files.document import write_yaml
+from app.formats.document import write_yaml
 
 
 class Output(StrEnum):

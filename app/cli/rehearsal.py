@@ -17,8 +17,8 @@ from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, job_id
 from engine.core.version import LEVEL, VERSION
-from engine.model.document import parse_job
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution
+from engine.model.jobs.document import parse_job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.raft.replica import Replica
 from engine.scheduler.agenda import BATCH_MAX, Agenda
 from engine.scheduler.regions import RegionRouter

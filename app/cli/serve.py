@@ -20,10 +20,10 @@ import yaml
 from app.cli.cluster import cluster
 from app.cli.console import console
 from app.cli.version import VersionOption
-from app.cli.worker import worker
-from app.config import FOREVER, Config, load_config
-from app.datadir import KEYS, DataDirTaken, back_up, replacing_data_dir
-from app.datadir import restore as restore_archive
+from app.config.load import FOREVER, Config, load_config
+from app.features.workers.agent_cli import worker
+from app.node.datadir import KEYS, DataDirTaken, back_up, replacing_data_dir
+from app.node.datadir import restore as restore_archive
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.errors import ChronosError, InvalidDocument
 from engine.core.version import VERSION
@@ -99,8 +99,8 @@ def serve(
     # live as long as the process, and garbage collection among them would take a quarter of the
     # start-up time.
     gc.disable()
-    from app.observe.logs import set_up_logging
-    from app.process import serve as run_node
+    from app.node.logs import set_up_logging
+    from app.node.process import serve as run_node
 
     gc.freeze()
     gc.enable()
@@ -203,9 +203,9 @@ def _restore_online_backup(
     source: str, folder: Path, time_text: str, *, replace: bool, is_new_region: bool
 ) -> str:
     """Restore from an online backup, and return a message with the restored time."""
-    from app.backups.asked import StorageLocation
-    from app.backups.restoring import restore
-    from app.backups.storage import Storage
+    from app.features.backups.messages import StorageLocation
+    from app.features.backups.restore import restore
+    from app.features.backups.storage import Storage
 
     now_us = SystemClock().now_us()
     until_us = parse_moment(time_text, None, now_us) if time_text else None
@@ -270,7 +270,7 @@ def openapi_text() -> str:
 def displayable_settings(document: Any) -> Any:
     """Convert settings to the form in which users write them, with secrets redacted."""
     from engine.core.durations import format_duration
-    from engine.model.redaction import redacted_url
+    from engine.model.credentials.redaction import redacted_url
 
     if isinstance(document, dict):
         result: dict[str, Any] = {}

@@ -14,8 +14,8 @@ from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words
 from app.client.transport import TIMEOUT_S
-from app.environment import client_environment
-from app.files.text import NotUnicode
+from app.config.environment import client_environment
+from app.formats.text import NotUnicode
 from engine.core.errors import InvalidDocument
 
 DONE: Final = 0

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from engine.model.target_document import METHODS
-from engine.model.targets.line import Line
+from engine.model.jobs.target_document import METHODS
+from engine.model.targets.shell_command import Line
 
 
 def is_call(execution: Mapping[str, Any]) -> bool:

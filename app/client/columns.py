@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from app.client.outcomes import GOING_ON, plain, status_of
-from app.client.spelled import Spelling, Unreadable, number_of
+from app.formats.spelled import Spelling, Unreadable, number_of
 from engine.core.errors import InvalidDocument, Problem
 
 IGNORED: Final = "-"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from app.client.bills import Charge
 from app.client.transport import Json, Transport
+from app.formats.cloud_bills import Charge
 
 
 class CostCalls(Transport):

@@ -9,8 +9,8 @@ from typing import Final
 
 from app.client.client import Client
 from app.client.errors import ApiError
-from app.importers.crontab.commands import CommandRunner
-from app.importers.crontab.rows import REFUSED, Row, line_of
+from app.features.imports.importers.crontab.commands import CommandRunner
+from app.features.imports.importers.crontab.rows import REFUSED, Row, line_of
 from engine.core.ids import new_request_id
 
 BATCH: Final = 500

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from app.client.client import Client
 from app.client.columns import Plan
-from app.client.csv_rows import Line
 from app.client.past_runs import Reading, to_document
+from app.formats.csv_rows import Line
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
 

@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from app.client.columns import DURATIONS, GUESSES, IGNORED, Plan, make_plan
 from app.client.outcomes import GOING_ON, OVER, STATUS_WORDS, STATUSES, plain, status_of
-from app.client.spelled import (
+from app.formats.spelled import (
     Order,
     Sign,
     Spelling,

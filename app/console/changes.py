@@ -15,8 +15,8 @@ from starlette.requests import Request
 from starlette.responses import StreamingResponse
 
 from app.client.reaching import reaching
+from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
-from app.environment import client_environment
 
 PATH: Final = "/live/changes"
 DEBOUNCE_S: Final = 0.4

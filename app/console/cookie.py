@@ -13,7 +13,7 @@ from typing import Final
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.environment import client_environment
+from app.config.environment import client_environment
 
 PATH: Final = "/session"
 HEADER: Final = "X-Chronos-Console"

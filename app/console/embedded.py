@@ -19,10 +19,10 @@ from typing import Final
 import httpx
 
 from app.client.reaching import reaching
-from app.config import HttpServerSettings, load_config
-from app.datadir import running_node_address
-from app.environment import DEFAULT_NODE_URL, node_environment, use_node
-from app.ports import free_ports
+from app.config.environment import DEFAULT_NODE_URL, node_environment, use_node
+from app.config.load import HttpServerSettings, load_config
+from app.node.datadir import running_node_address
+from app.node.ports import free_ports
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra
 from engine.core.program import program

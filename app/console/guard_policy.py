@@ -11,7 +11,7 @@ import streamlit as st
 from starlette.responses import Response
 
 from app.client.guard_policy import FrontendPolicy
-from app.environment import client_environment
+from app.config.environment import client_environment
 from app.request_guard.middleware import plain_response
 from app.request_guard.rules import Rejection, Request, is_link, is_public_name, split_host
 from engine.core.hosts import is_this_machine

@@ -8,12 +8,12 @@ from typing import Final
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
+from app.config.environment import client_environment
 from app.console.page import Page
 from app.console.session import TOKEN, WHO, Console, show_failure
 from app.console.widgets.format import plain
 from app.console.widgets.layout import not_permitted
 from app.console.widgets.provider import provider_login_button
-from app.environment import client_environment
 
 WIDTH_PX: Final = 380
 FIRST_LOGIN_HELP: Final = (

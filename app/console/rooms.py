@@ -15,8 +15,8 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
 from app.client.reaching import reaching
+from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
-from app.environment import client_environment
 
 PATH: Final = "/live/rooms"
 FRAME_MAX: Final = 4 * 1024 * 1024

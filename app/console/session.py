@@ -11,9 +11,9 @@ import streamlit as st
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words
+from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 from app.console.widgets.format import clock, plain
-from app.environment import client_environment
 from engine.core.ids import new_request_id
 from engine.guard.caller import ANONYMOUS
 

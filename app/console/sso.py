@@ -20,8 +20,8 @@ from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.logins import question
 from app.client.transport import Json
+from app.config.environment import client_environment
 from app.console.cookie import is_https_request, set_session_cookie
-from app.environment import client_environment
 
 BEGIN: Final = "/sso/begin"
 END: Final = "/sso/end"

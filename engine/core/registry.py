@@ -15,8 +15,8 @@ from importlib.util import find_spec
 from pkgutil import iter_modules
 from typing import Any, Final, Generic, TypeVar
 
-from engine.core.additions import UnusableExtension, extension_problem, load, reject_extension
 from engine.core.errors import ChronosError
+from engine.core.extensions import UnusableExtension, extension_problem, load, reject_extension
 
 T = TypeVar("T")
 

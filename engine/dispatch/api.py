@@ -10,16 +10,16 @@ from typing import Final, TypeVar
 import httpx
 
 from engine.core.clock import Clock
-from engine.dispatch.answer import READ_BYTES_MAX
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
-from engine.dispatch.headers import USER_AGENT
-from engine.dispatch.http_client import http_client
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.headers import USER_AGENT
+from engine.dispatch.http.http_client import http_client
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.response import READ_BYTES_MAX
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.vaults.calls import StoreResponse
-from engine.dispatch.ways import CurlNetwork
 from engine.model.connection import Connection
 from engine.model.targets.server import Server, hosts_of
 

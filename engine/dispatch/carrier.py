@@ -19,13 +19,12 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.supervisor import Work, spawn
-from engine.dispatch.cloudevents import message_event
 from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits
 from engine.dispatch.egress import Route
-from engine.dispatch.headers import identity_headers
+from engine.dispatch.http.cloudevents import message_event
+from engine.dispatch.http.headers import identity_headers
+from engine.dispatch.http.outbound import HostRefused, HttpSettings
 from engine.dispatch.looped import Looped
-from engine.dispatch.outbound import HostRefused, HttpSettings
-from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import (
     EMPTY_REPLY,
@@ -35,9 +34,10 @@ from engine.dispatch.replies import (
     Reply,
     describe_error,
 )
+from engine.dispatch.target_names import job_target_name
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.reach import EgressPolicy
+from engine.model.egress import EgressPolicy
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.server import HEADERS_BYTES_MAX, Server, headers_size
 
 log = structlog.get_logger(__name__)

@@ -22,12 +22,12 @@ from engine.core.registry import Registry
 from engine.core.value import Record
 from engine.dispatch.reactor import Reactor
 from engine.model.connection import Connection
-from engine.model.execution import AttemptResult, Execution
-from engine.model.hosts import SecretHostRestriction
-from engine.model.job import Job
-from engine.model.reach import EgressPolicy
-from engine.model.step_output import OUTPUT_BYTES_MAX
+from engine.model.credentials.hosts import SecretHostRestriction
+from engine.model.egress import EgressPolicy
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
+from engine.model.workflows.step_output import OUTPUT_BYTES_MAX
 
 STEP_RESPONSE_MAX: Final = 64 * 1024
 """How much of a workflow step's response is stored for users to read."""

@@ -13,12 +13,12 @@ from functools import cached_property
 from urllib.parse import urlsplit
 
 from engine.core.errors import ChronosError
+from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.dispatch.outbound import HostRefused, HttpSettings, Proxies, is_direct, proxies_of
-from engine.dispatch.secrets import OpenConnection, await_secrets, no_connections
-from engine.dispatch.tls import trusted_ca_pem
+from engine.dispatch.http.outbound import HostRefused, HttpSettings, Proxies, is_direct, proxies_of
+from engine.dispatch.secrets.substitution import OpenConnection, await_secrets, no_connections
 from engine.model.connection import Connection
-from engine.model.reach import EgressPolicy, combined_egress_policy
+from engine.model.egress import EgressPolicy, combined_egress_policy
 from engine.model.targets.server import WEB, hosts_of
 
 

@@ -11,9 +11,9 @@ from engine.core.ids import ExecutionId
 from engine.core.supervisor import critical_thread, spawn
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.redactor import log_protocol_failure, secrets_of
-from engine.model.execution import AttemptResult
-from engine.model.job import Job
+from engine.dispatch.secrets.redactor import log_protocol_failure, secrets_of
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptResult
 
 SHUTDOWN_TIMEOUT_S: Final = 4.0
 """How long cancelled tasks have to finish when the node stops."""

@@ -13,7 +13,7 @@ from msgspec import UNSET
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Rejected

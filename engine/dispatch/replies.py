@@ -10,11 +10,11 @@ from typing import Any, Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.prepared import BODY_SHOWN
+from engine.dispatch.http.prepared import BODY_SHOWN
 from engine.dispatch.step_outputs import reply_output, with_output
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.redaction import redacted_body, redacted_headers
-from engine.model.steps import Step, attempt_trace_json
+from engine.model.credentials.redaction import redacted_body, redacted_headers
+from engine.model.runs.attempt_trace import Step, attempt_trace_json
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 
 class Reply(NamedTuple):

@@ -18,9 +18,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, new_request_id
 from engine.core.registry import Registry
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.model.cloudevent import BINDINGS, KAFKA, Binding
 from engine.model.connection import Connection
-from engine.model.event import (
+from engine.model.events.event import (
     CLUSTER_EVENT_PREFIX,
     EVENT_BYTES_MAX,
     STRUCTURED,
@@ -28,6 +27,7 @@ from engine.model.event import (
     data_of,
     event_of,
 )
+from engine.model.jobs.cloudevent import BINDINGS, KAFKA, Binding
 
 READ_BATCH_MAX: Final = 1_000
 """Maximum number of messages read from a source at once, which is what one log entry holds."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX
-from engine.dispatch.notes import ResponseMetadata, decode_body, decompress_body
-from engine.model.execution import AttemptResult
-from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
+from engine.dispatch.http.response_headers import ResponseMetadata, decode_body, decompress_body
+from engine.model.runs.execution import AttemptResult
+from engine.model.workflows.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
 
 
 def with_output(result: AttemptResult, output: str) -> AttemptResult:

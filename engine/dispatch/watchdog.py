@@ -15,9 +15,9 @@ import structlog
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.dispatch.outbox import Outbox
-from engine.dispatch.reports import AttemptKey
+from engine.dispatch.result_buffer import AttemptKey
 from engine.dispatch.worker import Worker
-from engine.model.execution import Status
+from engine.model.runs.execution import Status
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
 from engine.state.messages.executions import LoseAttempts, Lost

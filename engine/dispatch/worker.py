@@ -20,7 +20,6 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant
 from engine.core.registry import UnknownName
 from engine.core.supervisor import supervised_thread
-from engine.dispatch.between import DispatchHooks, NoHooks
 from engine.dispatch.dispatcher import (
     Dispatcher,
     Ended,
@@ -31,16 +30,17 @@ from engine.dispatch.dispatcher import (
     dispatchers,
     result_of,
 )
-from engine.dispatch.disturbing import Fault, FaultInjector
+from engine.dispatch.fair_queue import FairQueue, QueuedAttempt
+from engine.dispatch.fault_injection import Fault, FaultInjector
 from engine.dispatch.guards.guard import Guards
+from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.redactor import log_protocol_failure, redact_result
-from engine.dispatch.reports import AttemptKey, ResultBuffer
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import SecretPending
-from engine.dispatch.waiting import FairQueue, QueuedAttempt
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.job import Job
+from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
+from engine.dispatch.secrets.redactor import log_protocol_failure, redact_result
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import SecretPending
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 log = structlog.get_logger(__name__)
 

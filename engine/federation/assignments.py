@@ -11,7 +11,7 @@ from msgspec import field, structs
 from engine.core.ids import Instant
 from engine.core.value import Value
 from engine.federation.members import AWAY, Member
-from engine.federation.placing import EffectivePlacement, RegionChoice, choose_regions
+from engine.federation.region_choice import EffectivePlacement, RegionChoice, choose_regions
 from engine.federation.register import NO_BALLOT, Ballot
 
 SPANS_MAX: Final = 8

@@ -21,7 +21,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Assignment, Handoff, HandoffChange
-from engine.federation.placing import EffectivePlacement, choose_regions
+from engine.federation.region_choice import EffectivePlacement, choose_regions
 from engine.federation.reports import Federation, JobReport
 from engine.federation.turns import former_runners, was_interrupted
 

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
 from engine.federation.members import Member, Membership
-from engine.federation.placing import RegionChoice
+from engine.federation.region_choice import RegionChoice
 
 HANDLED_IN: Final = "handled in region"
 ASSIGNED_TO: Final = "assigned to"

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet, union
 from engine.guard.need import Need
-from engine.guard.places import EVERYWHERE, NamespaceSet, union
+from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.role import permissions
 from engine.model.permission import covers
-from engine.model.tags import has_tag, split_tag
 
 
 class Grant(NamedTuple):

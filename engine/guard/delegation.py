@@ -11,12 +11,12 @@ from operator import attrgetter
 from typing import Any, Final
 
 from engine.guard.need import Need, StateLookup, target_needs
-from engine.model.inputs import takes_values
-from engine.model.job import Job, JobSpec
-from engine.model.job_references import job_started_by
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import REPOSITORY, Resource
-from engine.model.workflow import graph_of, job_run_by
+from engine.model.runs.inputs import takes_values
+from engine.model.workflows.workflow import graph_of, job_run_by
 
 OWNED_KINDS: Final = frozenset(
     {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}

@@ -7,8 +7,8 @@ from collections.abc import Callable, Collection, Iterable
 from typing import Final, NamedTuple
 
 from engine.guard.access import Access, Grant
+from engine.guard.namespace_set import namespace_set_of
 from engine.guard.need import Need
-from engine.guard.places import namespace_set_of
 from engine.guard.roles import BUILT_IN, role_of
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.team import TeamSpec

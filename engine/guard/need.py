@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
-from engine.model.backfill import Backfill
-from engine.model.execution import Execution
+from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.finding import Finding
 from engine.model.incident import Incident
-from engine.model.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import Pause
 from engine.model.permission import VERBS
-from engine.model.redrive import Redrive
-from engine.model.references import is_local, parse_vault_reference
 from engine.model.resource import Resource
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.execution import Execution
+from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.targets import is_login
-from engine.model.workflow import jobs_run_by
+from engine.model.workflows.workflow import jobs_run_by
 
 
 class Need(NamedTuple):

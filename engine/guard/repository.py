@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from engine.guard.access import Access, Grant
 from engine.guard.caller import Caller
-from engine.guard.places import EVERYWHERE as ALL
-from engine.guard.places import NamespaceSet
+from engine.guard.namespace_set import EVERYWHERE as ALL
+from engine.guard.namespace_set import NamespaceSet
 from engine.model.kinds.repository import EVERYWHERE, RepositorySpec
 from engine.model.ownership import REPOSITORY_PREFIX
 

@@ -8,9 +8,9 @@ from typing import Final, Protocol
 
 import duckdb
 
-from engine.guard.sight import Visibility
-from engine.history.elsewhere import ColdStorageCache
-from engine.history.schema import STORED
+from engine.guard.visibility import Visibility
+from engine.history.retention.cold_cache import ColdStorageCache
+from engine.history.storage.schema import STORED
 
 HIDDEN_TABLE_CONDITIONS: Final = {
     "load_quarters": "false",

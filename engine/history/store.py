@@ -23,26 +23,26 @@ import pyarrow.compute as pc
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
-from engine.history import rows as rowing
-from engine.history import transfer
-from engine.history.amend import amend_after_time_reset
-from engine.history.database import (
+from engine.history.export.exporter import INTERVAL_S, Exporter
+from engine.history.export.jobs import JobsSource
+from engine.history.export.rewrite import mark_for_rewrite
+from engine.history.queries.load import LOAD_HOURS, LOAD_QUARTERS
+from engine.history.retention.cold_cache import ColdStorageCache
+from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, Retention
+from engine.history.storage import rows as rowing
+from engine.history.storage import transfer
+from engine.history.storage.amend import amend_after_time_reset
+from engine.history.storage.database import (
     is_corruption_error,
     is_fatal_error,
     mark_history_damaged,
     open_database,
 )
-from engine.history.derived import DerivedTableUpdater, transaction
-from engine.history.elsewhere import ColdStorageCache
-from engine.history.export import INTERVAL_S, Exporter
-from engine.history.jobs import JobsSource
-from engine.history.load import LOAD_HOURS, LOAD_QUARTERS
-from engine.history.marks import EventBloomFilter
-from engine.history.places import RUN_POSITIONS
-from engine.history.profile import WEEK_PROFILES
-from engine.history.renewal import mark_for_rewrite
-from engine.history.retention import NOTHING_HELD, LegalHoldScope, Retention
-from engine.history.schema import STORED
+from engine.history.storage.derived import DerivedTableUpdater, transaction
+from engine.history.storage.event_filter import EventBloomFilter
+from engine.history.storage.profile import WEEK_PROFILES
+from engine.history.storage.run_index import RUN_POSITIONS
+from engine.history.storage.schema import STORED
 from engine.proof.record import ERASURE
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
@@ -546,7 +546,7 @@ class History:
 
 
 def _erase(cursor: duckdb.DuckDBPyConnection, names: Mapping[str, str], after: int) -> None:
-    from engine.history.erasure import erase  # rarely used
+    from engine.history.audit.erasure import erase  # rarely used
 
     erase(cursor, names, after)
 

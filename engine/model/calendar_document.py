@@ -10,8 +10,8 @@ from typing import Any, Final
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import NAME, WEEKDAYS, Calendar
-from engine.model.job import Document
-from engine.model.reader import Reader, match_spelling, one_of, shown
+from engine.model.jobs.job import Document
+from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 
 ICS_BYTES_MAX: Final = 256 * 1024
 DATES_MAX: Final = 2_000

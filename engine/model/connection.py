@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, unquote, urlsplit
 
-from engine.model.hosts import HostPort
+from engine.model.credentials.hosts import HostPort
 
 _REFERENCE: Final = r"\$\{[^{}]*\}"
 _URL: Final = re.compile(

@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import Final, TypeVar
 
 from engine.core.ids import Instant
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 
 _NEVER: Final = 1 << 62
 

@@ -9,9 +9,9 @@ from typing import Any
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.reader import Reader, shown
+from engine.model.validation.reader import Reader, shown
 
 NOTE_BYTES_MAX = 500
 PAUSE_US_MAX = 5 * 366 * 24 * 3600 * 1_000_000

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.parameter import (
     Parameter,
     ParameterType,
@@ -15,8 +15,8 @@ from engine.model.parameter import (
     names_in,
     validate_parameter,
 )
-from engine.model.reader import match_spelling, one_of
 from engine.model.saved_query import CHART_KINDS, NAME, Chart, SavedQuery
+from engine.model.validation.reader import match_spelling, one_of
 
 SQL_BYTES_MAX: Final = 100_000
 TEXT_MAX: Final = 2_000

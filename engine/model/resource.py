@@ -9,8 +9,8 @@ from msgspec import field
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.core.value import Record
-from engine.model.job import Document
-from engine.model.redaction import HIDDEN
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import Document
 
 SECRET: Final = "secret"  # noqa: S105  # the name of a kind
 NAMESPACE: Final = "namespace"

@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.raft.other_clock import PeerClock
+from engine.raft.peer_clock import PeerClock
 
 log = logging.getLogger(__name__)
 

@@ -13,13 +13,13 @@ import structlog
 from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.policy.book import PolicyCache
+from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.runs import RunPolicies
-from engine.model.execution import Trigger
-from engine.scheduler.ahead import AHEAD_US, AdvancePlans, Planned
+from engine.model.runs.execution import Trigger
+from engine.scheduler.advance_plans import AHEAD_US, AdvancePlans, Planned
 from engine.scheduler.backfills import plan_backfills
+from engine.scheduler.backlog import Backlog, backlog_after_run
 from engine.scheduler.clock_watch import ClockJumpDetector
-from engine.scheduler.lines import Backlog, backlog_after_run
 from engine.scheduler.planner import FAULT_PAUSE_US, GRACE_US, Plan, plan
 from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import RunPolicies
-from engine.model.backfill import Backfill, BackfillState
-from engine.model.job import Concurrency
+from engine.model.jobs.job import Concurrency
+from engine.model.runs.backfill import Backfill, BackfillState
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.view import View
 

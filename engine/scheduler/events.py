@@ -19,11 +19,11 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.model.event_batch import EventBatch
-from engine.model.expression import ExpressionError
-from engine.model.inputs import takes_values
-from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job
-from engine.model.workflow import graph_of
+from engine.model.events.event_batch import EventBatch
+from engine.model.expressions.expression import ExpressionError
+from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job
+from engine.model.runs.inputs import takes_values
+from engine.model.workflows.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.scheduler.inputs import allowed_change

@@ -33,7 +33,7 @@ from engine.federation.reports import (
     digest,
 )
 from engine.federation.turns import ASSIGNED_TO, RunElsewhere
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 from engine.raft.store import Store
 from engine.state.messages import Committed, Event
 from engine.state.messages.calendars import CalendarSaved

@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from engine.core.ids import Instant
-from engine.model.change import job_with_change
-from engine.model.execution import Change
-from engine.model.expression import ExpressionError
-from engine.model.inputs import evaluate_request
-from engine.model.job import Job
-from engine.model.references import change_has_escapes
+from engine.model.credentials.references import change_has_escapes
+from engine.model.expressions.expression import ExpressionError
+from engine.model.jobs.job import Job
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import Change
+from engine.model.runs.inputs import evaluate_request
 from engine.state.view import View
 
 

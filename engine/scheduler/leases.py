@@ -12,7 +12,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
-from engine.model.execution import Execution, Status
+from engine.model.runs.execution import Execution, Status
 from engine.model.targets.heartbeat import heartbeat_of
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store

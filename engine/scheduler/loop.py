@@ -18,7 +18,7 @@ from engine.core.clock import Clock
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.model.workflow import StepStatus
+from engine.model.workflows.workflow import StepStatus
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store, accepted
 from engine.scheduler.agenda import BATCH_MAX, FIRST_BATCH_MAX, Agenda

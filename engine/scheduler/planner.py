@@ -15,12 +15,12 @@ from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
 from engine.federation.turns import RunElsewhere
 from engine.guard.policy.runs import Denial, RunPolicies
-from engine.model.execution import Status
-from engine.model.job import Job, MissedRunPolicy
+from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.model.pause_document import describe_pause
+from engine.model.runs.execution import Status
 from engine.model.targets.heartbeat import heartbeat_of, period_of
-from engine.scheduler.lines import OVERLAP, Backlog, backlog_of, runs_backlog_serially
+from engine.scheduler.backlog import OVERLAP, Backlog, backlog_of, runs_backlog_serially
 from engine.scheduler.regions import RegionRouter
 from engine.state.messages.executions import Begin, Fire, Skip, StartExecutions
 from engine.state.view import View

@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterable, Iterator
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.model.execution import EARLIER_RUN, Execution
 from engine.model.resource import NAMESPACE
-from engine.scheduler.ahead import AHEAD_US
+from engine.model.runs.execution import EARLIER_RUN, Execution
+from engine.scheduler.advance_plans import AHEAD_US
 from engine.state.messages import Committed
 from engine.state.messages.calendars import CalendarSaved
 from engine.state.messages.cluster import ClusterStarted

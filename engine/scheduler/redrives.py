@@ -8,8 +8,8 @@ from typing import Final
 from engine.core.containment import contained
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
-from engine.model.job import Concurrency
-from engine.model.redrive import Redrive, RedriveState
+from engine.model.jobs.job import Concurrency
+from engine.model.runs.redrive import Redrive, RedriveState
 from engine.state.messages.redrives import BeginRedrive
 from engine.state.rules.redrives import CATCH_UP_US
 from engine.state.view import View

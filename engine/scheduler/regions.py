@@ -10,6 +10,7 @@ from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
+from engine.federation.job_locator import chooser
 from engine.federation.peer import Peer
 from engine.federation.turns import (
     RunElsewhere,
@@ -17,8 +18,7 @@ from engine.federation.turns import (
     unconfirmed_turn,
     was_interrupted,
 )
-from engine.federation.whereabouts import chooser
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 from engine.state.view import View
 
 if TYPE_CHECKING:

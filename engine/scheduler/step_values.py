@@ -6,9 +6,14 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property, lru_cache
 from typing import Any, Final
 
-from engine.model.expression import ExpressionError
-from engine.model.step_output import DEPTH_MAX, NestedTooDeeply, parse_output, unavailable_reason
-from engine.model.workflow import Step
+from engine.model.expressions.expression import ExpressionError
+from engine.model.workflows.step_output import (
+    DEPTH_MAX,
+    NestedTooDeeply,
+    parse_output,
+    unavailable_reason,
+)
+from engine.model.workflows.workflow import Step
 from engine.state.flows import Items
 
 _FIELDS: Final = ("status", "error", "output")

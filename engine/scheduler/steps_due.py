@@ -9,7 +9,7 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
-from engine.model.execution import EXTERNAL_EPOCH
+from engine.model.runs.execution import EXTERNAL_EPOCH
 from engine.scheduler.workflows import WorkflowPlan, plan_workflows
 from engine.state.messages import Committed
 from engine.state.messages.executions import AttemptBegun, ExecutionEnded

@@ -19,11 +19,11 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
-from engine.model.execution import Change
-from engine.model.expression import ExpressionError, as_text, evaluate
-from engine.model.inputs import resolve_expressions
-from engine.model.job import Concurrency, Job
-from engine.model.selecting import governing_workflows
+from engine.model.expressions.expression import ExpressionError, as_text, evaluate
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.jobs.selectors import governing_workflows
+from engine.model.runs.execution import Change
+from engine.model.runs.inputs import resolve_expressions
 from engine.model.targets.workflow import (
     Approval,
     Condition,
@@ -32,7 +32,7 @@ from engine.model.targets.workflow import (
     OtherJob,
     Transform,
 )
-from engine.model.workflow import (
+from engine.model.workflows.workflow import (
     Graph,
     StepStatus,
     graph_of,

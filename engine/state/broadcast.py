@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.execution import Execution
-from engine.model.job import Job
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution
 from engine.state.flows import Items
 
 if TYPE_CHECKING:

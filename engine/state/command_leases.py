@@ -12,8 +12,8 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.model.execution import EXTERNAL_EPOCH, Execution, Lease
-from engine.model.job import Job
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Lease
 from engine.state.workers import SILENCE_US
 
 NODE_LEASE_US: Final = 10 * SECOND_US

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from engine.core.ids import ExecutionId
-from engine.model.execution import Execution, Part, Status
-from engine.model.job import Job
-from engine.model.workflow import job_run_by
-from engine.state.awaited import awaited_runs, job_id_by_name
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Part, Status
+from engine.model.workflows.workflow import job_run_by
+from engine.state.dependencies import awaited_runs, job_id_by_name
 from engine.state.run_queue import runs_ahead
-from engine.state.shares import exhausted
+from engine.state.slots import exhausted
 from engine.state.step_overlap import blockers
 
 if TYPE_CHECKING:

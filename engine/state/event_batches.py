@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import EventBatch, PartialSequence
+from engine.model.events.event_batch import EventBatch, PartialSequence
 
 WAITING_MAX: Final = 20_000
 """Maximum number of event batches waiting for a run. The next limit is their total size."""

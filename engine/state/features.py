@@ -11,8 +11,8 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
-from engine.model.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
-from engine.model.references import uses_level_4_syntax
+from engine.model.credentials.references import uses_level_4_syntax
+from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
 from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, is_reboot
 from engine.timing.union import SEPARATOR

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.checkpoint import Checkpoint
-from engine.model.execution import AttemptOutcome, Execution, Status
-from engine.model.job import Job
-from engine.model.workflow import Graph, Step, StepStatus
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, Execution, Status
+from engine.model.workflows.checkpoint import Checkpoint
+from engine.model.workflows.workflow import Graph, Step, StepStatus
 
 if TYPE_CHECKING:
     from engine.state.state import State

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from engine.core.ids import Instant
-from engine.guard.places import EVERYWHERE, NamespaceSet
-from engine.model.execution import Execution, Status
-from engine.model.job import Job
-from engine.model.workflow import graph_of
-from engine.state.awaited import fire_outcome_at
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.workflow import graph_of
 from engine.state.deadlocks import blocked_steps
-from engine.state.shares import describe_slot, first_unavailable_slot
+from engine.state.dependencies import fire_outcome_at
+from engine.state.slots import describe_slot, first_unavailable_slot
 
 if TYPE_CHECKING:
     from engine.state.state import State

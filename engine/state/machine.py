@@ -18,7 +18,7 @@ from engine.state.messages import Accepted, Committed, Event, Rejected, Result
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
-from engine.state.rules.shares import release_workflow_slots
+from engine.state.rules.slots import release_workflow_slots
 from engine.state.rules.time import OUTDATED, is_outdated
 from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, RememberedResult, State
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from engine.core.ids import JobId
-from engine.model.job import Job
-from engine.model.job_references import job_started_by
+from engine.model.jobs.job import Job
+from engine.model.jobs.job_references import job_started_by
 from engine.model.resource import Resource
-from engine.model.workflow import jobs_run_by
+from engine.model.workflows.workflow import jobs_run_by
 from engine.state.state import State, full_name
 
 

@@ -12,7 +12,7 @@ from engine.core.value import Record
 from engine.federation.assignments import Handoff
 from engine.federation.merging import Stamp
 from engine.model.calendar import Calendar
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 from engine.model.resource import Resource
 
 if TYPE_CHECKING:

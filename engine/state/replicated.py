@@ -7,8 +7,8 @@ from contextlib import AbstractContextManager
 
 from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
-from engine.model.job import Job
-from engine.state.awaited import job_id_by_name
+from engine.model.jobs.job import Job
+from engine.state.dependencies import job_id_by_name
 from engine.state.replicas import (
     JOB,
     Conflict,

@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
-from engine.model.execution import Execution
-from engine.model.job import Concurrency
+from engine.model.jobs.job import Concurrency
+from engine.model.runs.execution import Execution
 from engine.state.step_overlap import starts_after
 
 if TYPE_CHECKING:

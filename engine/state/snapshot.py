@@ -21,8 +21,8 @@ import msgspec
 
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, JobId
-from engine.model.job import Job
-from engine.model.sharing import intern_job
+from engine.model.jobs.interning import intern_job
+from engine.model.jobs.job import Job
 from engine.state.referrers import index_steps
 from engine.state.state import LastRun, State, full_name
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from engine.model.backfill import BackfillState
-from engine.model.job import AfterLastRun, Job
+from engine.model.jobs.job import AfterLastRun, Job
+from engine.model.runs.backfill import BackfillState
 from engine.state.state import State
 from engine.timing.parse import is_reboot
 

@@ -13,28 +13,28 @@ from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.federation.register import Register
-from engine.model.archived import BackupProgress
-from engine.model.backfill import Backfill
+from engine.model.backup_progress import BackupProgress
 from engine.model.calendar import Calendar
-from engine.model.canary import Canary
 from engine.model.circuit import Circuit
-from engine.model.execution import Execution, Status
 from engine.model.finding import Finding
 from engine.model.incident import Incident
-from engine.model.job import Job
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import Job
 from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
 from engine.model.pause import Pause
-from engine.model.redrive import Redrive
+from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import Resource
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.execution import Execution, Status
+from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
-from engine.model.synced import RepositorySyncState
-from engine.model.template import PublishedTemplate
+from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
-from engine.model.workflow import step_job
+from engine.model.workflows.workflow import step_job
 from engine.proof.head import AuditHead
-from engine.state.awaited import DependencyState
+from engine.state.dependencies import DependencyState
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected, Result
@@ -42,7 +42,7 @@ from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
-from engine.state.shares import SlotUsage
+from engine.state.slots import SlotUsage
 from engine.state.subscriptions import Subscriptions
 from engine.state.workers import Workers
 from engine.timing.schedule import Span

@@ -6,10 +6,10 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
-from engine.model.execution import Execution
-from engine.model.job import Concurrency, Job
-from engine.state.awaited import awaited_runs
-from engine.state.shares import exhausted
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.runs.execution import Execution
+from engine.state.dependencies import awaited_runs
+from engine.state.slots import exhausted
 
 if TYPE_CHECKING:
     from engine.state.state import State

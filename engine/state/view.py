@@ -15,39 +15,39 @@ from typing import Any, Final
 
 from engine.core.ids import ExecutionId, Instant, JobId, RequestId
 from engine.core.version import LEVEL, RELEASED_LEVEL
+from engine.federation.job_locator import JobLocator
 from engine.federation.register import Register
-from engine.federation.whereabouts import JobLocator
 from engine.guard.delegation import job_delegations, resource_delegations
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.guard.need import Need
-from engine.guard.places import EVERYWHERE, NamespaceSet
-from engine.guard.policy.book import PolicyCache
+from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.runs import Denial, RunPolicies
-from engine.model.archived import BackupProgress
-from engine.model.backfill import Backfill
+from engine.model.backup_progress import BackupProgress
 from engine.model.calendar import Calendar
-from engine.model.canary import Canary
 from engine.model.circuit import Circuit
-from engine.model.event_batch import EventBatch
-from engine.model.execution import Execution
+from engine.model.egress import EgressPolicy, egress_policy_of
+from engine.model.events.event_batch import EventBatch
 from engine.model.finding import Finding
 from engine.model.incident import Incident
-from engine.model.job import AfterLastRun, Job, JobSpec
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import AfterLastRun, Job, JobSpec
 from engine.model.kinds.namespace import HISTORY_BYTES
 from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
 from engine.model.pause import Pause, pause_of
-from engine.model.reach import EgressPolicy, egress_policy_of
-from engine.model.redrive import Redrive
+from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import NAMESPACE, Resource, key_of
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.execution import Execution
+from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
-from engine.model.synced import RepositorySyncState
-from engine.model.template import PublishedTemplate
+from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
-from engine.model.workflow import is_step, step_job, workflow_id
+from engine.model.workflows.workflow import is_step, step_job, workflow_id
 from engine.proof.head import AuditHead
-from engine.state.awaited import runs_to_recheck
 from engine.state.deadlocks import Deadlock, find_deadlock
+from engine.state.dependencies import runs_to_recheck
 from engine.state.flows import Progress, progress_of
 from engine.state.long_waits import long_waits
 from engine.state.messages import Result
@@ -56,7 +56,7 @@ from engine.state.messages.cluster import NodeRegistered
 from engine.state.messages.time import TimeSetBack
 from engine.state.referrers import is_referenced
 from engine.state.replicated import ReplicationView
-from engine.state.shares import (
+from engine.state.slots import (
     SemaphoreUsage,
     begun_this_minute,
     semaphore_usage,

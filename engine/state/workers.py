@@ -16,9 +16,9 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
-from engine.guard.places import NamespaceSet
-from engine.model.execution import Execution, Status
-from engine.model.job import Job
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Status
 from engine.state.broadcast import PIN, pinned_worker
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from msgspec import structs
 from engine.core.clock import SystemClock
 from engine.core.ids import execution_id
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.headers import identity_headers
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Secret
+from engine.dispatch.http.headers import identity_headers
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.bench.dispatch import attempt_of
 from tests.bench.load import cpu_s
 from tests.bench.table import Row

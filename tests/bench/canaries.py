@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from analytics.stats.canary import compare
-from engine.model.canary import Canary, CanaryRule
+from engine.model.jobs.canary import Canary, CanaryRule
 from tests.bench.table import Row
 
 RUNS: Final = 2_000

@@ -16,7 +16,7 @@ from time import process_time
 import numpy as np
 
 from analytics.advice.capacity.backtest import backtest, combine_simulations
-from analytics.advice.capacity.habits import PastRuns
+from analytics.advice.capacity.durations import PastRuns
 from analytics.advice.capacity.planning import Bounds, Strategy
 from analytics.advice.capacity.pool import SimulationResult
 from tests.bench import nab

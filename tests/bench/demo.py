@@ -7,11 +7,11 @@ from typing import Final
 
 from analytics.advice.advisor import advise
 from analytics.advice.balance import balance
+from analytics.anomaly_detection import watch
 from analytics.demo import facts
-from analytics.demo.story import DAY_US
-from analytics.shared import shared_failures
-from analytics.watch import watch
-from engine.model.job import RetryPolicy
+from analytics.demo.generator import DAY_US
+from analytics.shared_failures import shared_failures
+from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
 from tests.bench.table import Row
 from tests.kit.demo import demo_failures, demo_runs, planned

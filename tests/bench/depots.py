@@ -14,13 +14,13 @@ from typing import Final
 
 import duckdb
 
-from app.backups.asked import StorageLocation
-from app.backups.storage import Storage
-from app.depots.depot import Depot
+from app.features.backups.messages import StorageLocation
+from app.features.backups.storage import Storage
+from app.features.cold_storage.depot import Depot
 from engine.core.clock import SystemClock
-from engine.history import derived
-from engine.history.queries import Queries
-from engine.history.retention import DAY_US, ClockStability
+from engine.history.queries.history import Queries
+from engine.history.retention.policy import DAY_US, ClockStability
+from engine.history.storage import derived
 from engine.history.store import History
 from tests.bench.table import Row
 from tests.kit.certificates import Authority

@@ -13,7 +13,7 @@ from engine.core.clock import SystemClock
 from engine.core.ids import execution_id
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.bench.sink import Sink
 from tests.bench.table import Row
 from tests.kit.cluster import wait_for

@@ -12,13 +12,13 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import median, quantiles
 
-from app.observe.traces.spans import SpanBatchBuilder
+from app.features.tracing.spans import SpanBatchBuilder
 from tests.bench.load import add, cpu_s, each_second
 from tests.bench.sink import Sink
 from tests.bench.table import Row
+from tests.features.tracing.test_export import ended
 from tests.kit.cluster import Cluster
 from tests.kit.collector import Collector
-from tests.unit.app.observe.test_export import ended
 
 JOBS = 1_000
 SETTLE_S = 2.5

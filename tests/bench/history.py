@@ -9,7 +9,7 @@ from pathlib import Path
 
 from engine.core.clock import SystemClock
 from engine.history.store import History
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Fire, RecordExecutions, StartExecutions
 from tests.bench.table import Row

@@ -7,9 +7,9 @@ from typing import Final
 
 import duckdb
 
-from engine.history.database import ROW_GROUP_SIZE
-from engine.history.schema import ATTEMPTS, EXECUTIONS, Table
-from engine.history.segments import segment_path
+from engine.history.export.segments import segment_path
+from engine.history.storage.database import ROW_GROUP_SIZE
+from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
 
 DAYS: Final = 365
 ENTRY: Final = 1

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from app.cli.commands.plugins import EXAMPLES
-from app.plugins.kit import check
-from app.plugins.terms import CallLimits
+from app.features.plugins.cli import EXAMPLES
+from app.features.plugins.kit import check
+from app.features.plugins.protocol import CallLimits
 from tests.bench.table import Row
 
 BUILDS: Final = {

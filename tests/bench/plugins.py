@@ -18,12 +18,12 @@ from typing import Final
 
 import wasmtime
 
-from app.plugins.compiling import compile_into
-from app.plugins.files import ModuleFiles
-from app.plugins.lane import PluginProcess
-from app.plugins.running import load_from
-from app.plugins.sandbox import Sandbox
-from app.plugins.terms import PluginCall, PluginCallResult
+from app.features.plugins.compiler import compile_into
+from app.features.plugins.files import ModuleFiles
+from app.features.plugins.process import PluginProcess
+from app.features.plugins.protocol import PluginCall, PluginCallResult
+from app.features.plugins.runtime import load_from
+from app.features.plugins.sandbox import Sandbox
 from tests.bench.table import Row
 from tests.kit.modules import plugin
 

@@ -24,8 +24,8 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import STEPS_MAX, read_session, session_document, session_html
 from analytics.replay.recording import recording_of
 from analytics.replay.session import Move, Session
-from app.cli.stepper import Stepper
 from app.client.client import Client
+from app.features.replay.stepper import Stepper
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job
 from tests.kit.console import RAN, console_of, launch_chromium

@@ -14,9 +14,9 @@ from threading import Thread
 import numpy as np
 from msgspec.structs import replace
 
-from app.operate.embedder import Embedder
-from app.workbench.search.meanings import EmbeddingStore
-from app.workbench.search.words import query_words, score
+from app.features.search.embedder import Embedder
+from app.features.search.embeddings import EmbeddingStore
+from app.features.search.words import query_words, score
 from engine.state.state import State
 from tests.bench.table import Row
 from tests.kit.questions import Asked, questions, state

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from statistics import quantiles
 
-from app.studio.capture import Capture, parse_capture_id
-from app.studio.store import CaptureStore
-from app.studio.studio import FOLDER
+from app.features.webhook_studio.capture import Capture, parse_capture_id
+from app.features.webhook_studio.store import CaptureStore
+from app.features.webhook_studio.studio import FOLDER
 from engine.core.clock import SystemClock
 from tests.bench.table import Row
 from tests.kit.cluster import Cluster

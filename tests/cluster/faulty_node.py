@@ -10,7 +10,7 @@ import threading
 from collections.abc import Sequence
 
 from app.cli import serve
-from app.observe import pulse
+from app.node import hang_detector
 from engine.dispatch import watchdog
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.http import HttpDispatcher
@@ -40,5 +40,5 @@ FAULTS = {"loses": lose_the_first, "hangs": hang_at_the_first}
 
 if __name__ == "__main__":
     FAULTS[sys.argv.pop(1)]()
-    watchdog.CHECK_INTERVAL_S = pulse.CHECK_INTERVAL_S = LOOK_S
+    watchdog.CHECK_INTERVAL_S = hang_detector.CHECK_INTERVAL_S = LOOK_S
     serve.main()

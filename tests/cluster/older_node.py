@@ -6,13 +6,14 @@ same cluster must not use anything newer.
 
 from __future__ import annotations
 
-from app import control, room_settings, status
 from app.cli import serve
+from app.config import component_settings
+from app.node import control, status
 from engine.core import version
 from engine.state import entry, view
 
 if __name__ == "__main__":
     version.LEVEL = version.RELEASED_LEVEL
-    room_settings.LEVEL = control.LEVEL = view.LEVEL = entry.LEVEL = version.LEVEL
-    room_settings.VERSION = control.VERSION = status.VERSION = "0.1.0"
+    component_settings.LEVEL = control.LEVEL = view.LEVEL = entry.LEVEL = version.LEVEL
+    component_settings.VERSION = control.VERSION = status.VERSION = "0.1.0"
     serve.main()

@@ -13,11 +13,11 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from app.backups.asked import StorageLocation
-from app.backups.restoring import restore
-from app.backups.storage import Storage
 from app.cli.serve import app as chronos
-from app.datadir import KEYS
+from app.features.backups.messages import StorageLocation
+from app.features.backups.restore import restore
+from app.features.backups.storage import Storage
+from app.node.datadir import KEYS
 from engine.core.clock import SystemClock, rfc3339
 from engine.history.store import History
 from tests.cluster.jobs_at_work import caught_up, start_jobs, stop_jobs

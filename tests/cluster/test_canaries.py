@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from engine.model.canary import Canary, CanaryRule
+from engine.model.jobs.canary import Canary, CanaryRule
 from tests.kit.cluster import Cluster, Node, cluster, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]

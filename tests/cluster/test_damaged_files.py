@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 RUNS = 40
 
 
-# Each file and each way; the log's files meet all ways in tests/unit/engine/raft/pysync.
+# Each file and each way; the log's files meet all ways in tests/engine/raft/pysync.
 DAMAGES = (
     ("raft/raft.journal", "flipped"),
     ("raft/raft.journal", "deleted"),

@@ -13,10 +13,10 @@ from typing import Any, TypeVar
 import httpx
 import pytest
 
-from app.fleet import keeper, observer
-from app.fleet.keeper import BaselineEnforcer
-from app.fleet.observer import FleetMonitor
-from app.fleet.states import GRACE_US
+from app.features.fleet import enforcer, observer
+from app.features.fleet.enforcer import BaselineEnforcer
+from app.features.fleet.observer import FleetMonitor
+from app.features.fleet.states import GRACE_US
 from tests.kit.access import ADMIN, guarded
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
 from tests.kit.door import Door, open_door
@@ -99,7 +99,7 @@ def often(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(observer, "POLL_INTERVAL_S", 0.2)
     monkeypatch.setattr(observer, "RETRY_DELAY_S", 0.2)
     monkeypatch.setattr(observer, "CONFIG_POLL_S", 0.05)
-    monkeypatch.setattr(keeper, "CHECK_INTERVAL_US", 0)
+    monkeypatch.setattr(enforcer, "CHECK_INTERVAL_US", 0)
 
 
 async def test_a_member_that_dies_is_shown_with_since_when_and_why(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from app.observe.pulse import EXIT_CODE
+from app.node.hang_detector import EXIT_CODE
 from tests.kit.cluster import HTTP, PATIENCE_S, cluster, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]

@@ -10,10 +10,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
-from engine.model.execution import AttemptOutcome
-from engine.model.reach import EgressPolicy
+from engine.model.egress import EgressPolicy
+from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_of
 from tests.contract.test_dispatchers import Bench
 from tests.integration.test_http_dispatch import speaking

@@ -13,12 +13,19 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Secret
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Part, Status, Trigger
-from engine.model.step_output import parse_output
+from engine.model.runs.execution import (
+    AttemptOutcome,
+    AttemptResult,
+    Execution,
+    Part,
+    Status,
+    Trigger,
+)
+from engine.model.workflows.step_output import parse_output
 from tests.contract.targets import KEPT, LARGE, SECRET, Target, peers, settled, target_of
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known, spec

@@ -9,7 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.exporters.exporter import exporters
+from app.features.imports.exporters.exporter import exporters
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from tests.kit.door import Door, open_door
 

@@ -13,7 +13,7 @@ from analytics.cost.ledger import ledger
 from analytics.cost.money import DOLLAR
 from analytics.cost.periods import day_spans, period_of
 from analytics.cost.prices import Rate
-from app.workbench.price_books import cloud_services
+from app.features.costs.price_books import cloud_services
 from engine.model.kinds.rate import RateSpec
 from tests.kit.focus import faults
 from tests.kit.paid_runs import PaidRuns, Run

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from app.gitops.forges import FORGES, PENDING, SUCCESS, ForgeError
+from app.features.gitops.forges import FORGES, PENDING, SUCCESS, ForgeError
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
 from tests.kit.forges import MARK, SHA, recorded

@@ -10,10 +10,10 @@ import pytest
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 from engine.core.clock import SystemClock
-from engine.dispatch.checking import check_server_connection
+from engine.dispatch.connection_check import check_server_connection
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
-from engine.model.step_output import unavailable_reason
+from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets.grpc import GrpcTarget, target
 from tests.contract.test_dispatchers import Bench
 from tests.kit.certificates import Authority

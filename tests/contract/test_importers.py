@@ -12,10 +12,10 @@ from typing import Any
 import httpx
 import pytest
 
-from app.importers.files import BYTES_MAX, ImportFile
-from app.importers.importer import Options, importers
-from app.importers.places import JobPlacement
-from app.importers.report import ExistingJobs, plan_import, read_source_jobs
+from app.features.imports.importers.files import BYTES_MAX, ImportFile
+from app.features.imports.importers.importer import Options, importers
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.report import ExistingJobs, plan_import, read_source_jobs
 from engine.core.errors import InvalidDocument
 from tests.kit.door import Door, open_door
 

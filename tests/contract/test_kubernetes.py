@@ -12,12 +12,12 @@ from typing import Any
 
 import pytest
 
-from app.scaling.deciding import Decision
-from app.scaling.telling import scale_request
+from app.features.autoscaling.applier import scale_request
+from app.features.autoscaling.decisions import Decision
 from engine.dispatch.guards.guard import target_error_of
-from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.kinds.scaler import ScalerSpec
 from engine.model.resource import Resource
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import KubernetesTarget, target
 from tests.contract.test_dispatchers import Bench

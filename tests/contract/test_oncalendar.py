@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from app.importers.oncalendar import CalendarEventError, parse_calendar_event
+from app.features.imports.importers.oncalendar import CalendarEventError, parse_calendar_event
 from engine.core.clock import SECOND_US, from_datetime, to_datetime
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing, schedule_of

@@ -10,15 +10,15 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from app.operate.courier import EventRequestBuilder, EventSender
+from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.resolver import Resolver
+from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.source import Came, Source, Wanted, event_from_message, sources
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection, connection_of
-from engine.model.execution import AttemptOutcome, AttemptResult
 from engine.model.resource import Resource
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
 from tests.kit.loop import Loop

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from engine.dispatch.headers import traceparent
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.step_output import unavailable_reason
+from engine.dispatch.http.headers import traceparent
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets import target_of
 from tests.contract.targets.sql import Database
 from tests.contract.test_dispatchers import Bench

@@ -13,10 +13,10 @@ from structlog.testing import capture_logs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError
-from engine.dispatch.secrets import SecretPending
+from engine.dispatch.secrets.substitution import SecretPending
 from engine.dispatch.vaults.provider import providers
 from engine.dispatch.vaults.vaults import Vaults
-from engine.model.vault import Vault
+from engine.model.credentials.vault import Vault
 from tests.kit.jobs import SECOND
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay

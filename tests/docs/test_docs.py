@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from app.config import Config, setting_paths
+from app.config.load import Config, setting_paths
 from tests.kit import reference
 
 ROOT = Path(__file__).parents[2]

@@ -18,10 +18,10 @@ from typer.main import get_command
 
 from app.cli.main import app as chronosctl
 from app.cli.serve import app as chronos
-from app.config import Config
-from app.files.document import parse
-from app.live import KINDS as EVENT_KINDS
-from engine.model.document import parse_job
+from app.config.load import Config
+from app.formats.document import parse
+from app.node.event_stream import KINDS as EVENT_KINDS
+from engine.model.jobs.document import parse_job
 from engine.model.kinds import KINDS
 
 ROOT = Path(__file__).parents[2]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from app.settings.sections import CommandSettings
+from app.config.sections import CommandSettings
 
 ROOT = Path(__file__).parents[2]
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from engine.core.clock import SystemClock
 from engine.history.store import History
-from tests.unit.engine.history.events import committed, ended
+from tests.engine.history.events import committed, ended
 
 ENTRIES = 100_000
 PER_ENTRY = 20

@@ -9,10 +9,10 @@ from typing import Any
 import httpx
 import pytest
 
-from app.notify.sending import backend_for
+from app.features.notifications.sending import backend_for
+from tests.features.notifications.test_channels import NOTE, OVER
 from tests.kit.cluster import HTTP, free_ports, wait_for
 from tests.kit.programs import require_program
-from tests.unit.app.notify.test_channels import NOTE, OVER
 
 
 @pytest.mark.external

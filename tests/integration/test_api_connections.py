@@ -124,7 +124,7 @@ def test_a_request_that_never_comes_is_not_waited_for(
 def test_a_node_opens_as_many_files_as_it_may() -> None:
     program = (
         "import resource, json\n"
-        "from app.descriptors import raise_limit\n"
+        "from app.node.descriptors import raise_limit\n"
         "hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]\n"
         "resource.setrlimit(resource.RLIMIT_NOFILE, (256, hard))\n"
         "print(json.dumps([raise_limit(), resource.getrlimit(resource.RLIMIT_NOFILE)[0]]))"

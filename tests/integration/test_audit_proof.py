@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 from msgspec import structs
 
 from engine.core.clock import SystemClock
-from engine.history.audit_export import proof_lines, record_number
-from engine.history.audit_leaves import HASHED, RECORD
-from engine.history.audit_scan import AuditScan
-from engine.history.audit_tree import AuditPosition, AuditTree
+from engine.history.audit.export import proof_lines, record_number
+from engine.history.audit.leaves import HASHED, RECORD
+from engine.history.audit.scan import AuditScan
+from engine.history.audit.tree import AuditPosition, AuditTree
 from engine.history.store import History
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.head import AuditHead, fingerprint

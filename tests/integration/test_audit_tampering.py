@@ -9,8 +9,8 @@ from random import Random
 import pytest
 from msgspec.structs import astuple
 
-from engine.history.audit_leaves import WHAT, WHO
-from engine.history.erasure import plan_erasure
+from engine.history.audit.erasure import plan_erasure
+from engine.history.audit.leaves import WHAT, WHO
 from engine.state.messages.audit import ErasePerson, ResolveAuditAlarm
 from tests.kit.audited_nodes import AuditedNodes
 from tests.kit.tampering import KINDS, tampering

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from app.datadir import (
+from app.node.datadir import (
     KEYS,
     STAGING,
     DataDirBusy,

@@ -11,13 +11,13 @@ from typing import Any
 import httpx
 import pytest
 
-from app.backups.asked import StorageLocation
-from app.backups.keeping import BackupWriter
-from app.backups.pieces import NotInBackup
-from app.backups.restoring import Restored, restore
-from app.backups.storage import Storage
-from app.observe.backups import STALLED_US, backup_alarms
-from app.plugins.files import ModuleFiles
+from app.features.backups.messages import StorageLocation
+from app.features.backups.metrics import STALLED_US, backup_alarms
+from app.features.backups.pieces import NotInBackup
+from app.features.backups.restore import Restored, restore
+from app.features.backups.storage import Storage
+from app.features.backups.writer import BackupWriter
+from app.features.plugins.files import ModuleFiles
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
 from engine.history.store import History
@@ -208,7 +208,7 @@ async def test_a_symlink_loop_shows_in_the_status(tmp_path):
 
 
 async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.backups.keeping._recreate_directory", lambda _: 1 / 0)
+    monkeypatch.setattr("app.features.backups.writer._recreate_directory", lambda _: 1 / 0)
     async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
         status = await node.look()
     assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")

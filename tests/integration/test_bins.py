@@ -15,7 +15,7 @@ import httpx
 import pytest
 
 from analytics.advice.signatures import diagnose
-from engine.model.signatures import SCHEMES, Hook
+from engine.model.events.signatures import SCHEMES, Hook
 from tests.integration.test_http_dispatch import speaking
 from tests.kit.served import Served
 

@@ -11,10 +11,10 @@ import pytest
 from msgspec import structs
 
 from engine.core.errors import ChronosError
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
-from engine.dispatch.secrets import Secret
-from engine.model.execution import AttemptOutcome
+from engine.dispatch.secrets.substitution import Secret
+from engine.model.runs.execution import AttemptOutcome
 from tests.integration.test_http_dispatch import Bench, request, speaking, way
 from tests.integration.test_http_targets import GOOD, answer, serving
 from tests.kit.cluster import wait_for

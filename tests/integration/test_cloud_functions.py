@@ -13,10 +13,10 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.dispatch.resolver import Resolver
+from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.integration.test_http_connections import working
 from tests.integration.test_http_dispatch import request
 from tests.integration.test_later_targets import Sealing

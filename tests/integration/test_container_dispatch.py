@@ -17,11 +17,11 @@ from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.container import ContainerDispatcher
 from engine.dispatch.protocols.container.engine import Engine
 from engine.dispatch.protocols.container.run import remove_finished_containers
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Secret
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.servers.podman import IMAGE, WAITS, Podman

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from app.config import Config, load_config
+from app.config.load import Config, load_config
 from tests.kit.cluster import ROOT
 from tests.kit.programs import require_program
 from tests.kit.servers.helm import ALL, compose, helm, of_kind, rendered

@@ -12,14 +12,14 @@ import duckdb
 import httpx
 import pytest
 
-from app.depots.keeping import ColdStorageManager
+from app.features.cold_storage.mover import ColdStorageManager
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
-from engine.guard.places import NamespaceSet
-from engine.guard.sight import FULL_VISIBILITY, Visibility
-from engine.history.export import export_progress
-from engine.history.retention import Retention, Rule
-from engine.history.sandbox import SqlSandbox
+from engine.guard.namespace_set import NamespaceSet
+from engine.guard.visibility import FULL_VISIBILITY, Visibility
+from engine.history.export.exporter import export_progress
+from engine.history.retention.policy import Retention, Rule
+from engine.history.sandbox.pool import SqlSandbox
 from engine.state.messages.executions import TriggerJob
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door

@@ -10,12 +10,12 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from app.feed import HistoryFeed
+from app.node.history_feed import HistoryFeed
 from engine.core.clock import SystemClock
 from engine.history.store import History
 from engine.raft.replica import Replica
+from tests.engine.history.events import story
 from tests.kit.cluster import wait_for
-from tests.unit.engine.history.events import story
 
 PIECE = 3
 

@@ -13,7 +13,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.config import load_config
+from app.config.load import load_config
 from tests.kit.cluster import ROOT
 from tests.kit.door import open_door
 

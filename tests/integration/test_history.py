@@ -19,8 +19,8 @@ from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
 from engine.history.store import History
 from engine.state.messages.executions import AttemptEnded
+from tests.engine.history.events import begun, committed, ended, story
 from tests.integration import history_child
-from tests.unit.engine.history.events import begun, committed, ended, story
 
 ROOT = Path(__file__).resolve().parents[2]
 Open = Callable[[str], History]
@@ -257,7 +257,7 @@ def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
     script = (
         "import sys, os\nfrom pathlib import Path\n"
         "from engine.core.clock import SystemClock\nfrom engine.history.store import History\n"
-        "from tests.unit.engine.history.events import story\n"
+        "from tests.engine.history.events import story\n"
         "h = History(Path(sys.argv[1]), node='c', clock=SystemClock())\nh.start()\n"
         "for entry in story(): h.project(entry)\n"
         "assert h.wait_for(12, 120)\nos._exit(0)\n"  # no checkpoint: the rows are in the WAL

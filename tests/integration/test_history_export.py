@@ -8,13 +8,13 @@ import duckdb
 import pytest
 
 from engine.core.clock import SystemClock
-from engine.history import reader
-from engine.history.export import MERGE_AT, Exporter, export_progress
-from engine.history.reader import SegmentReader
-from engine.history.schema import STORED
-from engine.history.segments import day_folders, live_paths
+from engine.history.export import reader
+from engine.history.export.exporter import MERGE_AT, Exporter, export_progress
+from engine.history.export.reader import SegmentReader
+from engine.history.export.segments import day_folders, live_paths
+from engine.history.storage.schema import STORED
 from engine.history.store import History
-from tests.unit.engine.history.events import NOON, CurrentJobs, begun, committed, ended, story
+from tests.engine.history.events import NOON, CurrentJobs, begun, committed, ended, story
 
 DAY = 86_400
 

@@ -13,14 +13,23 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData, NotReady
-from engine.history.elsewhere import ColdCacheLimitExceeded, Day
-from engine.history.moving import archived_days, days_to_archive, delete_archived_day, write_day
-from engine.history.queries import Queries
-from engine.history.retention import DAY_US, NOTHING_HELD, LegalHoldScope, Retention, Rule
+from engine.history.queries.history import Queries
+from engine.history.retention.cold_archive import (
+    archived_days,
+    days_to_archive,
+    delete_archived_day,
+    write_day,
+)
+from engine.history.retention.cold_cache import ColdCacheLimitExceeded, Day
+from engine.history.retention.cold_retention import (
+    FOREVER_US,
+    apply_retention_to_day,
+    retention_digest,
+)
+from engine.history.retention.policy import DAY_US, NOTHING_HELD, LegalHoldScope, Retention, Rule
 from engine.history.store import History
-from engine.history.thinning import FOREVER_US, apply_retention_to_day, retention_digest
 from engine.state.messages.jobs import JobCreated
-from tests.unit.engine.history.events import NOON, committed, ended, make_job
+from tests.engine.history.events import NOON, committed, ended, make_job
 
 DAYS = 3
 JOBS = (make_job(1), make_job(2))  # ops/backup-1 and shop/backup-2

@@ -9,16 +9,16 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
-from engine.history.queries import Queries
+from engine.history.queries.history import Queries
 from engine.history.store import GROUP_ROWS_MAX, History
-from engine.model.execution import AttemptOutcome, Status, Trigger
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import AttemptOutcome, Status, Trigger
 from engine.state.messages import Event
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded
 from engine.state.messages.imports import ExecutionsImported, ImportedRun
 from engine.state.messages.jobs import JobDeleted
+from tests.engine.history.events import NOON, SECOND, committed, ended, make_job, story
 from tests.kit.runs_of_the_past import batch, run
-from tests.unit.engine.history.events import NOON, SECOND, committed, ended, make_job, story
 
 HOUR = 3600 * SECOND
 

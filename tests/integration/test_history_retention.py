@@ -12,14 +12,14 @@ import pytest
 from msgspec import structs
 
 from engine.core.clock import SystemClock
-from engine.history.expiry import EXEMPT
-from engine.history.export import Exporter
-from engine.history.queries import Queries
-from engine.history.retention import DAY_US, ClockStability, LegalHoldScope, Retention, Rule
-from engine.history.schema import STORED
+from engine.history.export.exporter import Exporter
+from engine.history.queries.history import Queries
+from engine.history.retention.expiry import EXEMPT
+from engine.history.retention.policy import DAY_US, ClockStability, LegalHoldScope, Retention, Rule
+from engine.history.storage.schema import STORED
 from engine.history.store import History
-from engine.model.execution import Part
 from engine.model.finding import FindingState
+from engine.model.runs.execution import Part
 from engine.state.messages.findings import FindingChanged
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.jobs import JobCreated
@@ -29,8 +29,8 @@ from engine.state.messages.subscriptions import (
     PublishedEvent,
     Undelivered,
 )
+from tests.engine.history.events import NOON, committed, ended, make_finding, make_job, story
 from tests.kit.incidents import incident
-from tests.unit.engine.history.events import NOON, committed, ended, make_finding, make_job, story
 
 DAYS = 10
 JOBS = (make_job(1), make_job(2))  # ops/backup-1 and shop/backup-2

@@ -14,10 +14,10 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
-from engine.history.export import Exporter
-from engine.history.sandbox import SqlSandbox
+from engine.history.export.exporter import Exporter
+from engine.history.sandbox.pool import SqlSandbox
 from engine.history.store import History
-from tests.unit.engine.history.events import CurrentJobs, committed, ended, story
+from tests.engine.history.events import CurrentJobs, committed, ended, story
 
 pytestmark = pytest.mark.slow
 
@@ -215,7 +215,7 @@ def test_a_worker_may_not_write_even_where_it_may_read(
     """The wall behind the gate: the limits that a worker gives itself, tried in a process."""
     script = (
         "import sys\nfrom pathlib import Path\n"
-        "from engine.history.sandbox_worker import Worker, limit_process\n"
+        "from engine.history.sandbox.worker import Worker, limit_process\n"
         "worker = Worker(Path(sys.argv[1]), 60.0, 256)\nlimit_process(256)\n"
         "import duckdb\n"
         "for sql in sys.argv[2:]:\n"

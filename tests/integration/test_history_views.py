@@ -14,18 +14,18 @@ from msgspec import structs
 from engine.core.clock import SystemClock, from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.history import calendar as calendar_module
-from engine.history import lanes as lanes_module
-from engine.history.calendar import CalendarScope
-from engine.history.lanes import TimelineWindow, mark_durations
-from engine.history.queries import Queries
-from engine.history.sqlfiles import sql
+from engine.history.queries import calendar as calendar_module
+from engine.history.queries import lanes as lanes_module
+from engine.history.queries.calendar import CalendarScope
+from engine.history.queries.history import Queries
+from engine.history.queries.lanes import TimelineWindow, mark_durations
+from engine.history.storage.sqlfiles import sql
 from engine.history.store import History
-from engine.model.execution import Status
-from engine.model.job import Document, Job
+from engine.model.jobs.job import Document, Job
+from engine.model.runs.execution import Status
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
-from tests.unit.engine.history.events import NOON, SECOND, committed, ended, make_job
+from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
 
 HOUR = 3600 * SECOND
 

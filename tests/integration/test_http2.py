@@ -15,7 +15,7 @@ import pytest
 from hypercorn.asyncio import serve
 from hypercorn.config import Config
 
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.integration.test_http_dispatch import SECRET, Bench, request
 from tests.integration.test_http_targets import working
 from tests.kit.certificates import Authority

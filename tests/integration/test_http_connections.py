@@ -21,11 +21,11 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
 from engine.core.errors import ChronosError
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
-from engine.dispatch.secrets import Secret
+from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.integration.test_http_dispatch import Bench, request, speaking
 from tests.integration.test_http_targets import GOOD, answer, lines_of
 from tests.kit.certificates import Authority

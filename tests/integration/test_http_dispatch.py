@@ -20,11 +20,16 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import MakeDispatcher, Request, WorkerLimits
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import OpenConnection, OpenSecret, no_connections, no_secrets
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import (
+    OpenConnection,
+    OpenSecret,
+    no_connections,
+    no_secrets,
+)
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from engine.model.reach import EgressPolicy
+from engine.model.egress import EgressPolicy
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND, known, spec
 

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
-from engine.model.execution import AttemptOutcome
-from engine.model.reach import EgressPolicy
+from engine.model.egress import EgressPolicy
+from engine.model.runs.execution import AttemptOutcome
 from tests.integration.test_http_dispatch import Bench, request, speaking, way
 from tests.integration.test_http_targets import GOOD, answer, serving
 from tests.kit.cluster import wait_for

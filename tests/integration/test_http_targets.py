@@ -30,11 +30,11 @@ from msgspec import structs
 
 from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
 from engine.core.clock import SystemClock, to_datetime
-from engine.dispatch import transfer
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http import transfer
+from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
-from engine.model.execution import AttemptOutcome
-from engine.model.written import explicit_field_markers
+from engine.model.jobs.explicit_fields import explicit_field_markers
+from engine.model.runs.execution import AttemptOutcome
 from tests.integration.test_http_dispatch import OK, Bench, request, speaking, way
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND

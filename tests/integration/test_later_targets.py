@@ -12,10 +12,10 @@ from msgspec import UNSET, structs
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.later import Callback, NoCallbacks
-from engine.dispatch.resolver import Resolver
+from engine.dispatch.http.async_targets import Callback, NoCallbacks
+from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptOutcome, AttemptResult, Lease
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 from tests.integration.test_http_dispatch import request, speaking, way
 from tests.integration.test_http_targets import answer
 from tests.kit.cluster import wait_for

@@ -10,13 +10,13 @@ from engine.core.containment import ItemFailures, item_failures
 from engine.core.errors import NotReady
 from engine.guard.access import FULL_ACCESS
 from engine.guard.caller import Caller
-from engine.history.export import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
-from engine.history.retention import DAY_US, ClockStability, Retention, prune
+from engine.history.export.exporter import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
+from engine.history.retention.policy import DAY_US, ClockStability, Retention, prune
 from engine.state.messages.resources import ApplyResources, Draft
+from tests.features.workflows.test_api import Leader
 from tests.integration.test_depots import Later, attempts_in, node_with_depot
 from tests.kit.access import ADMIN, bearer, guarded
 from tests.kit.door import open_door
-from tests.unit.app.api.test_workflows import Leader
 
 JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 HTTP = {"type": "http", "config": JOB["webhook"]}

@@ -11,10 +11,10 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Secret
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
-from engine.model.execution import AttemptResult, Execution, Status, Trigger
+from engine.model.runs.execution import AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.servers.nats import nats_server

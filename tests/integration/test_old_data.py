@@ -14,7 +14,7 @@ import pytest
 
 from app.api.main import describe_app
 from app.api.routing import ApiRoute
-from app.datadir import restore
+from app.node.datadir import restore
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.version import LEVEL, VERSION
 from engine.timing.parse import parse_schedule

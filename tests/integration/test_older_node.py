@@ -10,10 +10,10 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.client.client import Client
-from app.console.widgets.bulk import ACTIONS
+from pages.jobs.bulk import ACTIONS
+from tests.kit.fixtures.cli import server
+from tests.kit.fixtures.pages import Pages
 from tests.kit.older import Older
-from tests.unit.app.cli.conftest import server
-from tests.unit.pages.conftest import Pages
 
 JOBS = """
 - {name: a, schedule: "30 2 * * *", webhook: {url: "http://127.0.0.1:9/"}}

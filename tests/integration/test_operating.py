@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from app.datadir import GROUP_AND_OTHER_BITS, back_up, lock_data_dir, restore
-from app.observe import logs
+from app.node import logs
+from app.node.datadir import GROUP_AND_OTHER_BITS, back_up, lock_data_dir, restore
 from engine.core.errors import CorruptData
 from tests.kit.cluster import Node, free_ports, wait_for
 

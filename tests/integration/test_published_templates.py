@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from tests.features.templates.test_api import own
 from tests.kit.cluster import Node, cluster, wait_for
-from tests.unit.app.api.test_templates import own
 
 pytestmark = pytest.mark.slow
 

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from app.gitops.drift import Drift
-from app.gitops.fetcher import Fetcher
-from app.gitops.offers import DriftProposer
-from app.gitops.pulls import Forges, PullPlans
-from engine.model.document import Defaults
+from app.features.gitops.drift import Drift
+from app.features.gitops.drift_proposals import DriftProposer
+from app.features.gitops.fetcher import Fetcher
+from app.features.gitops.pulls import Forges, PullPlans
+from engine.model.jobs.document import Defaults
 from tests.kit.cluster import wait_for
 from tests.kit.door import open_door
 from tests.kit.git_server import WorkTree

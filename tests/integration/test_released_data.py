@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from app.cli.serve import app as chronos
-from app.datadir import unpack
+from app.node.datadir import unpack
 from tests.kit.cluster import Node, free_ports, target, wait_for
 from tests.kit.releases import FOLDER, recorded
 

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from app.operate.report_dispatch import record_of, report_protocol
-from app.operate.reporter import Reporter
+from app.features.reports.report_dispatch import record_of, report_protocol
+from app.features.reports.reporter import Reporter
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
-from engine.model.document import parse_job
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.jobs.document import parse_job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import known
 

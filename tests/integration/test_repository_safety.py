@@ -7,9 +7,9 @@ import gc
 import pytest
 import yaml
 
-from app.files.document import write_yaml
-from app.notify import notifier
-from engine.model.synced import SyncedResource
+from app.features.notifications import notifier
+from app.formats.document import write_yaml
+from engine.model.repository_sync import SyncedResource
 from engine.state.messages.repositories import NoteSync
 from tests.integration.test_repositories import keeping
 from tests.integration.test_supervision import create, running_node, until, webhook  # noqa: F401
@@ -127,8 +127,8 @@ async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
 
 
 async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.gitops.syncing.MAX_CONCURRENT_UPDATES", 1)
-    monkeypatch.setattr("app.gitops.syncing.CREATE_BATCH_SIZE", 1)
+    monkeypatch.setattr("app.features.gitops.controller.MAX_CONCURRENT_UPDATES", 1)
+    monkeypatch.setattr("app.features.gitops.controller.CREATE_BATCH_SIZE", 1)
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a", dependencies="[b]") + "---\n" + job("b")})
         assert (await keeper.look())["state"] == "synced"

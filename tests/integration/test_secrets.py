@@ -25,15 +25,15 @@ from streamlit.testing.v1 import AppTest
 
 from app.api.main import describe_app
 from app.client.client import Client
-from app.datadir import back_up, restore
+from app.node.datadir import back_up, restore
 from engine.core.version import VERSION
 from tests.kit.certificates import Authority
 from tests.kit.cluster import Cluster, Node, cluster, target, wait_for
 from tests.kit.collector import Collector
+from tests.kit.fixtures.pages import Pages
 from tests.kit.leaks import Secrets
 from tests.kit.servers.redis import redis_server
 from tests.kit.vaults import vaults
-from tests.unit.pages.conftest import Pages
 
 SECRET = "qz7-unfindable-secret"
 PLACES = [

@@ -8,9 +8,9 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from standardwebhooks.webhooks import Webhook, WebhookVerificationError
 
-from engine.dispatch.secrets import Secret
+from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome
+from engine.model.runs.execution import AttemptOutcome
 from tests.integration.test_http_connections import working
 from tests.integration.test_http_dispatch import speaking
 from tests.integration.test_http_targets import GOOD, lines_of

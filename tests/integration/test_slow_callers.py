@@ -17,7 +17,7 @@ from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.middleware.patience import TimeoutMiddleware
+from app.api.middleware.timeouts import TimeoutMiddleware
 from app.api.problems import install_handlers
 from tests.kit.cluster import free_ports, wait_for
 

@@ -8,16 +8,16 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from app.visible.sandbox import VisibleSandbox
+from app.auth.scoped.sandbox import VisibleSandbox
 from engine.core.errors import InvalidDocument
-from engine.guard.places import NamespaceSet
-from engine.guard.sight import Visibility
-from engine.history.published import PublishedTables
-from engine.history.sandbox import SqlSandbox
-from engine.history.schema import JOBS, STEPS, STORED
-from engine.history.segments import segment_path
+from engine.guard.namespace_set import NamespaceSet
+from engine.guard.visibility import Visibility
+from engine.history.export.segments import segment_path
+from engine.history.sandbox.pool import SqlSandbox
+from engine.history.sandbox.published import PublishedTables
+from engine.history.storage.schema import JOBS, STEPS, STORED
+from tests.engine.history.events import NOON, SECOND
 from tests.kit.cluster import wait_for
-from tests.unit.engine.history.events import NOON, SECOND
 
 TABLES = (*STORED, JOBS)
 COUNT = "SELECT count(*) FROM executions"

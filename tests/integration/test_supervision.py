@@ -16,16 +16,15 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import CapturingLogger
 
-from app.config import load_config
-from app.node import Node
-from app.notify import fallback, notifier
-from app.observe import pulse
-from app.operate import task_monitor
-from app.operate.spent_jobs import FinishedJobCleaner
+from app.config.load import load_config
+from app.features.jobs.finished_jobs import FinishedJobCleaner
+from app.features.notifications import fallback, notifier
+from app.node import hang_detector, task_monitor
+from app.node.node import Node
 from engine.core import supervisor
 from engine.core.clock import SystemClock
 from engine.core.containment import contained
-from engine.history import derived
+from engine.history.storage import derived
 from tests.kit.cluster import PATIENCE_S, Target, free_ports, job
 from tests.kit.injection import InjectedError, fail_task, fail_thread, traceable_threads
 
@@ -86,8 +85,10 @@ def quick_alarms(monkeypatch):
     monkeypatch.setattr(fallback, "POLL_INTERVAL_S", 0.2)
     monkeypatch.setattr(task_monitor, "POLL_S", 0.3)
     monkeypatch.setattr(derived, "pause_s", lambda *_: 1.0)
-    monkeypatch.setattr(pulse, "CHECK_INTERVAL_S", 0.5)
-    monkeypatch.setattr(pulse, "STALLED_CHECKS_MAX", 10_000)  # it would end the test process
+    monkeypatch.setattr(hang_detector, "CHECK_INTERVAL_S", 0.5)
+    monkeypatch.setattr(
+        hang_detector, "STALLED_CHECKS_MAX", 10_000
+    )  # it would end the test process
     yield
     gc.unfreeze()
 

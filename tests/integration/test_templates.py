@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 from msgspec import structs
 
-from app.workbench.marketplace import built_in, job_from_template
+from app.features.templates.marketplace import built_in, job_from_template
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
-from engine.model.document import parse_job
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from engine.model.job import Job
-from engine.model.template import Template, VariableType
-from engine.model.template_document import sample_values, validate_template_values
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.templates.template import Template, VariableType
+from engine.model.templates.template_document import sample_values, validate_template_values
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known
 from tests.kit.services import SERVICES, Peer, peer

@@ -13,15 +13,15 @@ import pytest
 from cryptography import x509
 from typer.testing import CliRunner
 
-from app.api import secured
+from app.api import tls as secured
+from app.api.limits.buckets import Limit
+from app.api.limits.lending import TokenBorrower
 from app.cli.main import app
 from app.client.reaching import reaching
-from app.config import load_config
-from app.keyring import Keyring
-from app.limits.buckets import Limit
-from app.limits.lending import TokenBorrower
-from app.peers import Peers
-from app.server import ApiServer
+from app.config.load import load_config
+from app.node.keyring import Keyring
+from app.node.peers import Peers
+from app.node.server import ApiServer
 from engine.core.certificates import (
     TlsFiles,
     handshake_error,

@@ -13,13 +13,13 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import resolve_vault_credentials
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import resolve_vault_credentials
 from engine.dispatch.vaults.vaults import Vaults
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.vault import Vault, VaultAccess
+from engine.model.credentials.vault import Vault, VaultAccess
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.integration.test_http_dispatch import request
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND

@@ -15,14 +15,14 @@ from msgspec import structs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.moments import Moments
 from engine.core.clock import SystemClock
-from engine.history import derived
-from engine.history.profile import week_profile
+from engine.history.storage import derived
+from engine.history.storage.profile import week_profile
 from engine.history.store import History
-from engine.model.execution import Status
-from engine.model.job import Job
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Status
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.jobs import JobCreated, JobUpdated
-from tests.unit.engine.history.events import NOON, SECOND, committed, ended, make_job
+from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
 
 YEAR_S = 366 * 86_400
 

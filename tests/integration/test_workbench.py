@@ -14,7 +14,7 @@ import pytest
 
 from app.client.client import Client
 from app.client.errors import ApiError
-from app.workbench.query_shelf import built_in_queries
+from app.features.sql.saved_queries import built_in_queries
 from tests.kit.cluster import Cluster, Node, wait_for
 
 pytestmark = pytest.mark.slow

@@ -10,14 +10,14 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.ids import execution_id
-from engine.history.export import export_progress
-from engine.history.queries import Queries
-from engine.history.ran_ahead import TimeResetHistory
+from engine.history.export.exporter import export_progress
+from engine.history.queries.history import Queries
+from engine.history.queries.ran_ahead import TimeResetHistory
 from engine.history.store import History
 from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.time import TimeSetBack
-from tests.unit.engine.history.events import NOON, SECOND, ended, make_job
+from tests.engine.history.events import NOON, SECOND, ended, make_job
 
 HOUR = 3600 * SECOND
 YEARS = 10 * 365 * 24 * HOUR

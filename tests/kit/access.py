@@ -6,7 +6,7 @@ from typing import Any
 
 import httpx
 
-from app.config import Config, load_config
+from app.config.load import Config, load_config
 
 ADMIN = "an-administrator's-key"
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import duckdb
 
-from app.audit.keeper import SIGN_INTERVAL_US, AuditVerifier
-from app.keyring import Keyring
+from app.features.audit.verifier import SIGN_INTERVAL_US, AuditVerifier
+from app.node.keyring import Keyring
 from engine.core.clock import SystemClock
 from engine.core.ids import new_salt
-from engine.history.audit_export import proof_lines
-from engine.history.audit_tree import AuditTree
-from engine.history.erasure import plan_erasure
+from engine.history.audit.erasure import plan_erasure
+from engine.history.audit.export import proof_lines
+from engine.history.audit.tree import AuditTree
 from engine.history.store import History
 from engine.proof.check import Checker, check
 from engine.raft.replica import Replica

@@ -14,10 +14,10 @@ import httpx
 
 from app.auth.callers import Callers
 from app.auth.keys import digest
-from app.config import load_config
-from app.visible.services import Visible
+from app.auth.scoped.services import Visible
+from app.config.load import load_config
 from engine.core.clock import to_datetime
-from engine.model.archived import BackupProgress
+from engine.model.backup_progress import BackupProgress
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.kinds.attestation import Deed
 from engine.model.kinds.user import Identity

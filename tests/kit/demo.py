@@ -7,14 +7,14 @@ from functools import cache
 import numpy as np
 
 from analytics.advice.balance import BalancedJob
+from analytics.anomaly_detection import runs_needed
 from analytics.demo import facts
-from analytics.demo.story import synthetic_history
+from analytics.demo.generator import synthetic_history
 from analytics.models.runs import Runs
-from analytics.shared import Failure
-from analytics.watch import runs_needed
+from analytics.shared_failures import Failure
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.finished import FinishedRun
+from engine.model.runs.finished_run import FinishedRun
 from engine.timing.parse import Timing
 
 _history = cache(synthetic_history)

@@ -13,60 +13,60 @@ from typing import Any
 import httpx
 
 from app.api.main import create_app
-from app.audit.attempts import AccessAuditor, on_forbidden
-from app.audit.holds import LegalHolds
-from app.audit.keeper import AuditVerifier
 from app.auth.accounts import Accounts
+from app.auth.audit_events import AccessAuditor, on_forbidden
 from app.auth.callers import Callers
 from app.auth.owners import Owners
 from app.auth.sessions import Sessions
-from app.config import Config, load_config
-from app.datadir import KEYS
-from app.fleet.calls import ClusterConnector
-from app.fleet.states import FleetStates
-from app.gate.gate import Gate
-from app.gitops.fetcher import Fetcher
-from app.gitops.planning import Planner
-from app.gitops.promoting import Promoter
-from app.gitops.pulls import Forges
-from app.health import HealthProblem
-from app.keyring import Keyring
-from app.leases.desk import WorkerService
-from app.leases.reports import TargetReports
-from app.live import LiveHub
-from app.notify.sending import Sender
-from app.observe.runs import RunMetrics
-from app.observe.sources import SourceStates
-from app.operate.opener import CredentialResolver
-from app.operate.reporter import Reporter
-from app.operate.task_monitor import TaskMonitor
-from app.plugins.calling import Plugins
-from app.plugins.gathering import PluginStatusCollector
-from app.plugins.spreading import ModuleDistributor
-from app.regions.room import Regions
-from app.room_settings import http_settings
-from app.scaling.deciding import ScaleDecider
-from app.services import Services
-from app.studio.sending import CaptureSender
-from app.studio.studio import Studio
-from app.together.rooms import FOLDER, Rooms
-from app.workbench.search.finder import Finder
-from app.workbench.search.meanings import EmbeddingStore
+from app.config.component_settings import http_settings
+from app.config.load import Config, load_config
+from app.features.audit.holds import LegalHolds
+from app.features.audit.verifier import AuditVerifier
+from app.features.autoscaling.decisions import ScaleDecider
+from app.features.collaboration.rooms import FOLDER, Rooms
+from app.features.fleet.states import FleetStates
+from app.features.gitops.fetcher import Fetcher
+from app.features.gitops.preview import Planner
+from app.features.gitops.promotion import Promoter
+from app.features.gitops.pulls import Forges
+from app.features.notifications.sending import Sender
+from app.features.plugins.distribution import ModuleDistributor
+from app.features.plugins.hooks import Plugins
+from app.features.plugins.status import PluginStatusCollector
+from app.features.regions.coordinator import Regions
+from app.features.reports.reporter import Reporter
+from app.features.search.embeddings import EmbeddingStore
+from app.features.search.finder import Finder
+from app.features.triggers.metrics import SourceStates
+from app.features.webhook_studio.resend import CaptureSender
+from app.features.webhook_studio.studio import Studio
+from app.features.workers.reports import TargetReports
+from app.features.workers.worker_service import WorkerService
+from app.node.credential_resolver import CredentialResolver
+from app.node.datadir import KEYS
+from app.node.event_stream import LiveHub
+from app.node.health import HealthProblem
+from app.node.keyring import Keyring
+from app.node.remote_clusters import ClusterConnector
+from app.node.run_metrics import RunMetrics
+from app.node.services import Services
+from app.node.task_monitor import TaskMonitor
+from app.writes.gate import Gate
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
 from engine.core.supervisor import Supervisor
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.dispatcher import WorkerLimits
-from engine.dispatch.resolver import Resolver
+from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
-from engine.history.audit_tree import AuditTree
-from engine.history.database import open_database
-from engine.history.events import runs_of_accepted_events
-from engine.history.queries import Queries
-from engine.history.sandbox import SqlSandbox
+from engine.history.audit.tree import AuditTree
+from engine.history.queries.events import runs_of_accepted_events
+from engine.history.queries.history import Queries
+from engine.history.sandbox.pool import SqlSandbox
+from engine.history.storage.database import open_database
 from engine.history.store import History
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
 from engine.raft.replica import Replica, Sink
 from engine.scheduler.regions import RegionRouter

@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import closing
 
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.disturbing import Fault, FaultInjector
+from engine.dispatch.fault_injection import Fault, FaultInjector
 from engine.dispatch.reactor import Reactor
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.state.messages.executions import RecordExecutions
 from engine.state.view import View
 from tests.kit.clocks import SetClock

@@ -10,9 +10,9 @@ from typing import Any
 
 import httpx
 
-from app.fleet.calls import ClusterRequestError
-from app.regions.before import PreviousVersionFinder
-from app.regions.syncing import RegionReplicator
+from app.features.regions.previous_versions import PreviousVersionFinder
+from app.features.regions.replication import RegionReplicator
+from app.node.remote_clusters import ClusterRequestError
 from engine.model.resource import Resource
 from tests.kit.cluster import PATIENCE_S
 from tests.kit.door import Door, open_door

@@ -7,9 +7,9 @@ from contextlib import nullcontext
 from typing import Any
 
 from engine.core.ids import ExecutionId
-from engine.model.document import parse_job
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status
-from engine.model.workflow_document import as_job
+from engine.model.jobs.document import parse_job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.model.workflows.workflow_document import as_job
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from engine.core.ids import Instant, JobId
-from engine.model.document import parse_job
-from engine.model.job import Job, JobSpec
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Job, JobSpec
 from engine.state.entry import Entry
 from engine.state.machine import apply
 from engine.state.messages import Accepted, Command, Committed, Rejected

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.demo.story import synthetic_history
+from analytics.demo.generator import synthetic_history
 from analytics.models.runs import Runs
 from engine.core.ids import Instant
 

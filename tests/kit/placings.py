@@ -12,7 +12,7 @@ from typing import Final, get_args
 from msgspec.structs import replace
 
 from engine.federation.members import ACTIVE, AWAY, RETURNED, Member
-from engine.federation.placing import EffectivePlacement, choose_regions
+from engine.federation.region_choice import EffectivePlacement, choose_regions
 from engine.model.kinds.placement import PlacementSpec
 
 REGIONS: Final = (

@@ -16,7 +16,7 @@ import httpx
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from app.config import load_config
+from app.config.load import load_config
 from tests.kit.access import ADMIN
 from tests.kit.served import Served
 

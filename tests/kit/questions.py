@@ -7,12 +7,12 @@ from pathlib import Path
 from threading import RLock
 from types import SimpleNamespace
 
-from app.workbench.search.finder import Finder
-from app.workbench.search.meanings import EmbeddingStore
-from app.workbench.search.results import SearchResult, SearchScope
+from app.features.search.embeddings import EmbeddingStore
+from app.features.search.finder import Finder
+from app.features.search.results import SearchResult, SearchScope
 from engine.guard.access import FULL_ACCESS
-from engine.model.execution import Status
-from engine.model.job import Job, JobSpec, Webhook
+from engine.model.jobs.job import Job, JobSpec, Webhook
+from engine.model.runs.execution import Status
 from engine.state.state import LastRun, State
 from engine.state.view import View
 

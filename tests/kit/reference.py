@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, Final
 
-from app.cli.mcp.server import TOOLS
+from app.features.mcp.server import TOOLS
 from engine.state.messages import COMMANDS
 from tests.kit import client_calls, placings
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import httpx
 
-from app.gitops.syncing import GitOpsController
+from app.features.gitops.controller import GitOpsController
 from engine.model.resource import Resource
 from tests.kit.door import Door
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from engine.core.ids import imported_execution_id, imported_job_id
-from engine.model.execution import Status
+from engine.model.runs.execution import Status
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
 from tests.kit.jobs import SECOND
 

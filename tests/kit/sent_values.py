@@ -9,15 +9,15 @@ from typing import Any
 import msgspec
 
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.resolver import Resolver
-from engine.dispatch.secrets import Secret
-from engine.dispatch.waiting import QueuedAttempt
-from engine.model.change import job_with_change
+from engine.dispatch.fair_queue import QueuedAttempt
+from engine.dispatch.secrets.resolver import Resolver
+from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
-from engine.model.document import parse_job
-from engine.model.execution import Execution, Status, Trigger
-from engine.model.inputs import evaluate_request
-from engine.model.job import Job
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Job
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.inputs import evaluate_request
 from tests.kit.jobs import known
 
 SECRET = "canary$$word$(HOME)${secret:tok}"

@@ -11,7 +11,7 @@ import uvicorn
 from starlette.types import ASGIApp
 
 from app.api.connections import connection_limited_protocol
-from app.config import Config
+from app.config.load import Config
 from tests.kit.door import Door
 
 

@@ -10,7 +10,7 @@ from fastapi.routing import APIRoute
 from pydantic import TypeAdapter, ValidationError
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.api.schemas.envelope import Failure
+from app.api.envelope import Failure
 from tests.kit.forks import ROOT
 
 JSON = "application/json"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from engine.dispatch.dispatcher import Request
-from engine.guard.policy.book import PolicyCache
+from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.runs import RunPolicies
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, StartExecutions

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import duckdb
 
-from engine.history.audit_leaves import WHAT, WHO
+from engine.history.audit.leaves import WHAT, WHO
 
 EDITS = (
     "actor = 'mallory'",

@@ -18,7 +18,7 @@ from typing import Any
 import boto3
 import httpx
 
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.servers.clouds import CLIENT, SECRET, Clouds
 from tests.kit.servers.vault import VaultServer

@@ -8,8 +8,8 @@ import msgspec
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from engine.model.canary import Canary, CanaryRule
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.jobs.canary import Canary, CanaryRule
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.canaries import EndCanary
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from app.console.canvas.edits import with_edit
-from app.console.canvas.graph import graph_of, steps_of
-from app.files.edited import read_object
+from app.formats.yaml_fields import read_object
+from pages.workflows.canvas.edits import with_edit
+from pages.workflows.canvas.graph import graph_of, steps_of
 from tests.kit.graphs import SHAPES, graph, text_of
 
 pytestmark = pytest.mark.slow

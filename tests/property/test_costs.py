@@ -9,7 +9,7 @@ from analytics.cost.ledger import Ledger, ledger
 from analytics.cost.money import CENT, MICRODOLLAR, in_dollars, round_preserving_sum
 from analytics.cost.periods import day_start
 from analytics.cost.prices import Rate
-from app.workbench.price_books import cloud_services
+from app.features.costs.price_books import cloud_services
 from engine.model.kinds.rate import RateSpec
 from engine.timing.local_days import day_at
 from engine.timing.zones import find_zone

@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from engine.core.ids import event_mark, started_execution_id
-from engine.model.event_batch import EventBatch, Intake
+from engine.model.events.event_batch import EventBatch, Intake
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.events import EventsTaken, StartBatches, TakeEvents, TakenEvent

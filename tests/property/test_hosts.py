@@ -13,14 +13,14 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from engine.model.hosts import (
+from engine.model.credentials.hosts import (
     HostPort,
     SecretHostRestriction,
     host_port_of,
     host_restriction_error,
     read_host,
 )
-from engine.model.urls import sendable_url
+from engine.model.validation.urls import sendable_url
 
 HOST, PORT, WITH_PORT, AS_SENT = 5, 6, 1, (1 << 3) | (1 << 9)
 """Parts and flags of libcurl's own reader of URLs; the last are those of its transfers."""

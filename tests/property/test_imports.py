@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from engine.history import rows as rowing
+from engine.history.storage import rows as rowing
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.machine import apply

@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 from msgspec import UNSET
 
 from engine.core.errors import ChronosError
-from engine.model.backfill import Backfill
-from engine.model.canary import CanaryRule
-from engine.model.execution import AttemptOutcome, AttemptResult, Lease, Status
+from engine.model.jobs.canary import CanaryRule
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
-from engine.model.redrive import Redrive
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease, Status
+from engine.model.runs.redrive import Redrive
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, decode, encode
 from engine.state.messages import Accepted, Rejected

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from analytics.workflows.path import PlannedStep, plan, required_speedup, steps_of
+from analytics.workflows.critical_path import PlannedStep, plan, required_speedup, steps_of
 from engine.model.targets.workflow import WorkflowSteps
 from tests.kit.graphs import graph
 

@@ -9,8 +9,12 @@ from urllib.parse import unquote, urlsplit
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from engine.dispatch.notes import parse_response_metadata, response_text, retry_after_wait_us
-from engine.model.urls import sendable_url
+from engine.dispatch.http.response_headers import (
+    parse_response_metadata,
+    response_text,
+    retry_after_wait_us,
+)
+from engine.model.validation.urls import sendable_url
 
 CHARSETS = sorted({*encodings.aliases.aliases, *encodings.aliases.aliases.values(), "undefined"})
 letters = st.text(st.characters(exclude_categories=["Cs", "Cc", "Zs"], exclude_characters="%?#\\"))

@@ -10,11 +10,11 @@ from urllib.parse import parse_qsl, urlsplit
 from hypothesis import given
 from hypothesis import strategies as st
 
-from app.workbench.upgrade import merge
+from app.features.templates.upgrade import merge
 from engine.core.errors import InvalidDocument
-from engine.model.filling import recover_values, render_template
-from engine.model.template import Template
-from engine.model.template_document import parse_template, validate_template_values
+from engine.model.templates.template import Template
+from engine.model.templates.template_document import parse_template, validate_template_values
+from engine.model.templates.template_rendering import recover_values, render_template
 
 leaves = st.one_of(st.none(), st.booleans(), st.integers(0, 3), st.sampled_from(["", "a", "b"]))
 keys = st.sampled_from(["name", "url", "tags", "X-Team"])

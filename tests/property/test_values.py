@@ -10,8 +10,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from engine.dispatch.commands import order_of
-from engine.model.expression import ExpressionError
-from engine.model.references import escape, malformed_in, unescape
+from engine.model.credentials.references import escape, malformed_in, unescape
+from engine.model.expressions.expression import ExpressionError
 from engine.model.targets.container import arguments_of
 from tests.kit.sent_values import SECRET, expanded, job_with, request_with
 

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from app.gate.refused import Refused
-from app.leases.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
-from app.worker.link import Denied, NoNodeAvailable
-from app.worker.program import Settings, WorkerProgram
+from app.features.workers.agent.link import Denied, NoNodeAvailable
+from app.features.workers.agent.program import Settings, WorkerProgram
+from app.features.workers.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
+from app.writes.refused import Refused
 from engine.core.errors import ChronosError
 from engine.dispatch.commands import OnOutput, Order, Ran
-from engine.model.execution import AttemptOutcome
+from engine.model.runs.execution import AttemptOutcome
 from tests.simulation.node import SimNode, StrictSupervisor
 
 if TYPE_CHECKING:

@@ -13,17 +13,17 @@ from types import SimpleNamespace
 
 import msgspec
 
-from app.fleet.calls import ClusterRequestError
-from app.gate.gate import Gate
-from app.regions.room import Regions
-from app.regions.syncing import RegionReplicator
-from app.regions.telling import documents_of, edits_after
-from app.settings.sections import DispatcherSettings
+from app.config.sections import DispatcherSettings
+from app.features.regions.coordinator import Regions
+from app.features.regions.edit_feed import documents_of, edits_after
+from app.features.regions.replication import RegionReplicator
+from app.node.remote_clusters import ClusterRequestError
+from app.writes.gate import Gate
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.version import LEVEL
-from engine.model.execution import Trigger
 from engine.model.kinds import KINDS
+from engine.model.runs.execution import Trigger
 from engine.raft.replica import Replica
 from engine.scheduler.loop import Scheduler
 from engine.state.messages.cluster import ClaimLeadership

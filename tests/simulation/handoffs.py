@@ -13,7 +13,7 @@ from unittest.mock import patch
 from msgspec import structs
 
 from engine.core.clock import SECOND_US
-from engine.federation.placing import choose_regions
+from engine.federation.region_choice import choose_regions
 from engine.scheduler import planner
 from tests.simulation.federation import COUNTRIES, Federation
 

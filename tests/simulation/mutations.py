@@ -20,12 +20,12 @@ from unittest import mock
 
 from msgspec.structs import replace
 
-from app.notify import alerts, planning, routing
-from app.workbench import resume
+from app.features.notifications import alerts, planning, routing
+from app.features.workflows import resume
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
-from engine.federation import handoff, peer, placing, reports, turns
-from engine.model.job import Guarantee
+from engine.federation import handoff, peer, region_choice, reports, turns
+from engine.model.jobs.job import Guarantee
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.append import Append
 from engine.raft.pysync.clocks import Clocks
@@ -34,8 +34,8 @@ from engine.raft.pysync.library import LEADER, SyncObj
 from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
-from engine.scheduler.time_keeper import LogTimeCorrector
-from engine.state import machine, shares, view
+from engine.scheduler.time_correction import LogTimeCorrector
+from engine.state import machine, slots, view
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import LoseAttempts, RecoverExecutions, StartExecutions
@@ -279,7 +279,7 @@ def _wrong_clock_leads(stack: contextlib.ExitStack) -> None:
 
 
 def _workflows_take_slots(stack: contextlib.ExitStack) -> None:
-    _swap(stack, shares, "takes_slot", lambda *_: True)
+    _swap(stack, slots, "takes_slot", lambda *_: True)
 
 
 def _no_deadlock_detection(stack: contextlib.ExitStack) -> None:
@@ -336,15 +336,15 @@ def _mix(name: str, what: str, patch: Patch, sign: str) -> Mutant:
 
 
 def _anywhere(stack: contextlib.ExitStack) -> None:
-    def allowed(said: Any, members: Any, told: Any = placing._allowed) -> Any:
+    def allowed(said: Any, members: Any, told: Any = region_choice._allowed) -> Any:
         return told(replace(said, countries=None), members)
 
-    _swap(stack, placing, "_allowed", allowed)
-    _swap(stack, placing, "_ranked", placing._ranked.__wrapped__)
+    _swap(stack, region_choice, "_allowed", allowed)
+    _swap(stack, region_choice, "_ranked", region_choice._ranked.__wrapped__)
 
 
 def _unheard(stack: contextlib.ExitStack) -> None:
-    _swap(stack, placing, "_drawback", lambda *_: 0)
+    _swap(stack, region_choice, "_drawback", lambda *_: 0)
 
 
 def _early_take_over(stack: contextlib.ExitStack) -> None:

@@ -11,27 +11,27 @@ import random
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from app.dispatch_feed import DispatchFeed
-from app.feed import HistoryFeed
-from app.gate.executions import FindExecution
-from app.gate.gate import Gate
-from app.keyring import Keyring
-from app.leases.desk import WorkerService
-from app.operate.leader_work import LeaderWork
-from app.operate.registration import keep_registered
+from app.features.workers.worker_service import WorkerService
+from app.node.dispatch_feed import DispatchFeed
+from app.node.history_feed import HistoryFeed
+from app.node.keyring import Keyring
+from app.node.leader_work import LeaderWork
+from app.node.registration import keep_registered
+from app.writes.executions import FindExecution
+from app.writes.gate import Gate
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.core.supervisor import Supervisor, Work
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
-from engine.dispatch.secrets import no_secrets
+from engine.dispatch.secrets.substitution import no_secrets
 from engine.dispatch.watchdog import Watchdog
 from engine.raft.leadership import Leadership
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.scheduler.leases import LeaseMonitor
 from engine.scheduler.loop import Scheduler
-from engine.scheduler.time_keeper import LogTimeCorrector
+from engine.scheduler.time_correction import LogTimeCorrector
 from engine.state.messages import Committed
 from engine.state.messages.cluster import RegisterNode
 from tests.simulation.edge import Group, Port

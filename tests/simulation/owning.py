@@ -15,7 +15,7 @@ from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.federation.members import Member
 from engine.federation.peer import Peer
-from engine.federation.placing import EffectivePlacement, choose_regions
+from engine.federation.region_choice import EffectivePlacement, choose_regions
 from engine.federation.register import Register
 from engine.federation.turns import unconfirmed_turn
 from tests.simulation.loop import VirtualLoop

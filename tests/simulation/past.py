@@ -1,4 +1,4 @@
-"""What a node's history knows of a wrong time, as `engine/history/ran_ahead.py` has it from DuckDB.
+"""What a node's history knows of a wrong time, as `engine/history/queries/ran_ahead.py` has it from DuckDB.
 
 Found here in the facts of the log themselves, one fire time at a time.
 """
@@ -9,9 +9,9 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.ran_ahead import FutureFireTimes
-from engine.history.rows import estimate_row_count
-from engine.model.execution import Trigger
+from engine.history.queries.ran_ahead import FutureFireTimes
+from engine.history.storage.rows import estimate_row_count
+from engine.model.runs.execution import Trigger
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.time import TimeSetBack

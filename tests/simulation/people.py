@@ -10,15 +10,15 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from app.gate.gate import Gate
-from app.gate.refused import Refused
+from app.writes.gate import Gate
+from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument
 from engine.core.ids import backfill_id, pause_id, requested_execution_id
-from engine.model.backfill import Backfill
 from engine.model.calendar import Calendar, ClosedSpan
-from engine.model.dependencies import Condition
-from engine.model.job import Job
+from engine.model.jobs.dependencies import Condition
+from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
+from engine.model.runs.backfill import Backfill
 from engine.state.view import View
 from tests.simulation.crew import WANTED
 from tests.simulation.targets import MOODS

@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 from msgspec.structs import replace
 
 from engine.federation.members import ACTIVE, AWAY, RETURNED, Member
-from engine.federation.placing import EffectivePlacement, RegionChoice, choose_regions
+from engine.federation.region_choice import EffectivePlacement, RegionChoice, choose_regions
 
 REGIONS = ("eu-1", "eu-2", "eu-3", "us-1", "us-2", "ap-1", "witness")
 COUNTRIES = ("DE", "FR", "US", "JP", "")

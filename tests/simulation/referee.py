@@ -18,12 +18,12 @@ from msgspec.structs import replace
 
 from engine.core.ids import Instant, execution_id
 from engine.dispatch.dispatcher import Request
-from engine.history.rows import empty_rows, project
-from engine.model.backfill import BackfillState
+from engine.history.storage.rows import empty_rows, project
 from engine.model.calendar import Calendar
-from engine.model.execution import EXTERNAL_EPOCH, Execution, Status, Trigger
-from engine.model.job import Concurrency, Guarantee, Job, MissedRunPolicy
+from engine.model.jobs.job import Concurrency, Guarantee, Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
+from engine.model.runs.backfill import BackfillState
+from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Status, Trigger
 from engine.state.messages import Committed, Rejected
 from engine.state.messages.calendars import CalendarSaved
 from engine.state.messages.cluster import LeadershipClaimed

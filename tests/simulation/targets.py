@@ -12,10 +12,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from engine.core.clock import Clock
-from engine.dispatch.asking import needs_status_check, status_check_result
 from engine.dispatch.dispatcher import Request
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.job import Job
+from engine.dispatch.http.status_check import needs_status_check, status_check_result
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.simulation.loop import VirtualLoop
 
 MOODS = ("good", "good", "slow", "flaky", "silent", "liar", "breaks")

@@ -18,11 +18,11 @@ from uuid import UUID
 
 import structlog
 
-import app.operate.registration
+import app.node.registration
 import engine.raft.leadership
-from app.gate import jobs as job_writes
-from app.leases import desk
-from app.worker import program
+from app.features.workers import worker_service
+from app.features.workers.agent import program
+from app.writes import jobs as job_writes
 from engine.core.ids import Instant
 from engine.dispatch import watchdog
 from engine.scheduler import leases
@@ -284,10 +284,14 @@ def _alone(rng: random.Random) -> Iterator[None]:
     """No chance but the seed's, and nothing said of what is meant to fail."""
     fresh = itertools.count()
     draw = rng.randrange(1 << 30)
-    modules: list[Any] = [engine.raft.leadership, app.operate.registration, program]
+    modules: list[Any] = [engine.raft.leadership, app.node.registration, program]
     before = [module.new_request_id for module in modules]
     look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S  # so often leaders change
-    quick = {(workers, "SILENCE_US"): SILENCE_US, (desk, "HEARD_S"): 0.5, (program, "WAIT_S"): 0.5}
+    quick = {
+        (workers, "SILENCE_US"): SILENCE_US,
+        (worker_service, "HEARD_S"): 0.5,
+        (program, "WAIT_S"): 0.5,
+    }
     quick[leases, "GRACE_US"] = SILENCE_US
     usual = {(place, name): getattr(place, name) for place, name in quick}
     for (place, name), value in quick.items():

@@ -29,9 +29,14 @@ IMPORTED_AS = {
 }
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 PROGRAMS = {
-    "": ("app/cli/main.py", "app/cli/serve.py", "app/cli/commands/*.py", "app/worker/*.py"),
-    "node": ("app/process.py", "app/operate/*[!g]_worker.py", "engine/**/*.py"),
-    "search": ("app/operate/embedding_worker.py",),
+    "": (
+        "app/cli/main.py",
+        "app/cli/serve.py",
+        "app/cli/commands/*.py",
+        "app/features/workers/agent/*.py",
+    ),
+    "node": ("app/node/process.py", "app/operate/*[!g]_worker.py", "engine/**/*.py"),
+    "search": ("app/features/search/embedding_worker.py",),
     "console": ("app/streamlit_app.py", "app/console_script.py", "pages/**/*.py"),
 }
 

@@ -8,7 +8,13 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-OTHER_PROGRAMS = ("app/cli/", "app/client/", "app/console/", "app/sdk/", "app/worker/")
+OTHER_PROGRAMS = (
+    "app/cli/",
+    "app/client/",
+    "app/console/",
+    "app/sdk/",
+    "app/features/workers/agent/",
+)
 LIBRARIES = (
     "aiohttp|aiormq|apprise|asyncmy|asyncssh|boto3|confluent_kafka|ftplib|grpc|http\\.client|"
     "httpcore|huggingface_hub|nats|paho|psycopg|pycurl|redis|requests|smtplib|urllib3|websockets"
@@ -24,43 +30,43 @@ CONNECTS = re.compile(
 EXCEPTIONS = {
     "is the shared path": (
         "engine/dispatch/egress.py",
-        "engine/dispatch/http_client.py",
-        "engine/dispatch/ways.py",
+        "engine/dispatch/http/http_client.py",
+        "engine/dispatch/http/curl_network.py",
     ),
     "sends jobs, whose hosts `Resolver` restricts": (
-        "engine/dispatch/curl.py",
-        "engine/dispatch/plain.py",
+        "engine/dispatch/http/curl.py",
+        "engine/dispatch/http/plain.py",
         "engine/dispatch/protocols/",
-        "engine/dispatch/transfer.py",
+        "engine/dispatch/http/transfer.py",
     ),
     "receives a connection that `Egress.open` has checked": (
-        "app/backups/storage.py",
+        "app/features/backups/storage.py",
         "engine/dispatch/sources/",
     ),
     "applies the channel's route to its library": (
-        "app/notify/channels/apprise.py",
-        "app/notify/channels/smtp.py",
-        "app/notify/confinement.py",
+        "app/features/notifications/channels/apprise.py",
+        "app/features/notifications/channels/smtp.py",
+        "app/features/notifications/confinement.py",
     ),
     "calls only nodes of this cluster": (
-        "app/feed.py",
-        "app/keyring.py",
-        "app/limits/lending.py",
-        "app/operate/leader_calls.py",
-        "app/plugins/spreading.py",
+        "app/node/history_feed.py",
+        "app/node/keyring.py",
+        "app/api/limits/lending.py",
+        "app/node/leader_calls.py",
+        "app/features/plugins/distribution.py",
         "app/request_guard/exposure.py",
-        "app/together/links.py",
+        "app/features/collaboration/links.py",
     ),
     "calls only an address from the node's settings": (
         "app/auth/jwks.py",
-        "app/observe/traces/senders.py",
-        "app/operate/embedding_worker.py",
+        "app/features/tracing/senders.py",
+        "app/features/search/embedding_worker.py",
     ),
     "does not connect to any host": (
-        "app/ports.py",
+        "app/node/ports.py",
         "app/request_guard/socket_owner.py",
-        "app/scaling/keda.py",
-        "app/studio/turned.py",
+        "app/features/autoscaling/keda.py",
+        "app/features/webhook_studio/conversion.py",
     ),
 }
 

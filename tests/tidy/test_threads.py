@@ -7,12 +7,12 @@ ROOT = Path(__file__).parents[2]
 OTHER_PROGRAMS = ("app/cli/", "app/console/", "app/sdk/")
 UNSUPERVISED = {
     "engine/core/supervisor.py": "creates the supervised threads",
-    "engine/raft/pysync/names.py": "resolves one host name",
-    "app/operate/burden.py": "waits for one child process",
-    "app/plugins/calling.py": "runs a list of callbacks once",
-    "app/operate/worker_main.py": "runs in a child process",
-    "app/plugins/running.py": "runs in a child process",
-    "app/plugins/sandbox.py": "runs in a child process",
+    "engine/raft/pysync/resolver.py": "resolves one host name",
+    "app/features/chaos/resource_load.py": "waits for one child process",
+    "app/features/plugins/hooks.py": "runs a list of callbacks once",
+    "app/node/worker_main.py": "runs in a child process",
+    "app/features/plugins/runtime.py": "runs in a child process",
+    "app/features/plugins/sandbox.py": "runs in a child process",
 }
 
 

@@ -15,7 +15,7 @@ from typing import Any
 
 from engine.core.clock import rfc3339
 from engine.core.ids import execution_id
-from engine.model.document import document_timing
+from engine.model.jobs.document import document_timing
 from engine.timing.schedule import Schedule
 from tests.torture.records import PAUSE_S, Attempt, Change, Evidence, Finding, Run, Write
 

@@ -29,13 +29,13 @@ from typing import Any
 import httpx
 import msgspec
 
-from app.operate.burden import StressProcesses
-from app.operate.disturbed import NodeFaultInjector
-from app.operate.faults import FaultHooks, FaultOrder
-from app.room_settings import peer_tokens
+from app.config.component_settings import peer_tokens
+from app.features.chaos.fault_injector import NodeFaultInjector
+from app.features.chaos.faults import FaultHooks, FaultOrder
+from app.features.chaos.resource_load import StressProcesses
 from engine.core.clock import SystemClock
-from engine.core.lasting import ExpiringValue
-from engine.core.wrong_clock import SkewedClock
+from engine.core.expiring import ExpiringValue
+from engine.core.skewed_clock import SkewedClock
 from engine.raft.pysync.links import LinkFault
 from tests.kit.cluster import HTTP, Cluster, Node, job, target, wait_for
 
@@ -81,7 +81,7 @@ def has_burden(node: Node) -> bool:
             parent = int(stat.read_text().rpartition(")")[2].split()[1])
             # One that has ended has no command line.
             line = stat.with_name("cmdline").read_bytes() if parent == node.pid else b""
-            if b"app.operate.burden" in line:
+            if b"app.features.chaos.resource_load" in line:
                 return True
     return False
 
@@ -249,7 +249,7 @@ def main() -> int:
     asked = parser.parse_args()
     # Else each experimenter would import all of this anew.
     multiprocessing.get_context("forkserver").set_forkserver_preload(
-        ["app.operate.disturbed", "tests.kit.cluster"]
+        ["app.features.chaos.fault_injector", "tests.kit.cluster"]
     )
     tally, dice = Tally(asked.rounds, asked.minutes), random.Random(asked.seed)
     with contextlib.ExitStack() as stack:

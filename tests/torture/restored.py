@@ -10,9 +10,9 @@ import time
 from pathlib import Path
 from typing import Any
 
-from app.backups.asked import StorageLocation
-from app.backups.restoring import restore
-from app.backups.storage import Storage
+from app.features.backups.messages import StorageLocation
+from app.features.backups.restore import restore
+from app.features.backups.storage import Storage
 from tests.cluster.jobs_at_work import EVERY
 from tests.cluster.test_backups import history_hash
 from tests.kit.cluster import Cluster, Node, Target, job, wait_for

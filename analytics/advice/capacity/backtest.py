@@ -18,7 +18,7 @@ from analytics.advice.capacity.demand import (
     UpcomingRuns,
     demand,
 )
-from analytics.advice.capacity.habits import (
+from analytics.advice.capacity.durations import (
     HOUR_S,
     DurationProfiles,
     PastRuns,

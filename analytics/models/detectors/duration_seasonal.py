@@ -16,7 +16,7 @@ from analytics.models.detector import (
 )
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import seasonal_effects
+from analytics.stats.seasonality import seasonal_effects
 from analytics.stats.windows import rolling_deviation, rolling_median
 
 WINDOW = 200

@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
+from analytics.models.formatting import format_local_day
 from analytics.models.runs import Runs
-from analytics.models.words import format_local_day
 from analytics.stats.compare import chance_of_more
 from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import evaluation_points

@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
+from analytics.models.formatting import format_duration_change, format_local_day
 from analytics.models.runs import Runs
-from analytics.models.words import format_duration_change, format_local_day
 from analytics.stats.hours import hours_of_week
 from analytics.stats.level import (
     BEFORE_MAX,
@@ -22,7 +22,7 @@ from analytics.stats.level import (
     trimmed_mean,
 )
 from analytics.stats.onset import onset
-from analytics.stats.rhythm import seasonal_effects
+from analytics.stats.seasonality import seasonal_effects
 from analytics.stats.windows import evaluation_points
 from engine.core.ids import Instant
 

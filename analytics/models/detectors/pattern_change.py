@@ -9,7 +9,7 @@ import numpy as np
 from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
-from analytics.stats.rhythm import WeeklySeasonality
+from analytics.stats.seasonality import WeeklySeasonality
 from analytics.stats.trend import Trend, trend
 from analytics.stats.windows import evaluation_points
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Chart, Column, Figure, Report, Section, Table, table
+from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
 from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
-from engine.history.reader import NamedQueryRunner, Rows
+from engine.history.export.reader import NamedQueryRunner, Rows
 
 SEEN_COLUMNS = (
     Column("first_seen", "First seen", "text"),

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from itertools import accumulate
 
-from analytics.reports.asked import ReportParameters
 from analytics.reports.document import Cell, Chart, Column, Figure, Report, Section, table
+from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
 from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
-from engine.history.reader import NamedQueryRunner
+from engine.history.export.reader import NamedQueryRunner
 
 COLUMNS = (
     Column("runs", "Judged runs"),

@@ -16,7 +16,7 @@ from isal import isal_zlib
 from analytics.charts.colors import ACCENT, GREY
 from analytics.charts.figures import report_chart
 from analytics.charts.parts import CONFIG
-from analytics.policy import digest
+from analytics.csp import digest
 from analytics.reports.document import Chart
 from engine.core.extras import explain
 

@@ -11,7 +11,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from analytics.reports.document import Report, Table, Unit
-from engine.history.csv_export import rows_to_csv
+from engine.history.export.csv_export import rows_to_csv
 
 _TYPES: Final[dict[Unit, pa.DataType]] = {"text": pa.string(), "count": pa.int64()}
 

@@ -17,10 +17,10 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from app.api.middleware.revocation import serve_while_permitted
 from app.api.problems import failure
-from app.api.secured import NAMES
+from app.api.tls import NAMES
 from app.auth.callers import Callers
 from app.auth.jwks import Untrusted
-from app.config import AuthSettings
+from app.config.load import AuthSettings
 from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
 from engine.guard.access import FULL_ACCESS, Access

@@ -13,9 +13,9 @@ from typing import Final
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from app.api.limits.buckets import Bucket, Limit
+from app.api.limits.limits import Limits
 from app.api.problems import failure
-from app.limits.buckets import Bucket, Limit
-from app.limits.limits import Limits
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import Problem
 from engine.guard.caller import ANONYMOUS

@@ -13,8 +13,8 @@ from typing import Final
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from engine.model.job import Job
-from engine.model.redaction import HIDDEN
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import Job
 
 ORIGINAL_PATH: Final = "chronos.path"
 """ASGI scope key for the path as the client sent it."""

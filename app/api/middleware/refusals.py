@@ -8,7 +8,7 @@ from typing import Final
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from app.api.middleware.paths import redacted_path
-from app.audit.attempts import AccessEvent
+from app.auth.audit_events import AccessEvent
 from engine.guard.caller import address_of
 
 REFUSAL_AUDITED: Final = "chronos.noted"

@@ -17,7 +17,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from app.api.problems import Refusal, from_chronos_error
 from engine.guard.access import Access
 from engine.guard.caller import Caller
-from engine.guard.giving import first_missing_permission
+from engine.guard.escalation import first_missing_permission
 
 log = structlog.get_logger(__name__)
 

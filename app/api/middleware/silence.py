@@ -7,7 +7,7 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from engine.core.lasting import ExpiringValue
+from engine.core.expiring import ExpiringValue
 
 FAULT_CONTROL_PATH: Final = "/internal/faults"
 """Path that stays available, so that the leader can end the injected fault."""

@@ -10,7 +10,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from app.api.middleware.paths import redacted_path
-from app.observe.metrics import Metrics
+from app.node.metrics import Metrics
 from engine.core.clock import Clock
 from engine.core.ids import new_request_id
 

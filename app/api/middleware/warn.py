@@ -8,7 +8,7 @@ from typing import Final
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from app.gate.policies import REQUEST_WARNINGS
+from app.writes.policies import REQUEST_WARNINGS
 from engine.guard.policy.rules import Violation
 
 HEADER: Final = "X-Chronos-Warnings"

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.console.rooms import PATH
 from app.console.together import URL, component
-from app.console.writing import YamlDraft
+from app.console.yaml_drafts import YamlDraft
 
 HEIGHT_MIN: Final = 200
 HEIGHT_MAX: Final = 600

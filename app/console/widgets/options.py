@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.named import has_scheme, reference_choices
+from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.schema_form import schema_form
 from engine.model.resource import CONNECTION
 

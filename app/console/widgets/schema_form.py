@@ -9,9 +9,9 @@ from typing import Any, Final, Protocol
 import streamlit as st
 
 from app.console.widgets.format import plain
-from app.files.document import parse, write_yaml
+from app.formats.document import parse, write_yaml
 from engine.core.errors import InvalidDocument
-from engine.model.checked import is_multiline_field
+from engine.model.validation.checked import is_multiline_field
 
 Json = Mapping[str, Any]
 Choices = Callable[[Iterable[str]], list[str]]

@@ -8,7 +8,7 @@ from typing import Any
 import pandas as pd
 import streamlit as st
 
-from app.console.widgets.choice import url_row_selection
+from app.console.widgets.row_selection import url_row_selection
 
 
 def select_from_state_table(

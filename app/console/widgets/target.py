@@ -14,8 +14,8 @@ from app.console.widgets.layout import card
 from app.console.widgets.options import OptionsDraft, options_form
 from app.console.widgets.schema_form import pairs_of, pairs_text
 from app.console.widgets.webhook_options import parse_status_codes, webhook_options
-from engine.model.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
-from engine.model.tags import split_tag
+from engine.model.jobs.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
+from engine.model.jobs.tags import split_tag
 
 METHODS: Final = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]
 EMPTY_WEBHOOK: Final[dict[str, Any]] = {

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.widgets.format import plain
-from app.files.text import NotUnicode, decode
+from app.formats.text import NotUnicode, decode
 from engine.core.errors import InvalidDocument, Problem
 
 if TYPE_CHECKING:

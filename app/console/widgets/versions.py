@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
-from engine.model.redaction import HIDDEN
+from engine.model.credentials.redaction import HIDDEN
 
 
 def earlier_version(

@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.session import Console
-from app.console.widgets.named import has_scheme, reference_choices
+from app.console.widgets.references import has_scheme, reference_choices
 from engine.model.resource import CONNECTION
 
 SCHEMES: Final = ("http", "https")

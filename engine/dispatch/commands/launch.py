@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.model.targets.command import Command
-from engine.model.targets.line import Line
+from engine.model.targets.shell_command import Line
 
 SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"

@@ -10,7 +10,7 @@ import msgspec
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.headers import traceparent
+from engine.dispatch.http.headers import traceparent
 from engine.model.targets import PROTOCOLS
 from engine.model.targets.command import Command
 

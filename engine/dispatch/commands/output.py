@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Final, Protocol, cast
 
 from engine.dispatch.commands.order import OnOutput
-from engine.dispatch.redactor import StreamRedactor
+from engine.dispatch.secrets.redactor import StreamRedactor
 
 PUBLISH_INTERVAL_S: Final = 0.25
 PUBLISH_CHARS_MAX: Final = 16 * 1024

@@ -9,11 +9,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from engine.dispatch.commands.contained import SandboxedCommand
 from engine.dispatch.commands.launch import Launch, Refused, anonymous_file, host_launch
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import Process, no_lease
+from engine.dispatch.commands.sandboxed import SandboxedCommand
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.targets.command import Command
 

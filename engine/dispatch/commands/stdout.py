@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from typing import cast
 
 from engine.dispatch.commands.output import Output, Source
-from engine.dispatch.redactor import StreamRedactor, redact_data
-from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output
+from engine.dispatch.secrets.redactor import StreamRedactor, redact_data
+from engine.model.workflows.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output
 
 
 class StdoutBuffer:

@@ -10,14 +10,14 @@ from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, JobId
 from engine.dispatch.dispatcher import Request, TargetRejection
+from engine.dispatch.fair_queue import FairQueue, QueuedAttempt
 from engine.dispatch.guards.breaker import Breaker
 from engine.dispatch.guards.budget import RateLimiter, RetryBudget
 from engine.dispatch.guards.limits import DEFAULT, TargetLimits, TargetLimitTable
-from engine.dispatch.reached import uses_shared_server
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.waiting import FairQueue, QueuedAttempt
+from engine.dispatch.target_names import uses_shared_server
 from engine.model.circuit import Circuit, State
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 ALL: Final = 1 << 30
 IDLE_EXPIRY_US: Final = 120 * SECOND_US

@@ -12,7 +12,7 @@ import msgspec
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
 from engine.dispatch.api import ApiCarrier
-from engine.dispatch.aws import REQUEST_ID, AwsClient, check_key
+from engine.dispatch.credentials.aws import REQUEST_ID, AwsClient, check_key
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.vaults.calls import StoreResponse

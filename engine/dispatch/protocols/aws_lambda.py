@@ -10,7 +10,7 @@ from urllib.parse import quote
 import msgspec
 
 from engine.dispatch.api import ApiCarrier
-from engine.dispatch.aws import REQUEST_ID, AwsClient, check_key
+from engine.dispatch.credentials.aws import REQUEST_ID, AwsClient, check_key
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.vaults.calls import StoreResponse

@@ -17,18 +17,18 @@ from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.dispatch.api import NOT_CONNECTED, Api, ApiCarrier
 from engine.dispatch.commands.order import order_of
+from engine.dispatch.credentials.grants import NoToken
+from engine.dispatch.credentials.tokens import TokenCache
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
-from engine.dispatch.followed import RemoteWork, run_remote_work
-from engine.dispatch.grants import NoToken
-from engine.dispatch.notes import parse_response_metadata, retry_after_wait_us
-from engine.dispatch.outbound import HttpSettings
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.recording import PERMANENT_STATUS_CODES
+from engine.dispatch.http.response_headers import parse_response_metadata, retry_after_wait_us
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.recording import PERMANENT_STATUS_CODES
+from engine.dispatch.remote_work import RemoteWork, run_remote_work
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tokens import TokenCache
 from engine.model.connection import Connection
-from engine.model.job import Guarantee
-from engine.model.reach import EgressPolicy
+from engine.model.egress import EgressPolicy
+from engine.model.jobs.job import Guarantee
 from engine.model.targets.cloudrun import CloudRun as Options
 
 RESPONSE_TIMEOUT_S: Final = 30.0

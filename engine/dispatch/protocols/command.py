@@ -17,17 +17,17 @@ from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
+from engine.dispatch.http.prepared import BODY_SHOWN
 from engine.dispatch.looped import Looped
-from engine.dispatch.prepared import BODY_SHOWN
-from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.step_outputs import with_output
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.redaction import redacted_body
-from engine.model.step_output import unavailable
-from engine.model.steps import Step, attempt_trace_json
+from engine.dispatch.target_names import job_target_name
+from engine.model.credentials.redaction import redacted_body
+from engine.model.runs.attempt_trace import Step, attempt_trace_json
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.command import Command
-from engine.model.targets.line import Line
+from engine.model.targets.shell_command import Line
+from engine.model.workflows.step_output import unavailable
 
 OnLive: TypeAlias = Callable[[ExecutionId, int, str], None]
 """Callback that receives an attempt's output while it runs."""

@@ -9,9 +9,8 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId
-from engine.dispatch import asking
-from engine.dispatch.cloudevents import webhook_event
-from engine.dispatch.curl import CurlHttp
+from engine.dispatch.credentials.logins import Logins
+from engine.dispatch.credentials.signing import sign_request
 from engine.dispatch.dispatcher import (
     Ended,
     MaySend,
@@ -21,22 +20,23 @@ from engine.dispatch.dispatcher import (
     dispatchers,
     result_of,
 )
-from engine.dispatch.logins import Logins
-from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.plain import PlainHttp
-from engine.dispatch.prepared import prepare_once, target_once
-from engine.dispatch.reactor import Reactor
-from engine.dispatch.redirects import (
+from engine.dispatch.http import status_check
+from engine.dispatch.http.cloudevents import webhook_event
+from engine.dispatch.http.curl import CurlHttp
+from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.plain import PlainHttp
+from engine.dispatch.http.prepared import prepare_once, target_once
+from engine.dispatch.http.redirects import (
     REDIRECTS_MAX,
     Redirected,
     merge_redirected_results,
     next_request,
 )
-from engine.dispatch.signing import sign_request
-from engine.dispatch.ways import CurlNetwork
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.hosts import host_restriction_error
-from engine.model.job import Job
+from engine.dispatch.reactor import Reactor
+from engine.model.credentials.hosts import host_restriction_error
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 
 @dispatchers.register("http")
@@ -88,10 +88,10 @@ class HttpDispatcher:
         """
         if request.job.spec.webhook.cloudevent:
             request = webhook_event(request)
-        if not asking.needs_status_check(request):
+        if not status_check.needs_status_check(request):
             self._send(request)
             return
-        self._send(asking.status_check_request(request))
+        self._send(status_check.status_check_request(request))
         self._status_checks[request.execution.id, request.execution.attempt] = request
 
     def _send(self, request: Request) -> None:
@@ -143,7 +143,7 @@ class HttpDispatcher:
             if result.outcome is not AttemptOutcome.SUCCESS:
                 spent_us = result.finished_us - result.started_us
                 try:
-                    self._send(asking.with_remaining_timeout(next_request(ended), spent_us))
+                    self._send(status_check.with_remaining_timeout(next_request(ended), spent_us))
                 except Unsendable as error:
                     if error.is_final:
                         # also cancel the attempt that this status check was for
@@ -162,7 +162,7 @@ class HttpDispatcher:
         if original is None:
             return ended
         result = result_of(ended)
-        verdict = asking.status_check_result(result)
+        verdict = status_check.status_check_result(result)
         if verdict is not None:
             return verdict
         if not self._may_send():  # the next leader repeats the check and sends the attempt
@@ -175,7 +175,7 @@ class HttpDispatcher:
             )
         spent_us = result.finished_us - result.started_us
         try:
-            self._send(asking.with_remaining_timeout(original, spent_us))
+            self._send(status_check.with_remaining_timeout(original, spent_us))
         except Unsendable as error:
             return structs.replace(
                 result,

@@ -15,9 +15,9 @@ from typing import Any, Final
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
 from engine.dispatch.carrier import Carrier
+from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import trusted_ca_pem
 from engine.model.connection import Connection
 from engine.model.targets.kafka import Kafka as Options
 from engine.model.targets.kafka import mechanism_of

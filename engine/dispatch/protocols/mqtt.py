@@ -19,10 +19,10 @@ from paho.mqtt.properties import Properties, VariableByteIntegers
 from paho.mqtt.reasoncodes import ReasonCode
 
 from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connection_task
+from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, dispatchers
-from engine.dispatch.headers import with_content_type
+from engine.dispatch.http.headers import with_content_type
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
 from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of

@@ -15,9 +15,9 @@ from nats.js.client import JetStreamContext
 
 from engine.core.supervisor import spawn
 from engine.dispatch.carrier import Carrier
+from engine.dispatch.credentials.tls import tls_context
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply
-from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
 from engine.model.targets.nats import Nats as Options
 from engine.model.targets.server import hosts_of

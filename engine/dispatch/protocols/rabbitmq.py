@@ -14,12 +14,12 @@ import aiormq
 from aiormq.channel import Channel
 
 from engine.dispatch.carrier import Carrier, connect_to_first_host
+from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
-from engine.dispatch.headers import with_content_type
+from engine.dispatch.http.headers import with_content_type
 from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply
-from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
-from engine.model.hosts import HostPort
+from engine.model.credentials.hosts import HostPort
 from engine.model.targets.rabbitmq import RabbitMq as Options
 from engine.model.targets.server import hosts_of
 

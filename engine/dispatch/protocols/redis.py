@@ -17,9 +17,9 @@ from redis.asyncio import SSLConnection
 from redis.exceptions import NoPermissionError, RedisError, ResponseError
 
 from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connection_task
+from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
 from engine.model.targets.redis import Redis as Options
 from engine.model.targets.redis import database_of

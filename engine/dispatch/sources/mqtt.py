@@ -15,8 +15,8 @@ from paho.mqtt.reasoncodes import ReasonCode
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
 from engine.dispatch.carrier import connect_to_first_host
+from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.source import PREFETCH_MAX, Came, Wanted, receive_batch, sources, truncate_body
-from engine.dispatch.tls import context_by_scheme
 from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of
 

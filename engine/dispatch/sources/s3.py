@@ -17,11 +17,11 @@ import orjson
 
 from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
+from engine.dispatch.credentials.signing import aws_headers
 from engine.dispatch.egress import Route
-from engine.dispatch.signing import aws_headers
 from engine.dispatch.source import LOOKBACK_MAX_US, READ_BATCH_MAX, WAIT_S, Came, Wanted, sources
 from engine.dispatch.vaults.calls import StoreHttpClient
-from engine.model.event import CLUSTER_EVENT_PREFIX, STRUCTURED
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, STRUCTURED
 
 POLL_INTERVAL_US: Final = 10_000_000
 POLL_BACKOFF_FACTOR: Final = 10

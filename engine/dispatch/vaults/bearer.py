@@ -7,7 +7,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
-from engine.dispatch.grants import TokenRequest, fetch_token
+from engine.dispatch.credentials.grants import TokenRequest, fetch_token
 from engine.dispatch.vaults.calls import NoSecret
 from engine.dispatch.vaults.provider import ProviderContext
 from engine.model.connection import Connection

@@ -12,7 +12,7 @@ import msgspec
 
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Route
-from engine.dispatch.http_client import http_client
+from engine.dispatch.http.http_client import http_client
 from engine.model.connection import Connection
 
 RESPONSE_BYTES_MAX: Final = 1 << 20

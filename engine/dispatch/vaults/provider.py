@@ -18,9 +18,9 @@ import msgspec
 
 from engine.core.clock import Clock
 from engine.core.registry import Registry
-from engine.dispatch.grants import MetadataEndpoints
+from engine.dispatch.credentials.grants import MetadataEndpoints
 from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, StoreResponse
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 
 ACCESS_DENIED_CODES: Final = (401, 403)
 

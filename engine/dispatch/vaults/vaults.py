@@ -18,16 +18,16 @@ import structlog
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.supervisor import critical_thread, spawn
+from engine.dispatch.credentials.grants import MetadataEndpoints
 from engine.dispatch.egress import Route
-from engine.dispatch.grants import MetadataEndpoints
-from engine.dispatch.outbound import HttpSettings
-from engine.dispatch.redactor import redact
-from engine.dispatch.secrets import Secret, SecretPending
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.secrets.redactor import redact
+from engine.dispatch.secrets.substitution import Secret, SecretPending
+from engine.dispatch.vaults.cached_secret import CachedSecret, secret_field_value
 from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, VaultUnreachable
-from engine.dispatch.vaults.kept import CachedSecret, secret_field_value
 from engine.dispatch.vaults.provider import Found, Provider, ProviderContext, providers
-from engine.model.references import REFERENCE, parse_vault_reference
-from engine.model.vault import Vault, VaultAccess
+from engine.model.credentials.references import REFERENCE, parse_vault_reference
+from engine.model.credentials.vault import Vault, VaultAccess
 
 log = structlog.get_logger(__name__)
 

@@ -13,12 +13,12 @@ from itertools import combinations
 from typing import Any, Final, NamedTuple
 
 from engine.guard.policy.operators import NEGATED_OPERATORS, POSITIVE_OPERATORS, is_plain, measure
-from engine.model.job import Document
+from engine.model.expressions.pattern import PatternInputTooLong
+from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, FIELDS
+from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.policy import ORDERING_OPERATORS, Condition, Operator, PolicySpec
-from engine.model.pattern import PatternInputTooLong
-from engine.model.reader import one_of
-from engine.model.written import ALWAYS_SHOWN_FIELDS, FIELDS
+from engine.model.validation.reader import one_of
 
 CASES_MAX: Final = 200
 PAIRS_MAX: Final = 5_000

@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
+from engine.model.expressions.pattern import pattern
 from engine.model.kinds.policy import Operator
-from engine.model.pattern import pattern
 
 ValuePredicate = Callable[[Any], bool]
 _NUMBER: Final = re.compile(r"-?\d{1,15}(?:\.\d{1,15})?")

@@ -10,7 +10,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.guard.policy.analysis import rule_warnings, unknown_fields
 from engine.guard.policy.rules import Policies, Subject, Violation
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import Action, PolicySpec
 

@@ -10,13 +10,13 @@ from typing import Any, Final, NamedTuple
 from engine.core.ids import Instant
 from engine.guard.policy.conditions import ConditionPredicate, FieldIndex, compile_condition
 from engine.guard.policy.times import PolicySchedule
-from engine.model.job import Document, JobSpec
+from engine.model.expressions.pattern import PatternInputTooLong
+from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.job import Document, JobSpec
+from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action, PolicySpec, instant_of
-from engine.model.pattern import PatternInputTooLong
-from engine.model.tags import has_tag, split_tag
-from engine.model.workflow import step_spec
-from engine.model.written import as_written
+from engine.model.workflows.workflow import step_spec
 
 _GLOB_CHARACTERS: Final = frozenset("*?[")
 RULE_CACHE_SIZE: Final = 1_000

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from engine.core.ids import Instant, JobId
-from engine.guard.policy.book import PolicyCache
+from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, run_subject, step_subjects
-from engine.model.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.kinds.policy import EXECUTION, JOB, Action
 from engine.model.pause import Pause, Scope, ScopeKind
-from engine.model.workflow import owner_name, workflow_id
+from engine.model.workflows.workflow import owner_name, workflow_id
 
 CACHED_JOBS_MAX: Final = 1 << 21
 

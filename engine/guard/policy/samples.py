@@ -11,10 +11,10 @@ from msgspec import structs
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.guard.policy.rules import Policies, Subject, Violation, job_subject
-from engine.model.document import parse_job
-from engine.model.job import Document
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, explicit_field_markers
+from engine.model.jobs.job import Document
 from engine.model.kinds.policy import Action, PolicySpec, PolicyTest, instant_of
-from engine.model.written import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 
 _URL: Final = "http://example.org/"
 _JOB_DEFAULTS: Final = {"name": "sample", "schedule": "@daily"}

@@ -13,14 +13,14 @@ from typing import Any, ClassVar, Final, NamedTuple, TypeVar
 
 from pydantic import SecretStr, ValidationError
 
-from engine.core.additions import UnusableExtension, load
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.extensions import UnusableExtension, load
 from engine.core.registry import import_all
-from engine.model.checked import Checked, problem_of
-from engine.model.job import Document
-from engine.model.reader import shown
-from engine.model.redaction import HIDDEN
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import Document
 from engine.model.resource import Resource, document_of, key_of
+from engine.model.validation.checked import Checked, problem_of
+from engine.model.validation.reader import shown
 
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 READ_ONLY: Final = (

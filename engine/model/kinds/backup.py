@@ -7,9 +7,9 @@ from typing import Annotated, Final
 from pydantic import Field, field_validator
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Duration
 from engine.model.kinds import kind
-from engine.model.kinds.placed import Placed
+from engine.model.kinds.storage_location import Placed
+from engine.model.validation.checked import Duration
 
 EVERY_US_MIN: Final = 60_000_000
 

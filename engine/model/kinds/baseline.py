@@ -7,12 +7,13 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.errors import InvalidDocument
-from engine.model import things, workflow_document  # circular import
-from engine.model.document import parse_job
-from engine.model.job import Document
+from engine.model import document_keys
+from engine.model.credentials.references import replace_spec_secrets
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.cluster import Labels
-from engine.model.references import replace_spec_secrets
+from engine.model.workflows import workflow_document  # circular import
 
 DOCUMENTS_MAX: Final = 200
 
@@ -74,8 +75,8 @@ def validate_baseline_document(document: Document) -> str:
         InvalidDocument: lists every problem in the document.
         ValueError: the document contains a secret value.
     """
-    key = things.document_key(document)
-    if key.startswith(f"{things.JOB}/"):
+    key = document_keys.document_key(document)
+    if key.startswith(f"{document_keys.JOB}/"):
         is_workflow = document["kind"] == workflow_document.KIND
         job_document = workflow_document.as_job(document) if is_workflow else {**document}
         job_document.pop("kind", None)

@@ -9,10 +9,10 @@ from pydantic import Field, SecretStr, field_validator, model_validator
 
 from engine.core.durations import parse_duration
 from engine.core.rates import parse_rate
-from engine.model.checked import Checked, Duration
-from engine.model.hooks import SenderName
+from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.resource import Resource
+from engine.model.validation.checked import Checked, Duration
 
 ANSWERS_MAX: Final = 100
 BODY_MAX: Final = 100_000

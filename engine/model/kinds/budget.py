@@ -8,10 +8,10 @@ from typing import Annotated, Final, Literal
 from pydantic import Field, field_validator
 
 from engine.core.ids import JobId
-from engine.model.checked import JobNames, JobTags, Names, TimeZone, reference_schema
+from engine.model.jobs.selectors import selects
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
-from engine.model.selecting import selects
+from engine.model.validation.checked import JobNames, JobTags, Names, TimeZone, reference_schema
 
 AMOUNT_MIN: Final = 1e-15
 """Costs are counted in whole multiples of this many dollars, so a smaller budget would be zero."""

@@ -8,8 +8,8 @@ from urllib.parse import parse_qs, urlsplit
 
 from pydantic import Field, SecretStr, model_validator
 
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
-from engine.model.redaction import HIDDEN
 
 LENGTH_MAX: Final = 4_096
 GLOBAL_CHANNEL_NAMESPACE: Final = "default"

@@ -7,8 +7,8 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, SecretStr, model_validator
 
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
-from engine.model.redaction import HIDDEN
 
 
 # Anyone who knows the secret can impersonate every chat user, so writing it requires the permission

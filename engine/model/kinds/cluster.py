@@ -6,10 +6,10 @@ from typing import Annotated
 
 from pydantic import Field, field_validator
 
-from engine.model.checked import Duration
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
 from engine.model.resource import CONNECTION
+from engine.model.validation.checked import Duration
 
 Labels = Annotated[dict[str, str], Field(max_length=50)]
 

@@ -8,13 +8,13 @@ from typing import Annotated, Final, Literal, Self, TypeAlias
 from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
 
 from engine.core.errors import Problem
-from engine.model.checked import Base64, reference_schema
 from engine.model.connection import connection_of
-from engine.model.host_keys import read_host_keys
+from engine.model.credentials.host_keys import read_host_keys
+from engine.model.credentials.redaction import HIDDEN, redacted_url
+from engine.model.credentials.references import REFERENCE, looks_like_reference
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.redaction import HIDDEN, redacted_url
-from engine.model.references import REFERENCE, looks_like_reference
 from engine.model.resource import CONNECTION
+from engine.model.validation.checked import Base64, reference_schema
 
 PEM_MAX: Final = 64 * 1024
 DESCRIPTORS_MAX: Final = 512 * 1024

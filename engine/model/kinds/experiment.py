@@ -8,9 +8,9 @@ from pydantic import Field, field_validator, model_validator
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
-from engine.model.checked import Duration
 from engine.model.faults import FAULTS, LATENCY
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Duration
 from engine.timing.parse import parse_schedule
 from engine.timing.zones import find_zone
 

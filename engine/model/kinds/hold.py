@@ -6,8 +6,8 @@ from typing import Annotated
 
 from pydantic import Field, model_validator
 
-from engine.model.checked import Names
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Names
 
 
 @kind("hold", plural="holds", is_global=True, guard="admin:audit")

@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal, TypeAlias
 
 from pydantic import Field, field_validator
 
+from engine.model.egress import RULES_MAX, read_rule
 from engine.model.kinds import Spec, kind
-from engine.model.reach import RULES_MAX, read_rule
 from engine.model.resource import key_of
 
 Quota: TypeAlias = Literal[

@@ -6,9 +6,9 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
-from engine.model.countries import Country
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.region import Latitude, Longitude
+from engine.model.validation.countries import Country
 
 PATTERNS_MAX: Final = 100
 REGIONS_MAX: Final = 100

@@ -10,9 +10,9 @@ from pydantic import Field, field_validator
 
 from engine.core.durations import parse_duration
 from engine.core.ids import JobId
-from engine.model.checked import Duration, JobNames, JobTags, Names, reference_schema
+from engine.model.jobs.selectors import selects
 from engine.model.kinds import Spec, kind
-from engine.model.selecting import selects
+from engine.model.validation.checked import Duration, JobNames, JobTags, Names, reference_schema
 
 TIMEOUT_US_MAX: Final = 1_000_000
 MEMORY_MAX: Final = 256

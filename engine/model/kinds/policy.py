@@ -12,11 +12,11 @@ from pydantic import AliasChoices, ConfigDict, Field, field_validator, model_val
 
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
-from engine.model.checked import Checked, TimeZone
+from engine.model.expressions.pattern import pattern
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.rule import minute_of
-from engine.model.pattern import pattern
-from engine.model.reader import one_of
+from engine.model.validation.checked import Checked, TimeZone
+from engine.model.validation.reader import one_of
 
 JOB: Final = "job"
 EXECUTION: Final = "execution"

@@ -7,8 +7,8 @@ from typing import Annotated, Final, Self, TypeAlias
 
 from pydantic import Field, field_validator, model_validator
 
-from engine.model.checked import JobNames, JobTags
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import JobNames, JobTags
 
 Dollars: TypeAlias = Annotated[float, Field(ge=0, le=9_000)] | None
 OWN_PRICES: Final = ("call", "cpu_hour", "gib_hour", "gb_out")

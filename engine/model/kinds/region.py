@@ -6,10 +6,10 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from engine.model.countries import country_code
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
 from engine.model.resource import CONNECTION
+from engine.model.validation.countries import country_code
 
 Latitude = Annotated[float, Field(ge=-90, le=90)]
 Longitude = Annotated[float, Field(ge=-180, le=180)]

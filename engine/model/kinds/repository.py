@@ -8,12 +8,12 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field, SecretStr, field_validator, model_validator
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Duration
-from engine.model.hooks import SenderName
+from engine.model.credentials.redaction import redacted_url
+from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
-from engine.model.redaction import redacted_url
 from engine.model.resource import CONNECTION
+from engine.model.validation.checked import Duration
 
 EVERYWHERE: Final = "*"
 INTERVAL_US_MIN: Final = 1_000_000

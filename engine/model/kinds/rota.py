@@ -10,9 +10,9 @@ from pydantic import Field, field_validator
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, Names, TimeZone, reference_schema
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.rule import channel_keys
+from engine.model.validation.checked import Duration, Names, TimeZone, reference_schema
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 

@@ -10,12 +10,19 @@ from pydantic import Field, field_validator, model_validator
 from engine.core.clock import MINUTE_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, JobNames, JobTags, Names, TimeZone, reference_schema
 from engine.model.incident import AlertKind
-from engine.model.job import Job
+from engine.model.jobs.job import Job
+from engine.model.jobs.selectors import selects
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.resource import key_of
-from engine.model.selecting import selects
+from engine.model.validation.checked import (
+    Duration,
+    JobNames,
+    JobTags,
+    Names,
+    TimeZone,
+    reference_schema,
+)
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 

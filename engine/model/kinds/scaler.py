@@ -7,12 +7,12 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Duration, reference_schema
 from engine.model.connected import ConnectionMixin
-from engine.model.job import Job
+from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.job import Job
+from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.redaction import redacted_url
-from engine.model.tags import has_tag, split_tag
+from engine.model.validation.checked import Duration, reference_schema
 
 EVERYWHERE: Final = "*"
 NAMES_MAX: Final = 100

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import Field, field_validator
 
-from engine.model.event_schema import validator_of
+from engine.model.events.event_schema import validator_of
 from engine.model.kinds import Spec, kind
 
 TYPES_MAX: Final = 100

@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 from pydantic import Field, SecretStr, field_validator
 
-from engine.model.hosts import read_host
+from engine.model.credentials.hosts import read_host
 from engine.model.kinds import Spec, kind
 
 LENGTH_MAX: Final = 16 * 1024

@@ -6,12 +6,12 @@ from typing import Annotated, Final, Self
 
 from pydantic import Field, SecretStr, ValidationInfo, field_validator, model_validator
 
-from engine.model.checked import Expression, reference_schema
 from engine.model.connected import ConnectionMixin
-from engine.model.event import CLUSTER_EVENT_PREFIX, matches_event_type
-from engine.model.expression import LENGTH_MAX
+from engine.model.credentials.redaction import redacted_url
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, matches_event_type
+from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.redaction import redacted_url
+from engine.model.validation.checked import Expression, reference_schema
 
 TYPES_MAX: Final = 100
 EVERYWHERE: Final = "*"

@@ -7,8 +7,8 @@ from typing import Annotated
 from pydantic import Field, field_validator
 
 from engine.core.rates import OFF, parse_rate
-from engine.model.checked import Duration
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Duration
 
 
 @kind("target", plural="targets", is_global=True)

@@ -15,14 +15,14 @@ from pydantic import (
 from engine.core.clock import MINUTE_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.checked import Duration, Expression, TimeZone, reference_schema
 from engine.model.connected import ConnectionMixin
-from engine.model.event import CLUSTER_EVENT_PREFIX
-from engine.model.event_batch import EVENTS_MAX, Intake
-from engine.model.expression import LENGTH_MAX
-from engine.model.hooks import SenderName
+from engine.model.events.event import CLUSTER_EVENT_PREFIX
+from engine.model.events.event_batch import EVENTS_MAX, Intake
+from engine.model.events.hooks import SenderName
+from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.kinds.rule import is_within, span_of
+from engine.model.validation.checked import Duration, Expression, TimeZone, reference_schema
 from engine.timing.local_days import DAY_US, first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 

@@ -9,17 +9,17 @@ from urllib.parse import urlsplit
 import msgspec
 from pydantic import Field, SecretStr, field_validator, model_validator
 
-from engine.core.additions import extension_names
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
-from engine.model.checked import Duration, reference_schema
-from engine.model.hosts import host_port_of, read_host
-from engine.model.job import Document
+from engine.core.extensions import extension_names
+from engine.model.credentials.hosts import host_port_of, read_host
+from engine.model.credentials.references import REFERENCE, looks_like_reference
+from engine.model.credentials.vault import Vault, VaultAccess
+from engine.model.jobs.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
 from engine.model.kinds.secret import HOSTS_MAX
-from engine.model.references import REFERENCE, looks_like_reference
-from engine.model.vault import Vault, VaultAccess
+from engine.model.validation.checked import Duration, reference_schema
 
 Auth: TypeAlias = Literal["token", "approle", "kubernetes"]
 REQUIRED_PROVIDER_FIELDS: Final[dict[str, tuple[str, ...]]] = {

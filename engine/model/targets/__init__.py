@@ -16,13 +16,13 @@ from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 import msgspec
 from pydantic import ValidationError
 
-from engine.core.additions import UnusableExtension, load
 from engine.core.errors import Problem
+from engine.core.extensions import UnusableExtension, load
 from engine.core.registry import import_all
-from engine.model.checked import Checked, problem_of
-from engine.model.job import Document, Target
-from engine.model.references import REFERENCE, resolve_references
-from engine.model.texts import map_texts
+from engine.model.credentials.references import REFERENCE, resolve_references
+from engine.model.jobs.job import Document, Target
+from engine.model.validation.checked import Checked, problem_of
+from engine.model.validation.texts import map_texts
 
 OPTIONS_CACHE_SIZE: Final = 65_536
 
@@ -50,7 +50,10 @@ class Options(Checked):
 
         def fill(field: str, text: str) -> str:
             if self.expands_dollars(field):
-                from engine.model.dollar_expansion import escape_dollars, isolate  # rarely needed
+                from engine.model.expressions.dollar_expansion import (  # rarely needed
+                    escape_dollars,
+                    isolate,
+                )
 
                 return resolve_references(
                     isolate(text, REFERENCE), namespace, values, escape_dollars

@@ -9,11 +9,11 @@ from typing import Annotated, ClassVar, Final, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from engine.model.checked import Duration
-from engine.model.cloudevent import MODE, STRUCTURED
-from engine.model.references import REFERENCE
+from engine.model.credentials.references import REFERENCE
+from engine.model.jobs.cloudevent import MODE, STRUCTURED
 from engine.model.targets import protocol
 from engine.model.targets.server import BODY_MAX, WEB, Message
+from engine.model.validation.checked import Duration
 
 _GROUP: Final = "MessageGroupId"
 _EVENT: Final = ("Source", "DetailType")

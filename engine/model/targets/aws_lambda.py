@@ -7,7 +7,7 @@ from typing import Annotated, ClassVar, Self
 
 from pydantic import Field, model_validator
 
-from engine.model.cloudevent import MODE, STRUCTURED
+from engine.model.jobs.cloudevent import MODE, STRUCTURED
 from engine.model.targets import protocol
 from engine.model.targets.server import HEADERS_MAX, WEB, JsonBody, Message
 

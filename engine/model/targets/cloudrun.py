@@ -7,10 +7,10 @@ from typing import Annotated, ClassVar, Final, TypeVar
 
 from pydantic import Field, field_validator
 
-from engine.model.references import REFERENCE
+from engine.model.credentials.references import REFERENCE
 from engine.model.targets import protocol
-from engine.model.targets.line import holds_secret
 from engine.model.targets.server import WEB, Server
+from engine.model.targets.shell_command import holds_secret
 
 TEXT_MAX: Final = 32_768
 ENTRIES_MAX: Final = 100

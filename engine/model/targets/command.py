@@ -8,9 +8,9 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
-from engine.model.programs import program_of
+from engine.model.jobs.programs import program_of
 from engine.model.targets import protocol
-from engine.model.targets.line import NAMES_MAX, Line, is_path
+from engine.model.targets.shell_command import NAMES_MAX, Line, is_path
 
 _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
 HOST_SYSTEM_PATHS: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")

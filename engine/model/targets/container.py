@@ -9,11 +9,11 @@ from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
 from pydantic import ConfigDict, Field, field_validator, model_validator
 
-from engine.model.checked import reference_schema
-from engine.model.redaction import is_secret_reference
-from engine.model.references import REFERENCE
+from engine.model.credentials.redaction import is_secret_reference
+from engine.model.credentials.references import REFERENCE
 from engine.model.targets import protocol
-from engine.model.targets.line import (
+from engine.model.targets.server import Server
+from engine.model.targets.shell_command import (
     NAMES_MAX,
     TEXT_MAX,
     OutputLimit,
@@ -21,7 +21,7 @@ from engine.model.targets.line import (
     check_absolute_path,
     checked_variables,
 )
-from engine.model.targets.server import Server
+from engine.model.validation.checked import reference_schema
 
 _WORD: Final = r"[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*"
 _IMAGE: Final = re.compile(

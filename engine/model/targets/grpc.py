@@ -8,9 +8,9 @@ from typing import Annotated, ClassVar, Final
 
 from pydantic import Field, field_validator
 
-from engine.model.checked import Base64
 from engine.model.targets import protocol
 from engine.model.targets.server import BODY_MAX, HEADERS_MAX, JsonBody, Message
+from engine.model.validation.checked import Base64
 
 _KEY: Final = re.compile(r"(?!grpc-)[a-z0-9_.-]+", re.IGNORECASE)
 

@@ -9,9 +9,9 @@ from pydantic import Field, field_validator
 
 from engine.core.durations import parse_duration
 from engine.core.ids import ping_key
-from engine.model.checked import Duration
-from engine.model.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.targets import Options, options_of, protocol
+from engine.model.validation.checked import Duration
 from engine.timing.interval import shortest_interval
 from engine.timing.schedule import Schedule
 

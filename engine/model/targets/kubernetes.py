@@ -9,11 +9,11 @@ from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 import msgspec
 from pydantic import Field, JsonValue, field_validator, model_validator
 
-from engine.model.checked import Duration
 from engine.model.connection import connection_of
 from engine.model.targets import protocol
-from engine.model.targets.line import OUTPUT_MAX, holds_secret
 from engine.model.targets.server import BODY_MAX, Server
+from engine.model.targets.shell_command import OUTPUT_MAX, holds_secret
+from engine.model.validation.checked import Duration
 
 Json: TypeAlias = dict[str, Any]
 

@@ -8,9 +8,9 @@ from typing import Annotated, ClassVar, Final, Self
 from pydantic import AfterValidator, Field, model_validator
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Duration
 from engine.model.targets import protocol
 from engine.model.targets.server import Message
+from engine.model.validation.checked import Duration
 
 NAME_BYTES_MAX: Final = 255
 

@@ -8,13 +8,13 @@ from typing import Annotated, ClassVar, Final, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
-from engine.model.checked import reference_schema
-from engine.model.cloudevent import CloudEvent
 from engine.model.connection import Connection, connection_of
-from engine.model.hosts import HostPort
-from engine.model.redaction import is_secret_reference, is_sensitive
-from engine.model.references import REFERENCE, body_escaper, resolve_references
+from engine.model.credentials.hosts import HostPort
+from engine.model.credentials.redaction import is_secret_reference, is_sensitive
+from engine.model.credentials.references import REFERENCE, body_escaper, resolve_references
+from engine.model.jobs.cloudevent import CloudEvent
 from engine.model.targets import PROTOCOLS, Options
+from engine.model.validation.checked import reference_schema
 
 BODY_MAX: Final = 64 * 1024
 HEADERS_MAX: Final = 100

@@ -18,8 +18,8 @@ from pydantic import (
 )
 
 from engine.model.connection import Connection, connection_of
-from engine.model.placeholders import NAME, for_mysql, for_postgresql
-from engine.model.references import REFERENCE
+from engine.model.credentials.references import REFERENCE
+from engine.model.expressions.placeholders import NAME, for_mysql, for_postgresql
 from engine.model.targets import protocol
 from engine.model.targets.server import BODY_MAX, Server
 

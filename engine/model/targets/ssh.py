@@ -10,11 +10,11 @@ from urllib.parse import unquote
 from pydantic import field_validator
 
 from engine.model.connection import Connection, connection_of
-from engine.model.host_keys import HostKeys, read_host_keys
-from engine.model.programs import program_of
+from engine.model.credentials.host_keys import HostKeys, read_host_keys
+from engine.model.jobs.programs import program_of
 from engine.model.targets import protocol
-from engine.model.targets.line import Line
 from engine.model.targets.server import Server
+from engine.model.targets.shell_command import Line
 
 _URL: Final = re.compile(r"ssh://[^/?#]+/?(?:\?fingerprint=([^&#]*))?")
 

@@ -17,9 +17,9 @@ from pydantic import (
 )
 
 from engine.core.durations import parse_duration
-from engine.model.checked import Checked, Duration, Expression, reference_schema
-from engine.model.expression import expressions_in
+from engine.model.expressions.expression import expressions_in
 from engine.model.targets import Options, protocol
+from engine.model.validation.checked import Checked, Duration, Expression, reference_schema
 
 NODES_MAX: Final = 10_000
 EDGES_MAX: Final = 50_000

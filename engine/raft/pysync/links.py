@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from pysyncobj.tcp_connection import CONNECTION_STATE
 
-from engine.core.lasting import ExpiringValue
+from engine.core.expiring import ExpiringValue
 from engine.raft.pysync.library import now
 from engine.raft.pysync.wire import PeerTransport
 

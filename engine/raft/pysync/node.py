@@ -14,17 +14,17 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from engine.core.aside import quarantine_files
-from engine.core.lasting import ExpiringValue
+from engine.core.expiring import ExpiringValue
+from engine.core.quarantine import quarantine_files
 from engine.core.supervisor import critical_thread
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.config import RaftConfig
 from engine.raft.pysync.hold import SnapshotHold
 from engine.raft.pysync.library import ROLES, Damaged, DiskFault, Fatal, Node, log, now
 from engine.raft.pysync.links import FaultInjectingTransport, Links
-from engine.raft.pysync.names import resolve_bind_address
 from engine.raft.pysync.proposals import Done, Failure, Proposal
 from engine.raft.pysync.replica import Machine, Replica
+from engine.raft.pysync.resolver import resolve_bind_address
 from engine.raft.pysync.snapshots import open_snapshot
 from engine.raft.pysync.status import PeerStatus, RaftStatus, observe
 

@@ -19,10 +19,10 @@ from typing import Any, ClassVar, Final, TypeAlias
 from engine.core.ids import Instant
 from engine.core.registry import import_all
 from engine.core.value import Record, Value
-from engine.guard.giving import GrantedAccess
+from engine.guard.escalation import GrantedAccess
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.job import Document
-from engine.state.reading import EventContext
+from engine.model.jobs.job import Document
+from engine.state.event_documents import EventContext
 from engine.state.replicas import ReplicationUpdate
 
 

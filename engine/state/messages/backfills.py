@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.backfill import Backfill
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.backfill import Backfill
+from engine.state.event_documents import EventContext
 from engine.state.features import BY_GENERATION
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 
 class StartBackfill(Command, frozen=True, kw_only=True):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from engine.model.archived import BackupProgress
+from engine.model.backup_progress import BackupProgress
 from engine.state.messages import Command, Event
 
 FEATURE = "online backups"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from engine.core.ids import Instant, JobId
 from engine.model.calendar import Calendar
-from engine.model.job import Document, Job
+from engine.model.jobs.job import Document, Job
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
-from engine.state.reading import EventContext
 
 
 class SaveCalendar(Command, frozen=True, kw_only=True):

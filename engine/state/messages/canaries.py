@@ -9,10 +9,10 @@ from collections.abc import Iterable
 
 from engine.core.ids import JobId
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
-from engine.model.canary import Canary
-from engine.model.job import Document, Job
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import Document, Job
+from engine.state.event_documents import EventContext, job_identity
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, job_identity
 
 
 class EndCanary(Command, frozen=True, kw_only=True):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from engine.core.ids import Instant, JobId
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, summary
 
 CERTIFICATE_LEVEL: Final = 3
 """The log format level from which nodes store each other's TLS certificates."""

@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import EventBatch, Intake, PartialSequence
-from engine.model.execution import Change
-from engine.model.job import Job
+from engine.model.events.event_batch import EventBatch, Intake, PartialSequence
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Change
 from engine.state.messages import Command, Event
 
 

@@ -10,19 +10,19 @@ from msgspec import field
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.delegation import workflow_input_needs
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
-from engine.model.change import job_with_change
-from engine.model.checkpoint import Checkpoint
-from engine.model.execution import AttemptResult, Change, Execution, Status, Trigger
-from engine.model.job import Document, Job
-from engine.model.references import change_has_escapes
-from engine.state.messages import Command, Event
-from engine.state.reading import (
+from engine.model.credentials.references import change_has_escapes
+from engine.model.jobs.job import Document, Job
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
+from engine.model.workflows.checkpoint import Checkpoint
+from engine.state.event_documents import (
     EventContext,
     approximate_duration,
     job_identity,
     shorten_line,
     summary,
 )
+from engine.state.messages import Command, Event
 
 
 class TriggerJob(Command, frozen=True, kw_only=True):

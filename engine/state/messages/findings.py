@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.finding import Finding, FindingState
-from engine.model.job import Document, Job
+from engine.model.jobs.job import Document, Job
+from engine.state.event_documents import EventContext, job_identity
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, job_identity
 
 
 class RecordFindings(Command, frozen=True, kw_only=True):

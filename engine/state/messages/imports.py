@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup
-from engine.model.execution import Status, Trigger
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import Status, Trigger
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 
 class ImportedJob(NamedTuple):

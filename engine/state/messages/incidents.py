@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.incident import Incident
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 
 class RecordIncidents(Command, frozen=True, kw_only=True):

@@ -11,13 +11,13 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.guard.delegation import is_job_takeover, job_delegations
 from engine.guard.need import Need, StateLookup, needs_on_job, permission_for_spec, target_needs
-from engine.model.canary import CanaryRule
-from engine.model.job import Document, Job, JobSpec
+from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.targets import is_login
+from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Skip
-from engine.state.reading import EventContext, job_identity
 
 
 class NewJob(Record, frozen=True, kw_only=True):

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 
 from engine.core.ids import Instant, JobId
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.model_card import ModelCard
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 
 class RecordModels(Command, frozen=True, kw_only=True):

@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from engine.core.clock import rfc3339
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.pause_document import describe_pause
+from engine.state.event_documents import EventContext, job_identity
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, job_identity
 
 
 class PauseJobs(Command, frozen=True, kw_only=True):

@@ -6,11 +6,11 @@ from enum import StrEnum
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
-from engine.model.execution import Execution
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import Execution
+from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Fire, Skip
-from engine.state.reading import EventContext, summary
 
 
 class Signal(StrEnum):

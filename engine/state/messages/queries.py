@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from engine.guard.need import Need, StateLookup
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.saved_query import SavedQuery
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 
 class SaveQuery(Command, frozen=True, kw_only=True):

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from engine.core.ids import ExecutionId, Instant
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.redrive import Redrive
+from engine.model.runs.redrive import Redrive
 from engine.state.messages import Command, Event
 
 

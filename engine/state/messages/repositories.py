@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import field
 
-from engine.model.synced import RepositorySyncState, SyncedResource
+from engine.model.repository_sync import RepositorySyncState, SyncedResource
 from engine.state.messages import Command, Event
 
 FEATURE = "Git repositories"

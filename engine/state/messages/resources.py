@@ -14,14 +14,14 @@ from engine.guard.delegation import (
     only_disables,
     resource_delegations,
 )
-from engine.guard.giving import GrantedAccess, access_granted_by
+from engine.guard.escalation import GrantedAccess, access_granted_by
 from engine.guard.need import Need, StateLookup
 from engine.model.incident import AlertKind
-from engine.model.job import Document
+from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import Resource, key_of
+from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext
 
 LEVEL_4_FIELDS: Final = {
     "rule": ("remind_every",),

@@ -6,10 +6,10 @@ from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.circuit import Circuit
-from engine.model.execution import Execution
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import Execution
+from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, summary
 
 
 class SwitchTarget(Command, frozen=True, kw_only=True):

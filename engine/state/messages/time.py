@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from engine.core.ids import Instant, JobId
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.state.event_documents import EventContext, approximate_duration, summary
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, approximate_duration, summary
 from engine.timing.schedule import Span
 
 

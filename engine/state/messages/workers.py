@@ -7,11 +7,11 @@ from typing import NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.guard.need import Need, StateLookup
-from engine.model.execution import AttemptResult, Execution
-from engine.model.job import Document
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import AttemptResult, Execution
+from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Lost
-from engine.state.reading import EventContext, summary
 from engine.state.workers import Worker, describe_worker
 
 

@@ -7,12 +7,12 @@ from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup, needs_on_job
-from engine.model.checkpoint import Checkpoint
-from engine.model.execution import AttemptOutcome, Change, Execution, Part
-from engine.model.job import Document, Job
-from engine.model.workflow import StepStatus
+from engine.model.jobs.job import Document, Job
+from engine.model.runs.execution import AttemptOutcome, Change, Execution, Part
+from engine.model.workflows.checkpoint import Checkpoint
+from engine.model.workflows.workflow import StepStatus
+from engine.state.event_documents import EventContext, job_identity, summary
 from engine.state.messages import Command, Event
-from engine.state.reading import EventContext, job_identity, summary
 
 
 class Spread(NamedTuple):

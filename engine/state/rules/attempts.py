@@ -7,10 +7,16 @@ from collections.abc import Generator
 from msgspec import UNSET, structs
 
 from engine.core.ids import Instant
-from engine.model.execution import EXTERNAL_EPOCH, AttemptOutcome, AttemptResult, Execution, Status
-from engine.model.job import Guarantee, Job
-from engine.model.retry import retry_wait_us
-from engine.model.steps import merged_lease_trace, unfinished_trace_json
+from engine.model.jobs.job import Guarantee, Job
+from engine.model.jobs.retry import retry_wait_us
+from engine.model.runs.attempt_trace import merged_lease_trace, unfinished_trace_json
+from engine.model.runs.execution import (
+    EXTERNAL_EPOCH,
+    AttemptOutcome,
+    AttemptResult,
+    Execution,
+    Status,
+)
 from engine.state.command_leases import is_command, lease_to_former_leader
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (

@@ -11,7 +11,7 @@ import msgspec
 from engine.core.ids import Instant, person_id
 from engine.model.resource import Resource, key_of
 from engine.model.targets.workflow import Approval
-from engine.model.workflow import graph_of
+from engine.model.workflows.workflow import graph_of
 from engine.proof.record import RESTARTED
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.audit import (

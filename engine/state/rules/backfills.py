@@ -6,9 +6,9 @@ from dataclasses import replace
 from typing import Final
 
 from engine.core.ids import backfill_execution_id
-from engine.model.backfill import BackfillState
-from engine.model.execution import Execution, Status, Trigger
-from engine.model.job import Concurrency
+from engine.model.jobs.job import Concurrency
+from engine.model.runs.backfill import BackfillState
+from engine.model.runs.execution import Execution, Status, Trigger
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backfills import (
     BackfillAdvanced,
@@ -23,7 +23,7 @@ from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import backfill_cancellation, stop
 from engine.state.rules.jobs import job_not_found, reject_stale_generation
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import apply_rate_quota
+from engine.state.rules.slots import apply_rate_quota
 from engine.state.state import State
 
 RUNNING_MAX: Final = 100

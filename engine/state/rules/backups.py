@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from engine.model.archived import BackupProgress
+from engine.model.backup_progress import BackupProgress
 from engine.model.resource import BACKUP, key_of
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backups import AskBackup, BackupNoted, NoteBackup

@@ -14,7 +14,7 @@ from engine.state.messages.calendars import (
     DeleteCalendar,
     SaveCalendar,
 )
-from engine.state.rules.awaited import recheck_all_dependents
+from engine.state.rules.dependency_tracking import recheck_all_dependents
 from engine.state.rules.endings import (
     backfill_cancellation,
     reject_past_next_fire,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import JobId
-from engine.model.canary import Canary
-from engine.model.job import Job
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import Job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import (
     CanaryBegan,

@@ -11,8 +11,8 @@ from collections.abc import Generator
 from msgspec import structs
 
 from engine.core.durations import parse_duration
-from engine.model.execution import EXTERNAL_EPOCH, AttemptOutcome, Execution, Lease, Status
-from engine.model.workflow import StepStatus, graph_of
+from engine.model.runs.execution import EXTERNAL_EPOCH, AttemptOutcome, Execution, Lease, Status
+from engine.model.workflows.workflow import StepStatus, graph_of
 from engine.state.flows import Abort
 from engine.state.messages import Event
 from engine.state.messages.workflows import FlowAborted

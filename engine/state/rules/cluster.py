@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from engine.core.ids import Instant
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.cluster import (
     Barrier,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import Final
 
-from engine.model.execution import Status
-from engine.model.workflow import StepStatus
+from engine.model.runs.execution import Status
+from engine.model.workflows.workflow import StepStatus
 from engine.state.deadlocks import Deadlock, find_deadlock, is_waiting_step
 from engine.state.messages import Event
 from engine.state.rules.endings import end_execution

@@ -8,11 +8,11 @@ from msgspec import structs
 
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, JobId
-from engine.model.dependencies import FIELD, cycle_message, find_dependency_cycle
-from engine.model.dependencies import sort_by_dependencies as in_order
-from engine.model.execution import Execution, Status
-from engine.model.job import Job, JobSpec, WhenFull
-from engine.state.awaited import DependencyCheck, check_dependencies, job_id_by_name
+from engine.model.jobs.dependencies import FIELD, cycle_message, find_dependency_cycle
+from engine.model.jobs.dependencies import sort_by_dependencies as in_order
+from engine.model.jobs.job import Job, JobSpec, WhenFull
+from engine.model.runs.execution import Execution, Status
+from engine.state.dependencies import DependencyCheck, check_dependencies, job_id_by_name
 from engine.state.messages import Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -24,8 +24,8 @@ from engine.state.messages.jobs import NewJob
 from engine.state.referrers import starters_of
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context
-from engine.state.rules.shares import apply_rate_quota
-from engine.state.shares import capacity_for
+from engine.state.rules.slots import apply_rate_quota
+from engine.state.slots import capacity_for
 from engine.state.state import State, full_name
 
 # ---- jobs ---------------------------------------------------------------------------------------

@@ -9,21 +9,21 @@ from typing import Final
 from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
-from engine.model.backfill import Backfill, BackfillState
-from engine.model.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from engine.model.job import Job
-from engine.model.steps import interrupted_trace_json
-from engine.model.workflow import graph_of
+from engine.model.jobs.job import Job
+from engine.model.runs.attempt_trace import interrupted_trace_json
+from engine.model.runs.backfill import Backfill, BackfillState
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from engine.model.workflows.workflow import graph_of
 from engine.state.command_leases import is_command, mark_stopping
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
-from engine.state.rules.awaited import note_end, update_waiting_index
-from engine.state.rules.offers import dequeue_from_workers
+from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
-from engine.state.rules.shares import update_slot_usage
+from engine.state.rules.slots import update_slot_usage
 from engine.state.rules.steps import failed_by_injection, finish_step
+from engine.state.rules.worker_queue import dequeue_from_workers
 from engine.state.state import LastRun, State
 
 _SUCCESS: Final = Status.SUCCESS

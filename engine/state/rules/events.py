@@ -12,10 +12,10 @@ from itertools import groupby, islice
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, batch_due_us
-from engine.model.execution import Execution, Status, Trigger
-from engine.model.job import Concurrency, Job
-from engine.model.trace_context import traceparent_of_events
+from engine.model.events.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, batch_due_us
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.trace_context import traceparent_of_events
 from engine.state.event_batches import (
     PLACES_MAX,
     TAKEN_MAX,
@@ -42,7 +42,7 @@ from engine.state.rules.endings import end_execution, stop
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import flow_prepared_event
 from engine.state.rules.sequences import follow, open_batch
-from engine.state.rules.shares import apply_rate_quota
+from engine.state.rules.slots import apply_rate_quota
 from engine.state.state import State
 
 OWN_RUN_MARKER: Final = "+"

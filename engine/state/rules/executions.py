@@ -5,12 +5,19 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant, execution_id
-from engine.model.execution import EARLIER_RUN, EXTERNAL_EPOCH, Execution, Lease, Status, Trigger
-from engine.model.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
+from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
 from engine.model.pause_document import describe_pause
-from engine.state.awaited import DEPENDENCIES_MET, check_dependencies
+from engine.model.runs.execution import (
+    EARLIER_RUN,
+    EXTERNAL_EPOCH,
+    Execution,
+    Lease,
+    Status,
+    Trigger,
+)
 from engine.state.broadcast import required_labels
+from engine.state.dependencies import DEPENDENCIES_MET, check_dependencies
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -24,11 +31,16 @@ from engine.state.messages.executions import (
     StartExecutions,
     TriggerJob,
 )
-from engine.state.rules.awaited import note_manual_run, note_run, note_skip, update_waiting_index
 from engine.state.rules.canaries import count_canary_run
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.dependencies import claim_with_dependency_wait, resolve_dependency_wait
+from engine.state.rules.dependency_tracking import (
+    note_manual_run,
+    note_run,
+    note_skip,
+    update_waiting_index,
+)
 from engine.state.rules.endings import (
     claimable,
     injected_run,
@@ -37,10 +49,9 @@ from engine.state.rules.endings import (
     stop,
 )
 from engine.state.rules.jobs import job_not_found
-from engine.state.rules.offers import dequeue_from_workers, enqueue_for_worker, waiting_for_worker
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resume
-from engine.state.rules.shares import (
+from engine.state.rules.slots import (
     acquire_slots,
     apply_rate_quota,
     claim_with_slots,
@@ -48,8 +59,13 @@ from engine.state.rules.shares import (
     update_slot_usage,
 )
 from engine.state.rules.steps import begin_flow
+from engine.state.rules.worker_queue import (
+    dequeue_from_workers,
+    enqueue_for_worker,
+    waiting_for_worker,
+)
 from engine.state.run_queue import runs_ahead
-from engine.state.shares import capacity_for, is_bounded
+from engine.state.slots import capacity_for, is_bounded
 from engine.state.state import REQUESTS_MAX, LastRun, State
 
 # Aliases for enum members that every run uses: a lookup costs as much as a line of a rule.

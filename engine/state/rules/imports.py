@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from engine.core.ids import Instant
-from engine.model.execution import Status
+from engine.model.runs.execution import Status
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.imports import ExecutionsImported, ImportedRun, ImportExecutions
 from engine.state.rules.registry import Context, Decision, decides, evolves

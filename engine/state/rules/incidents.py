@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant
 from engine.model.incident import Incident
-from engine.model.workflow import workflow_id
+from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.incidents import (
     AnswerIncident,

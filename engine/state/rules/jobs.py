@@ -5,10 +5,10 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import Instant, JobId
-from engine.model.canary import Canary, first_unsupported_difference
-from engine.model.job import Job, JobSpec
+from engine.model.jobs.canary import Canary, first_unsupported_difference
+from engine.model.jobs.interning import intern_job
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import Scope, ScopeKind
-from engine.model.sharing import intern_job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
@@ -23,11 +23,16 @@ from engine.state.messages.jobs import (
     UpdateJob,
 )
 from engine.state.referrers import index_steps, unindex_steps
-from engine.state.rules.awaited import follow, note_switch, recheck_dependents, remove_dependencies
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
     reject_if_referenced,
     sort_by_dependencies,
+)
+from engine.state.rules.dependency_tracking import (
+    follow,
+    note_switch,
+    recheck_dependents,
+    remove_dependencies,
 )
 from engine.state.rules.endings import (
     backfill_cancellation,
@@ -38,12 +43,12 @@ from engine.state.rules.endings import (
     stop_now,
     supersede,
 )
-from engine.state.rules.offers import requeue_waiting_runs
 from engine.state.rules.owners import disown, own_job
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resources import reject_missing_references
-from engine.state.rules.shares import reject_over_job_quota
+from engine.state.rules.slots import reject_over_job_quota
+from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.spent import is_spent
 from engine.state.state import State, full_name
 

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.guard.caller import person_behind
 from engine.guard.delegation import is_job_takeover, is_resource_takeover
-from engine.model.job import Job
+from engine.model.jobs.job import Job
 from engine.model.ownership import REPOSITORY_PREFIX, Ownership
 from engine.model.resource import REPOSITORY, Resource
 from engine.state.messages import Accepted, Event, Rejected

@@ -15,7 +15,9 @@ from msgspec import structs
 
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, execution_id
-from engine.model.execution import (
+from engine.model.jobs.job import Job
+from engine.model.runs.attempt_trace import attempt_trace_json
+from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     AttemptOutcome,
     AttemptResult,
@@ -23,8 +25,6 @@ from engine.model.execution import (
     Status,
     Trigger,
 )
-from engine.model.job import Job
-from engine.model.steps import attempt_trace_json
 from engine.model.targets.heartbeat import UNREPORTED, heartbeat_of
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import AttemptBegun, AttemptEnded

@@ -7,9 +7,9 @@ from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, redriven_execution_id
-from engine.model.execution import Execution, Status, Trigger
-from engine.model.job import Concurrency
-from engine.model.redrive import Redrive, RedriveState
+from engine.model.jobs.job import Concurrency
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.redrive import Redrive, RedriveState
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import ExecutionAdded
 from engine.state.messages.redrives import (
@@ -22,7 +22,7 @@ from engine.state.messages.redrives import (
 )
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import apply_rate_quota
+from engine.state.rules.slots import apply_rate_quota
 from engine.state.state import State
 
 RUNNING_MAX: Final = 20

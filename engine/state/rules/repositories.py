@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec import structs
 
+from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import key_of
-from engine.model.synced import RepositorySyncState
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.repositories import AskSync, NoteSync, RepositorySynced
 from engine.state.rules.cluster import reject_stale_epoch

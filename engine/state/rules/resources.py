@@ -10,8 +10,8 @@ from itertools import chain
 from operator import attrgetter
 from typing import Final
 
-from engine.model.job import JobSpec
-from engine.model.references import is_local, parse_vault_reference
+from engine.model.credentials.references import is_local, parse_vault_reference
+from engine.model.jobs.job import JobSpec
 from engine.model.resource import (
     BACKUP,
     CONNECTION,
@@ -24,7 +24,7 @@ from engine.model.resource import (
     Resource,
     key_of,
 )
-from engine.model.workflow import semaphores_of
+from engine.model.workflows.workflow import semaphores_of
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
     ApplyResources,
@@ -35,7 +35,7 @@ from engine.state.messages.resources import (
 from engine.state.rules.callers import apply_user_edit, forget_identity
 from engine.state.rules.owners import disown, own_resource
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import set_quotas
+from engine.state.rules.slots import set_quotas
 from engine.state.rules.subscriptions import LISTENERS, follow
 from engine.state.state import State, full_name
 

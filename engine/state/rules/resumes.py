@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from engine.core.ids import ExecutionId
-from engine.model.checkpoint import (
+from engine.model.jobs.job import Guarantee, Job
+from engine.model.runs.execution import Execution, Part, Status
+from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
     entry_keys,
@@ -13,9 +15,7 @@ from engine.model.checkpoint import (
     reusable,
     stale_readers,
 )
-from engine.model.execution import Execution, Part, Status
-from engine.model.job import Guarantee, Job
-from engine.model.workflow import Step, StepStatus, graph_of, job_run_by
+from engine.model.workflows.workflow import Step, StepStatus, graph_of, job_run_by
 from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
 from engine.state.messages.executions import ExecutionEnded, TriggerJob

@@ -11,8 +11,8 @@ from collections.abc import Generator, Mapping
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.event_batch import EventBatch, Intake, PartialSequence
-from engine.model.job import Job
+from engine.model.events.event_batch import EventBatch, Intake, PartialSequence
+from engine.model.jobs.job import Job
 from engine.state.event_batches import PLACES_MAX, EventBatches
 from engine.state.messages import Event
 from engine.state.messages.events import (

@@ -13,11 +13,18 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.checkpoint import follow_ups
-from engine.model.execution import Execution, Status
-from engine.model.job import Job
-from engine.model.step_output import unavailable
-from engine.model.workflow import AdjacentStep, Graph, Step, StepStatus, graph_of, is_instant_step
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.checkpoint import follow_ups
+from engine.model.workflows.step_output import unavailable
+from engine.model.workflows.workflow import (
+    AdjacentStep,
+    Graph,
+    Step,
+    StepStatus,
+    graph_of,
+    is_instant_step,
+)
 from engine.state.broadcast import failure_summary
 from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec import structs
 
-from engine.model.event import ON_DEMAND_EVENT_TYPES, matches_event_type
+from engine.model.events.event import ON_DEMAND_EVENT_TYPES, matches_event_type
 from engine.model.resource import Resource
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.subscriptions import (

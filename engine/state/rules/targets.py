@@ -9,7 +9,7 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.circuit import Circuit
-from engine.model.execution import Execution, Status, Trigger
+from engine.model.runs.execution import Execution, Status, Trigger
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.targets import (
     AttemptPutOff,
@@ -23,7 +23,7 @@ from engine.state.messages.targets import (
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import update_slot_usage
+from engine.state.rules.slots import update_slot_usage
 from engine.state.state import State
 
 CIRCUITS_MAX: Final = 1_000

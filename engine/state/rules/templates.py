@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from engine.model.template import PublishedTemplate, template_id, version_order
+from engine.model.templates.template import PublishedTemplate, template_id, version_order
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.templates import (
     PublishTemplate,

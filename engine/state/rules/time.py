@@ -15,13 +15,13 @@ from typing import Any, Final
 from msgspec import structs
 
 from engine.core.ids import Instant
-from engine.model.execution import Execution, Trigger
 from engine.model.pause import Pause
+from engine.model.runs.execution import Execution, Trigger
 from engine.state.entry import Entry
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.time import AimJobs, JobsAimed, SetTimeBack, TimeSetBack
-from engine.state.rules.awaited import recheck_all_dependents
 from engine.state.rules.cluster import reject_stale_epoch
+from engine.state.rules.dependency_tracking import recheck_all_dependents
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State

@@ -9,8 +9,9 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
-from engine.guard.places import NamespaceSet
-from engine.model.execution import (
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.runs.attempt_trace import interrupted_trace_json
+from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     AttemptOutcome,
     AttemptResult,
@@ -18,7 +19,6 @@ from engine.model.execution import (
     Lease,
     Status,
 )
-from engine.model.steps import interrupted_trace_json
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
@@ -41,8 +41,8 @@ from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
 from engine.state.rules.pings import RUN_OUTPUT_MAX, append_output
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.shares import acquire_slots
-from engine.state.shares import is_bounded
+from engine.state.rules.slots import acquire_slots
+from engine.state.slots import is_bounded
 from engine.state.state import State
 from engine.state.workers import (
     WORKER_EXPIRY_US,

@@ -8,7 +8,8 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import step_execution_id
-from engine.model.execution import (
+from engine.model.jobs.job import Concurrency, WhenFull
+from engine.model.runs.execution import (
     AttemptOutcome,
     AttemptResult,
     Execution,
@@ -16,8 +17,7 @@ from engine.model.execution import (
     Status,
     Trigger,
 )
-from engine.model.job import Concurrency, WhenFull
-from engine.model.workflow import Step, StepStatus, graph_of, is_step, step_job
+from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import ExecutionAdded

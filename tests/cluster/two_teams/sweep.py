@@ -15,9 +15,9 @@ from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 from app.cli.main import app as chronosctl
-from app.cli.mcp.server import Assistant
-from app.cli.mcp.tool import CONFIRM, TOOLS
 from app.client.client import Client
+from app.features.mcp.server import Assistant
+from app.features.mcp.tool import CONFIRM, TOOLS
 from tests.cluster.two_teams import requests
 from tests.cluster.two_teams.canaries import find
 from tests.cluster.two_teams.requests import Request

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from engine.dispatch import followed
-from engine.dispatch.grants import GOOGLE_SCOPE
+from engine.dispatch import remote_work
+from engine.dispatch.credentials.grants import GOOGLE_SCOPE
 from engine.model.connection import Connection
 from tests.contract.targets import SECRET, Arrived
 from tests.kit.certificates import Authority
@@ -102,7 +102,9 @@ class CloudRunTarget:
 def target(folder: Path) -> Iterator[CloudRunTarget]:
     made = CloudRunTarget(folder)
     try:
-        with patch.object(followed, "UNREACHABLE_TIMEOUT_S", 1.0):  # whose end the suite waits for
+        with patch.object(
+            remote_work, "UNREACHABLE_TIMEOUT_S", 1.0
+        ):  # whose end the suite waits for
             yield made
     finally:
         made.close()

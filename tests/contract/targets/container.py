@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from engine.dispatch import followed
+from engine.dispatch import remote_work
 from engine.model.connection import Connection
 from tests.contract.targets import SECRET, Arrived
 from tests.contract.targets.command import CommandTarget
@@ -97,7 +97,7 @@ def target(folder: Path) -> Iterator[ContainerTarget]:
     try:
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(
-                followed, "UNREACHABLE_TIMEOUT_S", 1.0
+                remote_work, "UNREACHABLE_TIMEOUT_S", 1.0
             )  # the suite has servers that stay away
             yield made
     finally:

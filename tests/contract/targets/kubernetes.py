@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 import yaml
 
-from engine.dispatch import followed
+from engine.dispatch import remote_work
 from engine.dispatch.dispatcher import Dispatcher, WorkerLimits
 from engine.dispatch.protocols.kubernetes import KubernetesDispatcher
 from engine.model.connection import Connection
@@ -128,7 +128,7 @@ def target(folder: Path) -> Iterator[KubernetesTarget]:
     made = KubernetesTarget(folder)
     try:
         with patch.object(
-            followed, "UNREACHABLE_TIMEOUT_S", 2.0
+            remote_work, "UNREACHABLE_TIMEOUT_S", 2.0
         ):  # nobody waits longer for one that was killed
             yield made
     finally:

@@ -7,10 +7,10 @@ import typer
 from pydantic import BaseModel
 
 from app.cli.main import app as chronosctl
-from app.cli.mcp.server import TOOLS, describe_tool
 from app.cli.serve import app as chronos
 from app.cli.serve import displayable_settings
-from app.config import PREFIX, Config
+from app.config.load import PREFIX, Config
+from app.features.mcp.server import TOOLS, describe_tool
 from tests.kit.compatibility import ACCEPTS, RETURNS
 
 

@@ -1,7 +1,7 @@
 """SQL tables and functions, and resource kinds."""
 
-from engine.history.gate import TABLE_FUNCTIONS
-from engine.history.schema import DAY, JOBS, STEPS, STORED
+from engine.history.sandbox.validation import TABLE_FUNCTIONS
+from engine.history.storage.schema import DAY, JOBS, STEPS, STORED
 from engine.model.kinds import KINDS
 from tests.kit.compatibility import ACCEPTS
 

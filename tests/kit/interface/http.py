@@ -11,9 +11,9 @@ from prometheus_client import CollectorRegistry
 from starlette.testclient import TestClient
 
 from app.cli.serve import openapi_text
-from app.config import Config
+from app.config.load import Config
 from app.console.navigation import find_pages
-from app.observe.metrics import GAUGES, Metrics
+from app.node.metrics import GAUGES, Metrics
 from tests.kit.door import Door
 
 SETTINGS = {"server": {"eventbridge": {"sqs": "default/sqs"}}}

@@ -9,7 +9,7 @@ import json
 import msgspec
 from msgspec import inspect as types
 
-from app.leases.exchange import HeldAttempt
+from app.features.workers.exchange import HeldAttempt
 from engine.proof.record import AuditRecord
 from engine.raft.replica import _Pending
 from engine.state.entry import _Envelope

@@ -12,22 +12,22 @@ from typing import Any
 import httpx
 import msgspec
 
-from app.current_jobs import CurrentJobs
-from app.operate.balancing import COMMENT_PREFIX
-from app.operate.report_dispatch import ReportRecord, report_request_for
-from app.plugins.compiling import compile_into
-from engine.model.execution import AttemptOutcome
+from app.features.jobs.rescheduling import COMMENT_PREFIX
+from app.features.plugins.compiler import compile_into
+from app.features.reports.report_dispatch import ReportRecord, report_request_for
+from app.node.current_jobs import CurrentJobs
 from engine.model.incident import AlertKind, Incident
 from engine.model.kinds import KINDS
+from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.models import RecordModels
+from tests.engine.history.events import make_finding
+from tests.engine.state.test_models import CARD
 from tests.kit.door import Door
 from tests.kit.modules import answering
 from tests.kit.routes.cases import HEARTBEAT, JOB, RESOURCES, TEMPLATE, WORKFLOW
-from tests.unit.engine.history.events import make_finding
-from tests.unit.engine.state.test_models import CARD
 
 _PLACEHOLDER = re.compile(r"\$([a-z_]+)(?::([a-z]+))?")
 

@@ -15,10 +15,10 @@ from zlib import crc32
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request
-from engine.model.execution import Execution, Status
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
-from engine.model.job import Guarantee, Job
-from engine.model.workflow import graph_of, is_step
+from engine.model.jobs.job import Guarantee, Job
+from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.workflow import graph_of, is_step
 from engine.state.messages import Committed, Event, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,

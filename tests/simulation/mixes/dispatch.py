@@ -17,11 +17,11 @@ from urllib.parse import urlsplit
 from engine.core.clock import Clock
 from engine.dispatch import worker
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.reached import job_target_name
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.step_outputs import reply_output, with_output
-from engine.model.execution import AttemptOutcome, AttemptResult
-from engine.model.step_output import TOO_LARGE
+from engine.dispatch.target_names import job_target_name
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.workflows.step_output import TOO_LARGE
 from tests.simulation.loop import VirtualLoop
 from tests.simulation.mixes.scenario import ENTRIES
 

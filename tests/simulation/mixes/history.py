@@ -10,9 +10,9 @@ from types import SimpleNamespace
 from typing import Any
 
 from engine.core.clock import rfc3339
-from engine.history.recent_failures import PastFailure
-from engine.history.rows import empty_rows, project
-from engine.history.schema import STORED
+from engine.history.queries.recent_failures import PastFailure
+from engine.history.storage.rows import empty_rows, project
+from engine.history.storage.schema import STORED
 from engine.state.messages import Committed
 
 _COLUMNS = {table.name: table.names for table in STORED}

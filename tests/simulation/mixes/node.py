@@ -6,14 +6,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from app.gate.gate import Gate
-from app.health import wait_alarms
-from app.keyring import Keyring
-from app.notify.notifier import Notifier
+from app.features.notifications.notifier import Notifier
+from app.node.health import wait_alarms
+from app.node.keyring import Keyring
+from app.writes.gate import Gate
 from engine.core.supervisor import Work
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.guards.keeper import TargetCoordinator
-from engine.history.recent_failures import PastFailure
+from engine.dispatch.guards.coordinator import TargetCoordinator
+from engine.history.queries.recent_failures import PastFailure
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
 from tests.simulation.mixes.dispatch import Response, VirtualWorker

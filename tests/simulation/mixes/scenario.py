@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import permutations
 from typing import Any
 
-from engine.model.workflow_document import as_job
+from engine.model.workflows.workflow_document import as_job
 
 Document = dict[str, Any]
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from app.workbench.resume import ResumePlanner
+from app.features.workflows.resume import ResumePlanner
 from engine.core.clock import rfc3339
-from engine.model.canary import CanaryRule
-from engine.model.event import event_of
-from engine.model.job import Job
+from engine.model.events.event import event_of
+from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.state.messages.pings import Signal
 from tests.simulation.mixes.scenario import BEHAVIORS, HEARTBEAT_PERIOD_S, HOST, TEAM

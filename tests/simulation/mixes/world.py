@@ -13,9 +13,10 @@ import random
 from collections.abc import Iterator
 from unittest import mock
 
-from app.gate import events, pings
-from app.notify import notifier
-from app.notify.sending import Undelivered
+from app.features.heartbeats import writes as pings
+from app.features.notifications import notifier
+from app.features.notifications.sending import Undelivered
+from app.features.triggers import writes as events
 from engine.core.containment import ItemFailures
 from engine.model.incident import Incident, Message
 from tests.simulation.edge import Harm

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from engine.model.workflow_document import as_job
+from engine.model.workflows.workflow_document import as_job
 from tests.torture.features.records import BYSTANDER, CLEANUP, COMMAND_LOG, COMMAND_MUTEX, ENTRIES
 
 Document = dict[str, Any]

@@ -24,17 +24,17 @@ from engine.dispatch.dispatcher import (
     WorkerLimits,
     dispatchers,
 )
-from engine.dispatch.followed import run_remote_work
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.container.engine import SOCKET, Engine
 from engine.dispatch.protocols.container.run import ContainerRun, remove_finished_containers
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.remote_work import run_remote_work
 from engine.dispatch.replies import AttemptProgress, Refusal, Reply
-from engine.dispatch.reports import AttemptKey
+from engine.dispatch.result_buffer import AttemptKey
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.container import Container as Options
-from engine.model.targets.line import OUTPUT_MAX
+from engine.model.targets.shell_command import OUTPUT_MAX
 
 log = structlog.get_logger(__name__)
 

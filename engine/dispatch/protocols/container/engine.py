@@ -16,8 +16,8 @@ from typing import Any, Final
 import httpx
 import msgspec
 
+from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.replies import Refusal, describe_error
-from engine.dispatch.tls import context_by_scheme
 from engine.model.connection import Connection
 from engine.model.targets.server import hosts_of
 

@@ -14,13 +14,13 @@ from engine.dispatch.commands import OnOutput, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.followed import RETRY_DELAY_S, RemoteWork, remote_work_name
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
+from engine.dispatch.remote_work import RETRY_DELAY_S, RemoteWork, remote_work_name
 from engine.dispatch.replies import Refusal, Reply
-from engine.model.step_output import unavailable
 from engine.model.targets.container import Container as Options
 from engine.model.targets.container import arguments_of
+from engine.model.workflows.step_output import unavailable
 
 log = structlog.get_logger(__name__)
 

@@ -13,8 +13,9 @@ from grpc import ChannelConnectivity, StatusCode
 from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 
 from engine.dispatch.carrier import Carrier
+from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
-from engine.dispatch.headers import USER_AGENT, auth_header
+from engine.dispatch.http.headers import USER_AGENT, auth_header
 from engine.dispatch.protocols.grpc.methods import (
     VERSIONS,
     Metadata,
@@ -23,9 +24,8 @@ from engine.dispatch.protocols.grpc.methods import (
     find_method,
 )
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import trusted_ca_pem
 from engine.model.connection import Connection
-from engine.model.job import WebhookAuth
+from engine.model.jobs.job import WebhookAuth
 from engine.model.targets.grpc import Grpc as Options
 from engine.model.targets.server import hosts_of
 

@@ -24,7 +24,12 @@ from grpc_reflection.v1alpha.reflection_pb2 import (
 
 from engine.dispatch.protocols.grpc.messages import TypeResolver, message_value
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, unavailable, value_output
+from engine.model.workflows.step_output import (
+    OUTPUT_BYTES_MAX,
+    TOO_LARGE,
+    unavailable,
+    value_output,
+)
 
 VERSIONS: Final = ("v1", "v1alpha")
 """The versions of the reflection service to try. Both use the same messages."""

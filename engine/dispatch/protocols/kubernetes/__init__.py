@@ -11,17 +11,17 @@ from engine.core.clock import SECOND_US, Clock
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits, dispatchers
 from engine.dispatch.egress import Route
-from engine.dispatch.followed import run_remote_work
 from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.kubernetes.api import Api
 from engine.dispatch.protocols.kubernetes.run import KubernetesRun
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.remote_work import run_remote_work
 from engine.dispatch.replies import AttemptProgress, Refusal, Reply
-from engine.dispatch.reports import AttemptKey
+from engine.dispatch.result_buffer import AttemptKey
 from engine.model.connection import Connection
-from engine.model.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.kubernetes import Kubernetes as Options
-from engine.model.targets.line import OUTPUT_MAX
+from engine.model.targets.shell_command import OUTPUT_MAX
 
 
 @dispatchers.register("kubernetes")

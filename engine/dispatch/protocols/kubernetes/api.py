@@ -11,10 +11,10 @@ import httpx
 import msgspec
 
 from engine.dispatch.egress import Route
-from engine.dispatch.headers import USER_AGENT, auth_header
-from engine.dispatch.http_client import http_client
+from engine.dispatch.http.headers import USER_AGENT, auth_header
+from engine.dispatch.http.http_client import http_client
+from engine.dispatch.http.webhook_connection import static_auth_of
 from engine.dispatch.replies import Refusal, Reply
-from engine.dispatch.through import static_auth_of
 from engine.model.connection import Connection
 from engine.model.targets.kubernetes import Json
 

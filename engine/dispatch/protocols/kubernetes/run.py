@@ -12,14 +12,14 @@ from engine.dispatch.commands import OnOutput
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.followed import RETRY_DELAY_S, RemoteWork, remote_work_name
 from engine.dispatch.protocols.kubernetes.api import WATCH_S, AlreadyExists, Api, NotFound
 from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, job_manifest
 from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
+from engine.dispatch.remote_work import RETRY_DELAY_S, RemoteWork, remote_work_name
 from engine.dispatch.replies import Refusal, Reply
-from engine.model.step_output import unavailable
 from engine.model.targets.kubernetes import Json, template_in
 from engine.model.targets.kubernetes import Kubernetes as Options
+from engine.model.workflows.step_output import unavailable
 
 _NO_LOG: Final = unavailable("could not be read from the log of its pod")
 OUTPUT_DRAIN_S: Final = 3.0

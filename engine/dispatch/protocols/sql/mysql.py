@@ -18,16 +18,16 @@ from asyncmy.errors import Error
 
 from engine.core.clock import rfc3339
 from engine.dispatch.carrier import connect_to_first_host
+from engine.dispatch.credentials.tls import tls_context
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, json_value
 from engine.dispatch.replies import NotSent, Reply
-from engine.dispatch.tls import tls_context
 from engine.model.connection import Connection
-from engine.model.placeholders import for_mysql
-from engine.model.step_output import unavailable
+from engine.model.expressions.placeholders import for_mysql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
+from engine.model.workflows.step_output import unavailable
 
 ROWS_MAX: Final = 1_000
 """Maximum rows that the server returns for a SELECT. The client reads them all into memory."""

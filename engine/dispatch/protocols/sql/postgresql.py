@@ -15,13 +15,13 @@ from psycopg.waiting import wait_async
 
 from engine.core.clock import rfc3339
 from engine.dispatch.carrier import CLOSE_TIMEOUT_S
+from engine.dispatch.credentials.tls import memory_file, memory_file_path, trusted_ca_pem
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, count_output, json_value
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.dispatch.tls import memory_file, memory_file_path, trusted_ca_pem
 from engine.model.connection import Connection
-from engine.model.placeholders import for_postgresql
+from engine.model.expressions.placeholders import for_postgresql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 

@@ -12,7 +12,12 @@ from uuid import UUID
 
 import msgspec
 
-from engine.model.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, unavailable, value_output
+from engine.model.workflows.step_output import (
+    OUTPUT_BYTES_MAX,
+    TOO_LARGE,
+    unavailable,
+    value_output,
+)
 
 
 class RowCollector:

@@ -17,10 +17,10 @@ from engine.dispatch.protocols.ssh.login import log_in
 from engine.dispatch.protocols.ssh.script import build_ssh_script
 from engine.dispatch.protocols.ssh.sessions import Session, SshClient
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.redactor import secrets_of
 from engine.dispatch.replies import NotSent, Refusal, describe_error
+from engine.dispatch.secrets.redactor import secrets_of
 from engine.model.connection import Connection
-from engine.model.execution import AttemptResult
+from engine.model.runs.execution import AttemptResult
 from engine.model.targets.server import hosts_of
 from engine.model.targets.ssh import Ssh as Options
 

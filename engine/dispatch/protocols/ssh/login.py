@@ -8,7 +8,7 @@ from typing import Final
 import asyncssh
 
 from engine.model.connection import Connection
-from engine.model.host_keys import HostKeys
+from engine.model.credentials.host_keys import HostKeys
 from engine.model.targets.ssh import host_keys_of
 
 KEEPALIVE_INTERVAL_S: Final = 15

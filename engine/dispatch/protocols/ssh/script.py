@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from engine.dispatch.commands.launch import interpreter_of
-from engine.model.targets.line import Line
+from engine.model.targets.shell_command import Line
 
 START: Final = (
     "exec /bin/sh -c '"

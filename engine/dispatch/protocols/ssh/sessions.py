@@ -15,7 +15,7 @@ from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.protocols.ssh.script import START
 from engine.dispatch.replies import NotSent, describe_error
-from engine.model.step_output import unavailable
+from engine.model.workflows.step_output import unavailable
 
 SESSIONS_PER_CONNECTION: Final = 10
 """Maximum sessions per SSH connection. This is OpenSSH's default for MaxSessions."""

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from engine.core.clock import SECOND_US, to_datetime
-from engine.dispatch import sigv4
+from engine.dispatch.credentials import sigv4
 from engine.dispatch.vaults.calls import ERROR_LENGTH_MAX, NoSecret, VaultUnreachable
 from engine.dispatch.vaults.provider import (
     Found,
@@ -22,7 +22,7 @@ from engine.dispatch.vaults.provider import (
     secret_error,
     secret_from_base64,
 )
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 
 SERVICE: Final = "secretsmanager"
 MISSING: Final = "ResourceNotFoundException"

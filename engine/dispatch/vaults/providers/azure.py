@@ -17,7 +17,7 @@ from engine.dispatch.vaults.provider import (
     secret_error,
 )
 from engine.model.connection import Connection
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 
 VERSION: Final = "api-version=7.4"
 _CHALLENGE_PARAMETER: Final = re.compile(r'(\w+)="([^"]*)"')

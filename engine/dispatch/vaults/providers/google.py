@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from engine.dispatch.grants import GOOGLE_SCOPE
+from engine.dispatch.credentials.grants import GOOGLE_SCOPE
 from engine.dispatch.vaults.bearer import BearerToken
 from engine.dispatch.vaults.calls import StoreResponse
 from engine.dispatch.vaults.provider import (
@@ -14,7 +14,7 @@ from engine.dispatch.vaults.provider import (
     secret_from_base64,
 )
 from engine.model.connection import Connection
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 
 
 @providers.register("google")

@@ -20,7 +20,7 @@ from engine.dispatch.vaults.provider import (
     secret_error,
     stringify_fields,
 )
-from engine.model.vault import VaultAccess
+from engine.model.credentials.vault import VaultAccess
 
 LOGIN_RENEWAL_FRACTION: Final = 0.5
 """Fraction of a login's lifetime after which it is renewed. Its leases expire with it."""

@@ -1,0 +1,142 @@
+"""Generates the demo's synthetic run history.
+
+The generator is pure and seeded, so the same end time always gives the same runs. Each job has its
+own random stream.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from analytics.demo import facts
+from analytics.demo.facts import DemoJob
+from engine.core.ids import Instant
+from engine.model.runs.execution import Status
+from engine.model.runs.finished_run import FinishedRun
+
+MINUTE_US: Final = 60_000_000
+DAY_US: Final = 1440 * MINUTE_US
+_MINUTES_A_DAY: Final = 1440
+_EPOCH_WEEKDAY: Final = 3  # 1970-01-01 was a Thursday; 0 is Monday
+_SATURDAY: Final = 5
+_GENERIC_ERROR: Final = "HTTP 500: Internal Server Error"
+
+Floats = NDArray[np.float64]
+Ints = NDArray[np.int64]
+Bools = NDArray[np.bool_]
+
+
+def synthetic_history(end_us: Instant, days: int = facts.DAYS) -> list[FinishedRun]:
+    """Generate the runs of the demo's history, ordered by fire time.
+
+    Args:
+        end_us: midnight UTC after the last day of the history.
+        days: how many of the last days to return. This does not move day 0.
+    """
+    first_day = end_us // DAY_US - facts.DAYS
+    runs = [
+        run
+        for number, job in enumerate(facts.JOBS)
+        for run in _runs_of(job, number, first_day, facts.DAYS - days)
+    ]
+    runs.sort(key=lambda run: (run.scheduled_us, run.name))
+    return runs
+
+
+def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[FinishedRun]:
+    day, minute = _fires(job)
+    random = np.random.default_rng([facts.SEED, number])
+    median, lateness, failing = _planted_parameters(job, day, minute, first_day)
+    duration_s = median * np.exp(facts.SPREAD * random.standard_normal(len(day)))
+    late_s = lateness + random.exponential(facts.LATENESS_S, len(day))
+    failed = random.random(len(day)) < failing
+    scheduled = ((first_day + day) * _MINUTES_A_DAY + minute) * MINUTE_US
+    started = scheduled + np.asarray(late_s * 1e6, dtype=np.int64)
+    completed = started + np.asarray(duration_s * 1e6, dtype=np.int64)
+    errors = _error_messages(job, failing)
+    return [
+        FinishedRun(
+            namespace=facts.NAMESPACE,
+            name=job.name,
+            scheduled_us=int(scheduled[index]),
+            started_us=int(started[index]),
+            completed_us=int(completed[index]),
+            status=Status.FAILED if failed[index] else Status.SUCCESS,
+            status_code=_status_code(errors[index]) if failed[index] else 200,
+            error=errors[index] if failed[index] else "",
+        )
+        for index in np.flatnonzero(day >= skipped)
+    ]
+
+
+def _fires(job: DemoJob) -> tuple[Ints, Ints]:
+    """Return the day and the minute of the day of each of a demo job's fire times."""
+    minutes, hours = (
+        _expand_cron_field(text, size)
+        for text, size in zip(job.schedule.split(), (60, 24), strict=False)
+    )
+    daily = np.array([hour * 60 + minute for hour in hours for minute in minutes], dtype=np.int64)
+    day = np.repeat(np.arange(facts.DAYS, dtype=np.int64), len(daily))
+    return day, np.tile(daily, facts.DAYS)
+
+
+def _expand_cron_field(text: str, size: int) -> list[int]:
+    """Expand one cron field into its values. Supports only the syntax that demo jobs use."""
+    if text.startswith("*"):
+        return list(range(0, size, int(text[2:] or 1)))
+    return [int(part) for part in text.split(",")]
+
+
+def _planted_parameters(
+    job: DemoJob, day: Ints, minute: Ints, first_day: int
+) -> tuple[Floats, Floats, Floats]:
+    """Return the median duration, start delay and failure probability for each fire time."""
+    median = np.full(len(day), job.duration_s)
+    lateness = np.zeros(len(day))
+    failing = np.full(len(day), facts.FAILURE_SHARE)
+    hour = minute // 60
+    if job is facts.BEST_HOUR:
+        for planted_hour, duration_s, share in (
+            (facts.GOOD_HOUR, facts.GOOD_DURATION_S, facts.GOOD_FAILURE_SHARE),
+            (facts.BAD_HOUR, facts.BAD_DURATION_S, facts.BAD_FAILURE_SHARE),
+        ):
+            median[hour == planted_hour], failing[hour == planted_hour] = duration_s, share
+    elif job in facts.HERD:
+        together = hour == facts.HERD_HOUR
+        median[together] *= facts.HERD_FACTOR
+        lateness[together] = facts.HERD_LATENESS_STEP_S * (facts.HERD.index(job) + 1)
+    elif job is facts.DRIFT:
+        grown = np.maximum(0, day - facts.DRIFT_FROM_DAY)
+        median *= (1 + facts.DRIFT_A_DAY) ** grown
+    elif job in (facts.CAUSE, facts.DEPENDENT):
+        failing[_in_outage(day, minute)] = 1.0
+    elif job is facts.WEEKEND:
+        median[_is_weekend(first_day + day)] *= facts.WEEKEND_FACTOR
+    return median, lateness, failing
+
+
+def _in_outage(day: Ints, minute: Ints) -> Bools:
+    minutes = day * _MINUTES_A_DAY + minute
+    down = np.zeros(len(minutes), dtype=np.bool_)
+    for on, since, length in facts.OUTAGES:
+        first = on * _MINUTES_A_DAY + since
+        down |= (minutes >= first) & (minutes < first + length)
+    return down
+
+
+def _is_weekend(epoch_day: Ints) -> Bools:
+    return np.asarray((epoch_day + _EPOCH_WEEKDAY) % 7 >= _SATURDAY, dtype=np.bool_)
+
+
+def _error_messages(job: DemoJob, failing: Floats) -> list[str]:
+    """Return the error message that a failure at each fire time would have."""
+    planted = {facts.CAUSE: facts.CAUSE_ERROR, facts.DEPENDENT: facts.DEPENDENT_ERROR}.get(job)
+    return [planted if planted and chance >= 1 else _GENERIC_ERROR for chance in failing]
+
+
+def _status_code(error: str) -> int:
+    """Return the HTTP status code in an error message, or 0 if there is none."""
+    return int(error[5:8]) if error.startswith("HTTP ") else 0

@@ -1,1 +1,0 @@
-"""ChatOps: the chat commands, and the request and reply formats of each chat service."""

@@ -1,0 +1,57 @@
+"""SQL queries restricted to the data that a caller may see."""
+
+from __future__ import annotations
+
+from engine.guard.visibility import FULL_VISIBILITY, Visibility
+from engine.history.sandbox.pool import Explain, Format, RunningQuery, Sql, SqlQueryResult
+from engine.model.jobs.job import Document
+
+
+class VisibleSandbox:
+    """A `SqlSandbox` wrapper that only exposes one caller's data and running queries.
+
+    Args:
+        whole: the unrestricted sandbox that runs the queries.
+        sight: the caller's read permissions.
+    """
+
+    def __init__(self, whole: Sql, sight: Visibility):
+        self._whole = whole
+        self._sight = sight
+
+    def query(
+        self,
+        sql: str,
+        limit: int,
+        format: Format = "json",  # the parameter's name in the API
+        *,
+        parameters: Document | None = None,
+        explain: Explain = "",
+        query_id: str = "",
+        sight: Visibility = FULL_VISIBILITY,
+    ) -> SqlQueryResult:
+        """Run a query with the caller's read permissions, ignoring the `sight` argument."""
+        return self._whole.query(
+            sql,
+            limit,
+            format,
+            parameters=parameters,
+            explain=explain,
+            query_id=query_id,
+            sight=self._sight,
+        )
+
+    def schema(self) -> list[Document]:
+        return self._whole.schema()
+
+    def running(self) -> list[RunningQuery]:
+        """Return the running queries that were started through this wrapper.
+
+        Callers choose query IDs, so an ID does not prove ownership.
+        """
+        return [query for query in self._whole.running() if query.sight is self._sight]
+
+    def cancel(self, query_id: str) -> bool:
+        """Cancel a query if this caller started it, and return whether it was cancelled."""
+        is_own = any(query.id == query_id for query in self.running())
+        return is_own and self._whole.cancel(query_id)

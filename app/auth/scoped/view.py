@@ -1,0 +1,371 @@
+"""The current cluster state, filtered to what one caller may see."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from heapq import nsmallest
+from operator import itemgetter
+from typing import Any, Final
+
+from app.auth.scoped.jobs import VisibleJobCache
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.dispatch.target_names import job_target_name
+from engine.guard.access import Access
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.guard.visibility import visibility_of
+from engine.model.backup_progress import BackupProgress
+from engine.model.circuit import Circuit
+from engine.model.egress import EgressPolicy
+from engine.model.events.event_batch import EventBatch
+from engine.model.finding import Finding
+from engine.model.incident import Incident
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import Job
+from engine.model.kinds import KINDS
+from engine.model.model_card import ModelCard
+from engine.model.ownership import Ownership
+from engine.model.pause import Pause, ScopeKind
+from engine.model.repository_sync import RepositorySyncState
+from engine.model.resource import (
+    BACKUP,
+    EXPERIMENT,
+    NAMESPACE,
+    REPOSITORY,
+    SEMAPHORE,
+    Resource,
+    key_of,
+)
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.execution import Execution
+from engine.model.runs.redrive import Redrive
+from engine.model.saved_query import SavedQuery
+from engine.model.templates.template import PublishedTemplate
+from engine.model.trial import Trial
+from engine.state.flows import Progress
+from engine.state.slots import SemaphoreUsage
+from engine.state.state import LastRun
+from engine.state.subscriptions import DeliveryPosition
+from engine.state.view import View
+from engine.state.workers import UnservedRuns, Worker
+
+UNFILTERED_MEMBERS: Final = frozenset(
+    {
+        *("answer_to", "sent_under", "changes", "resource_changes", "applied_index", "changed"),
+        *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
+        *("calendars", "calendar", "last_import", "last_use", "ended_until"),
+        *("identity", "identities"),
+        *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "member_ids"),
+        "erased_at",
+        *("workers", "has_workers", "worker", "silent_workers", "is_taken", "forgotten_events"),
+        *("heard_jobs", "register", "whereabouts", "barred", "run_elsewhere", "is_referenced"),
+        *("fires", "fires_of", "jobs", "jobs_by_name", "replace_state"),
+        *("held_at", "denial_at", "next_run", "runs_from", "asked", "shared_out"),
+        *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
+        *("job_changes", "denial_of_change", "is_active", "delegations"),
+    }
+)
+"""`View` members that need no filter: cluster-wide, public or built on filtered ones."""
+
+
+class VisibleView(View):
+    """A `View` of the cluster state, restricted to the namespaces that a caller may read.
+
+    Args:
+        whole: the node's unfiltered view.
+        access: the caller's permissions.
+        jobs: the shared cache of job lists filtered by namespace.
+    """
+
+    def __init__(self, whole: View, access: Access, jobs: VisibleJobCache):
+        self._whole = whole
+        self._access = access
+        self._sight = visibility_of(access)
+        self._job_cache = jobs
+
+    def __getattr__(self, name: str) -> Any:
+        """Read the base class's instance attributes from the unfiltered view."""
+        return getattr(self._whole, name)
+
+    def _can_see_job(self, job_id: JobId) -> bool:
+        """Return whether the caller may see a job."""
+        job = self._whole.job(job_id)
+        return job is not None and job.namespace in self._sight.jobs
+
+    def _can_see_runs(self, job_id: JobId) -> bool:
+        """Return whether the caller may see a job's runs."""
+        job = self._whole.job(job_id)
+        return job is not None and job.namespace in self._sight.runs
+
+    def job(self, ref: str) -> Job | None:
+        job = self._whole.job(ref)
+        return job if job is not None and job.namespace in self._sight.jobs else None
+
+    def _jobs_by(self, key: Callable[[Job], Any]) -> Sequence[Job]:
+        return self._job_cache.by(key, self._sight.jobs)
+
+    def oldest_jobs(self, most: int) -> list[Job]:
+        return sorted(self.jobs(), key=lambda job: job.created_at)[:most]
+
+    def unaimed(self, most: int) -> tuple[int, list[Job]]:
+        total, _ = self._whole.unaimed(0)
+        jobs = [job for job in self._whole.unaimed(total)[1] if job.namespace in self._sight.jobs]
+        return len(jobs), jobs[:most]
+
+    def count_failing(self) -> int:
+        runs = [self.last_run(job.id) for job in self.jobs() if job.enabled]
+        return sum(run is not None and run.failures > 0 for run in runs)
+
+    def count_due(self, before_us: Instant) -> int:
+        due = [self.job(key) for key, fire_us in self.next_fires().items() if fire_us < before_us]
+        return sum(
+            job is not None
+            and not job.spec.runs_elsewhere
+            and not self._whole.is_busy(job.id)
+            and self.pause_at(job, self.now_us) is None
+            for job in due
+        )
+
+    def count_jobs(self) -> tuple[int, int]:
+        jobs = self.jobs()
+        return len(jobs), sum(job.enabled for job in jobs)
+
+    def next_us(self, job_id: JobId) -> Instant | None:
+        return self._whole.next_us(job_id) if self._can_see_job(job_id) else None
+
+    def next_fires(self) -> dict[JobId, Instant]:
+        next_us = self._whole.next_us
+        return {job.id: fire_us for job in self.jobs() if (fire_us := next_us(job.id)) is not None}
+
+    def soonest(self, most: int) -> list[tuple[JobId, Instant]]:
+        return nsmallest(most, self.next_fires().items(), key=itemgetter(1))
+
+    def event_batches(self) -> list[EventBatch]:
+        return [batch for batch in self._whole.event_batches() if self._can_see_runs(batch.job_id)]
+
+    def event_batch(self, run: ExecutionId) -> EventBatch | None:
+        batch = self._whole.event_batch(run)
+        return batch if batch is not None and self._can_see_runs(batch.job_id) else None
+
+    def pauses(self) -> list[Pause]:
+        """Return the pauses that the caller may see. Global and tag pauses are visible to all."""
+        return [
+            pause
+            for pause in self._whole.pauses()
+            if pause.scope.kind in (ScopeKind.ALL, ScopeKind.TAG)
+            or (pause.scope.kind is ScopeKind.JOB and self._can_see_job(pause.scope.value))
+            or (pause.scope.kind is ScopeKind.NAMESPACE and pause.scope.value in self._sight.jobs)
+        ]
+
+    def pause_at(self, job: Job, instant: Instant) -> Pause | None:
+        return self._whole.pause_at(job, instant)
+
+    def backfills(self) -> list[Backfill]:
+        return [
+            backfill for backfill in self._whole.backfills() if self._can_see_job(backfill.job_id)
+        ]
+
+    def redrives(self) -> list[Redrive]:
+        """Return the redrives for which the caller may see the runs of every namespace."""
+        runs = self._sight.runs
+        return [
+            redrive
+            for redrive in self._whole.redrives()
+            if all(n in runs for n in redrive.namespaces)
+        ]
+
+    def canary(self, job_id: JobId) -> Canary | None:
+        return self._whole.canary(job_id) if self._can_see_job(job_id) else None
+
+    def canaries(self) -> dict[JobId, Canary]:
+        return {
+            key: canary for key, canary in self._whole.canaries().items() if self._can_see_job(key)
+        }
+
+    def last_run(self, job_id: JobId) -> LastRun | None:
+        return self._whole.last_run(job_id) if self._can_see_runs(job_id) else None
+
+    def execution(self, execution_id: ExecutionId) -> Execution | None:
+        execution = self._whole.execution(execution_id)
+        return execution if execution is not None and self._can_see_runs(execution.job_id) else None
+
+    def is_busy(self, job_id: JobId) -> bool:
+        return self._can_see_runs(job_id) and self._whole.is_busy(job_id)
+
+    def sent_by(self, execution: Execution) -> Job | None:
+        return self._whole.sent_by(execution) if self._can_see_runs(execution.job_id) else None
+
+    def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
+        return [
+            execution
+            for execution in self._whole.open_executions(job_id)
+            if self._can_see_runs(execution.job_id)
+        ]
+
+    def circuits(self) -> list[Circuit]:
+        """Return the circuit breakers of the targets that the caller's visible jobs use."""
+        circuits = self._whole.circuits()
+        used = {job_target_name(job.spec) for job in self.jobs()} if circuits else ()
+        return [circuit for circuit in circuits if circuit.target in used]
+
+    def findings(self) -> list[Finding]:
+        return [anomaly for anomaly in self._whole.findings() if self._can_see_runs(anomaly.job_id)]
+
+    def finding(self, finding_id: str) -> Finding | None:
+        anomaly = self._whole.finding(finding_id)
+        return anomaly if anomaly is not None and self._can_see_runs(anomaly.job_id) else None
+
+    def models(self) -> list[tuple[ModelCard, ...]]:
+        """Return the models of visible jobs, and global models, which expose no single job."""
+        return [
+            cards
+            for cards in self._whole.models()
+            if not cards[0].job_id or self._can_see_runs(cards[0].job_id)
+        ]
+
+    def model(self, kind: str, job_id: JobId = "") -> ModelCard | None:
+        return self._whole.model(kind, job_id) if not job_id or self._can_see_runs(job_id) else None
+
+    def trainings(self) -> dict[JobId, Instant]:
+        trainings = self._whole.trainings()
+        return {
+            job: since for job, since in trainings.items() if not job or self._can_see_runs(job)
+        }
+
+    def templates(self) -> list[tuple[PublishedTemplate, ...]]:
+        return [
+            versions
+            for versions in self._whole.templates()
+            if versions[0].namespace in self._sight.jobs
+        ]
+
+    def saved_queries(self) -> list[SavedQuery]:
+        return [
+            query for query in self._whole.saved_queries() if query.namespace in self._sight.runs
+        ]
+
+    def saved_query(self, name: str) -> SavedQuery | None:
+        query = self._whole.saved_query(name)
+        return query if query is not None and query.namespace in self._sight.runs else None
+
+    def next_in_line(self, most: int) -> list[Execution]:
+        return [
+            execution
+            for execution in self._whole.next_in_line(most)
+            if self._can_see_runs(execution.job_id)
+        ]
+
+    def is_awaited(self, execution_id: ExecutionId) -> bool:
+        return self.execution(execution_id) is not None and self._whole.is_awaited(execution_id)
+
+    def reboot_jobs(self) -> tuple[JobId, ...]:
+        return tuple(filter(self._can_see_job, self._whole.reboot_jobs()))
+
+    def spent_jobs(self) -> list[Job]:
+        return [job for job in self._whole.spent_jobs() if self._can_see_job(job.id)]
+
+    def waited_for_by(self, job_id: JobId) -> list[Job]:
+        return [job for job in self._whole.waited_for_by(job_id) if self._can_see_job(job.id)]
+
+    def use_of(self, semaphore: str, most: int) -> SemaphoreUsage:
+        """Return a semaphore's usage, listing only the runs that the caller may see.
+
+        The totals include hidden runs, since anyone who can see the semaphore may know them.
+        """
+        use = self._whole.use_of(semaphore, most)
+        holders, line = (
+            tuple(run for run in runs if self._can_see_runs(run.job_id))
+            for runs in (use.holders, use.line)
+        )
+        return use._replace(holders=holders, line=line)
+
+    def has_work(self, worker: Worker, places: NamespaceSet) -> bool:
+        return self._whole.has_work(worker, places.within(self._sight.runs))
+
+    def missed_workers(self, at: Instant, places: NamespaceSet = EVERYWHERE) -> list[UnservedRuns]:
+        return self._whole.missed_workers(at, places.within(self._sight.runs))
+
+    def quotas(self, namespace: str) -> dict[str, int]:
+        return self._whole.quotas(namespace) if namespace in self._sight.jobs else {}
+
+    def reach(self, namespace: str) -> EgressPolicy | None:
+        return self._whole.reach(namespace) if namespace in self._sight.jobs else None
+
+    def begun_this_minute(self, namespace: str) -> int:
+        return self._whole.begun_this_minute(namespace) if namespace in self._sight.runs else 0
+
+    def _can_see_resource(self, resource: Resource) -> bool:
+        if resource.kind == NAMESPACE:
+            return resource.name in self._sight.jobs
+        if resource.kind == SEMAPHORE:
+            return resource.namespace in self._sight.jobs
+        kind = KINDS.get(resource.kind)
+        if kind and kind.owner and resource.body.get(kind.owner) == self._access.person != "":
+            return True
+        namespaces = self._access.where(kind.permission("read") if kind else "")
+        return resource.namespace in namespaces if resource.namespace else namespaces.is_everywhere
+
+    def resources(self, kind: str = "") -> list[Resource]:
+        return [
+            resource for resource in self._whole.resources(kind) if self._can_see_resource(resource)
+        ]
+
+    def resource(self, key: str) -> Resource | None:
+        resource = self._whole.resource(key)
+        return resource if resource is not None and self._can_see_resource(resource) else None
+
+    def _can_see_owned(self, key: str) -> bool:
+        return self.resource(key) is not None or self._can_see_job(key)
+
+    def ownerships(self) -> dict[str, Ownership]:
+        owned = self._whole.ownerships().items()
+        return {key: ownership for key, ownership in owned if self._can_see_owned(key)}
+
+    def suspensions(self) -> Mapping[str, str]:
+        reasons = self._whole.suspensions().items()
+        return {key: reason for key, reason in reasons if self._can_see_owned(key)}
+
+    def suspension(self, key: str) -> str:
+        return self._whole.suspension(key) if self._can_see_owned(key) else ""
+
+    def delivered(self, subscription: str) -> DeliveryPosition | None:
+        return self._whole.delivered(subscription) if self.resource(subscription) else None
+
+    def synced(self, repository: str) -> RepositorySyncState:
+        resource = self.resource(key_of(REPOSITORY, "", repository))
+        return self._whole.synced(repository) if resource else RepositorySyncState()
+
+    def archived(self, backup: str) -> BackupProgress:
+        resource = self.resource(key_of(BACKUP, "", backup))
+        return self._whole.archived(backup) if resource else BackupProgress()
+
+    def trial(self, experiment: str) -> Trial:
+        resource = self.resource(f"{EXPERIMENT}/{experiment}")
+        return self._whole.trial(experiment) if resource else Trial()
+
+    def erased(self) -> dict[str, str]:
+        """Return no names, because callers must not learn whose data has been erased."""
+        return {}
+
+    def flows(self) -> list[ExecutionId]:
+        return [run for run in self._whole.flows() if self.flow(run) is not None]
+
+    def flow(self, run: ExecutionId) -> Progress | None:
+        progress = self._whole.flow(run)
+        return progress if progress and progress.workflow.namespace in self._sight.runs else None
+
+    def incidents(self) -> list[Incident]:
+        """Return the incidents for which the caller may see the runs of every affected job."""
+        return [
+            incident for incident in self._whole.incidents() if self._can_see_incident(incident)
+        ]
+
+    def incident(self, identity: str) -> Incident | None:
+        incident = self._whole.incident(identity)
+        return incident if incident is not None and self._can_see_incident(incident) else None
+
+    def _can_see_incident(self, incident: Incident) -> bool:
+        if incident.namespace:  # the incident stays visible when one of its jobs is deleted
+            jobs = (job for job in incident.jobs if self._whole.job(job) is not None)
+            return incident.namespace in self._sight.runs and all(map(self._can_see_runs, jobs))
+        is_whole = 0 < len(incident.jobs) == incident.jobs_total
+        return is_whole and all(map(self._can_see_runs, incident.jobs))

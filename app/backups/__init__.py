@@ -1,1 +1,0 @@
-"""Online backups of the cluster: incremental writing, verification and restore."""

@@ -1,0 +1,162 @@
+"""Applies files with many jobs: compares them with the cluster and writes them in batches."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from app.cli.documents import reference
+from app.cli.session import print_notice
+from app.client.client import Client
+from app.client.errors import ApiError
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
+
+Json = dict[str, Any]
+BATCH: Final = 500
+BATCH_BYTES: Final = 8 << 20
+APPLY_TIMEOUT_S: Final = 60.0
+_FETCH_SINGLY_MAX: Final = 20
+_PAGE: Final = 1_000
+_UNSUPPORTED_STATUSES: Final = (404, 405)
+
+
+def reject_duplicate_jobs(documents: Sequence[Json]) -> None:
+    """Reject a file that defines the same job twice.
+
+    Raises:
+        InvalidDocument: two documents have the same namespace and name.
+    """
+    seen: set[str] = set()
+    for document in documents:
+        name = reference(document)
+        if name in seen:
+            problem = Problem("name", f"{name} stands twice in the file", "keep one of them")
+            raise InvalidDocument([problem])
+        seen.add(name)
+
+
+def plan(client: Client, documents: Sequence[Json], *, detail: bool = False) -> Iterator[Json]:
+    """Yield what applying each job document would do, in order.
+
+    The node does the comparison, because only it knows the secrets that both sides show as `***`.
+
+    Raises:
+        ApiError: a document is invalid.
+    """
+    for batch in _batches(documents, "checked"):
+        yield from _apply(client, batch, dry_run=True, detail=detail)
+
+
+def write_changes(client: Client, documents: Sequence[Json], plans: Sequence[Json]) -> None:
+    """Apply only the job documents that would change something."""
+    from engine.model.jobs.job_references import creation_order  # slow to import
+
+    changed = [
+        document
+        for document, planned in zip(documents, plans, strict=True)
+        if planned["result"] != "unchanged"
+    ]
+    ordered = [changed[index] for index in creation_order(changed)]
+    for batch in _batches(ordered, "written"):
+        _apply(client, batch, idempotency_key=new_request_id())
+
+
+def _apply(client: Client, batch: list[Json], **options: Any) -> list[Json]:
+    """Apply a batch in one request, or job by job if the node runs an older release."""
+    try:
+        results: list[Json] = client.apply_jobs(batch, **options)["jobs"]
+    except ApiError as error:
+        if error.status not in _UNSUPPORTED_STATUSES:
+            raise _with_job_names(error, batch) from None
+        dry_run = options.get("dry_run", False)
+        results = [_apply_one(client, document, dry_run=dry_run) for document in batch]
+    return results
+
+
+def _apply_one(client: Client, document: Json, *, dry_run: bool) -> Json:
+    """Create or update one job, and return a result in the format of `apply_jobs`."""
+    live = None
+    if isinstance(document.get("name"), str):
+        try:
+            live = client.job(reference(document))
+        except ApiError as error:
+            if error.code != "NOT_FOUND":
+                raise
+    if live is None:
+        result, after = "created", client.create_job(document, dry_run=dry_run)
+    else:
+        version = f'"{live["version"]}"'
+        after = client.update_job(live["id"], document, if_match=version, dry_run=dry_run)
+        result = "unchanged" if after["version"] == live["version"] else "updated"
+    details = {"before": live, "after": after, "effect": after.get("effect")}
+    return {"job": reference(document), "result": result, **details}
+
+
+def check_new(client: Client, documents: Sequence[Json]) -> list[Json]:
+    """Return the jobs that the documents would create, without creating them.
+
+    Raises:
+        ApiError: a document is invalid, or a name is already taken.
+    """
+    if len(documents) == 1:
+        return [client.create_job(documents[0], dry_run=True)]
+    reject_duplicate_jobs(documents)
+    plans = list(plan(client, documents, detail=True))
+    taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
+    if taken_names:
+        details = [{"field": "name", "reason": f"{name} is taken"} for name in taken_names]
+        raise ApiError("CONFLICT", f"the name {taken_names[0]} is taken", details, 409)
+    return [planned["after"] for planned in plans]
+
+
+def jobs_of(client: Client, ids: Sequence[str]) -> list[Json]:
+    """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
+    if len(ids) <= _FETCH_SINGLY_MAX:
+        return [client.job(identity) for identity in ids]
+    wanted_ids, jobs_by_id = set(ids), dict[str, Json]()
+    cursor: str | None = None
+    while len(jobs_by_id) < len(ids):
+        page = client.jobs(limit=_PAGE, cursor=cursor, sort="-created_at")
+        jobs_by_id |= {job["id"]: job for job in page["jobs"] if job["id"] in wanted_ids}
+        cursor = page["next_cursor"]
+        if cursor is None:
+            break
+    return [jobs_by_id[identity] for identity in ids if identity in jobs_by_id]
+
+
+def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
+    """Split documents into batches of bounded size, printing progress between batches."""
+    batch: list[Json] = []
+    size = count = 0
+    for document in documents:
+        length = len(json.dumps(document, default=str))
+        if batch and (len(batch) >= BATCH or size + length > BATCH_BYTES):
+            yield batch
+            count += len(batch)
+            print_notice(f"{count} of {len(documents)} jobs {done}")
+            batch, size = [], 0
+        batch.append(document)
+        size += length
+    if batch:
+        yield batch
+
+
+def _with_job_names(error: ApiError, batch: Sequence[Json]) -> ApiError:
+    """Rewrite an error so that a field like `jobs[3].schedule` refers to the job by name."""
+
+    def named(text: str) -> str:
+        index, bracket, rest = text.removeprefix("jobs[").partition("]")
+        if not (text.startswith("jobs[") and bracket and index.isdigit()):
+            return text
+        return (
+            f"{rest.lstrip('.')} of {reference(batch[int(index)])}" if len(batch) > 1 else rest[1:]
+        )
+
+    details = [detail | {"field": named(detail.get("field", ""))} for detail in error.details]
+    message = error.message
+    if error.details:
+        first = error.details[0].get("field", "")
+        message = message.replace(first, named(first), 1) if first else message
+    return ApiError(error.code, message, details, error.status)

@@ -1,0 +1,66 @@
+"""Environment variables that configure the clients of a node, as opposed to the node itself."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import sys
+from pathlib import Path
+from typing import Final
+
+from app.config.setting_sources import read_secret
+from engine.core.errors import InvalidDocument, Problem
+
+URL: Final = "CHRONOS_URL"
+KEY: Final = "CHRONOS_API_KEY"
+KEY_FILE: Final = "CHRONOS_API_KEY_FILE"
+DEFAULT_NODE_URL: Final = "http://127.0.0.1:8080"
+
+
+def client_environment() -> tuple[str, str | None]:
+    """Return the node URL and the API key that a client should use."""
+    return os.environ.get(URL, "").strip() or DEFAULT_NODE_URL, _client_key()
+
+
+def _client_key() -> str | None:
+    """Return the API key from `CHRONOS_API_KEY`, or from the file `CHRONOS_API_KEY_FILE`."""
+    key, file = os.environ.get(KEY), os.environ.get(KEY_FILE)
+    if key or not file:
+        return key or None
+    try:
+        return read_secret(Path(file)) or None
+    except ValueError as error:
+        reason, _, hint = str(error).partition("; ")
+        raise InvalidDocument([Problem(KEY_FILE, reason, hint)]) from None
+
+
+def editor_command() -> list[str]:
+    """Return the user's text editor command: `$VISUAL`, `$EDITOR` or vi."""
+    return shlex.split(os.environ.get("VISUAL") or os.environ.get("EDITOR") or "vi")
+
+
+def has_node_url() -> bool:
+    """Return whether `CHRONOS_URL` is set, which tells a client which node to use."""
+    return bool(os.environ.get(URL, "").strip())
+
+
+def user_config_dir() -> Path:
+    """Return the directory in which Chronos programs store the user's own configuration."""
+    return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "chronos"
+
+
+def has_browser() -> bool:
+    """Return whether a browser can be opened, which is not so over SSH or without a display."""
+    if "SSH_CONNECTION" in os.environ:
+        return False
+    return sys.platform != "linux" or any(map(os.environ.get, ("DISPLAY", "WAYLAND_DISPLAY")))
+
+
+def node_environment(console_url: str) -> dict[str, str]:
+    """Return the environment for a node whose notifications link to the given console URL."""
+    return {**os.environ, "CHRONOS_NOTIFICATIONS__CONSOLE_URL": console_url}
+
+
+def use_node(url: str) -> None:
+    """Point this process and its future child processes at the node with the given URL."""
+    os.environ[URL] = url

@@ -1,0 +1,312 @@
+"""Loads a node's settings from a YAML file, the environment and command-line flags.
+
+Flags override `CHRONOS_<SECTION>__<KEY>` variables, which override the file. Settings are read
+once, at startup, into immutable sections, and each package receives only its own section. Only this
+module reads the environment.
+"""
+
+from __future__ import annotations
+
+import difflib
+import os
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final, TypeVar, get_args
+
+from pydantic import BaseModel, ValidationError
+from pydantic_settings import (
+    BaseSettings,
+    InitSettingsSource,
+    PydanticBaseSettingsSource,
+    SettingsError,
+)
+
+from app.config.auth import (
+    RESERVED_ISSUER_NAMES,
+    ApiKeySettings,
+    AuthSettings,
+    IssuerSettings,
+    OidcSettings,
+)
+from app.config.checks import find_setting_conflicts, with_default_auth
+from app.config.environment import client_environment, has_node_url
+from app.config.node import PREFIX, Config
+from app.config.section import Section
+from app.config.sections import (
+    AnalyticsSettings,
+    ClusterSettings,
+    ConcurrencySettings,
+    DispatcherSettings,
+    HistorySettings,
+    HttpDispatchSettings,
+    HttpServerSettings,
+    LimitSettings,
+    LocalSecretSettings,
+    LoggingSettings,
+    MetricsSettings,
+    NotificationSettings,
+    PrometheusSettings,
+    RaftSettings,
+    RetentionRuleSettings,
+    RetentionSettings,
+    RetryPolicySettings,
+    SchedulerSettings,
+    ServerSettings,
+    TlsSettings,
+)
+from app.config.setting_sources import expand, find_misspelled_variables, find_unexpanded_variables
+from app.config.traces import TracesSettings, with_otel_environment
+from app.config.values import (
+    DAY_US,
+    FOREVER,
+    MINUTE_US,
+    SECOND_US,
+    SECRET_LENGTH_MIN,
+    Address,
+    Addresses,
+    Certificates,
+    Days,
+    Duration,
+    IssuerUrl,
+    Networks,
+    Origins,
+    Proxy,
+    RateText,
+    WebAddress,
+    is_loopback,
+    split_address,
+)
+from app.formats.document import parse
+from app.formats.text import NotUnicode, decode, read_bytes
+from engine.core.errors import InvalidDocument, Problem
+
+__all__ = [
+    "DAY_US",
+    "FILE_BYTES_MAX",
+    "FOREVER",
+    "MINUTE_US",
+    "PREFIX",
+    "RESERVED_ISSUER_NAMES",
+    "SECOND_US",
+    "SECRET_LENGTH_MIN",
+    "Address",
+    "Addresses",
+    "AnalyticsSettings",
+    "ApiKeySettings",
+    "AuthSettings",
+    "Certificates",
+    "ClusterSettings",
+    "ConcurrencySettings",
+    "Config",
+    "Days",
+    "DispatcherSettings",
+    "Duration",
+    "HistorySettings",
+    "HttpDispatchSettings",
+    "HttpServerSettings",
+    "IssuerSettings",
+    "IssuerUrl",
+    "LimitSettings",
+    "LocalSecretSettings",
+    "LoggingSettings",
+    "MetricsSettings",
+    "Networks",
+    "NotificationSettings",
+    "OidcSettings",
+    "Origins",
+    "PrometheusSettings",
+    "Proxy",
+    "RaftSettings",
+    "RateText",
+    "RetentionRuleSettings",
+    "RetentionSettings",
+    "RetryPolicySettings",
+    "SchedulerSettings",
+    "Section",
+    "ServerSettings",
+    "T",
+    "TlsSettings",
+    "TracesSettings",
+    "WebAddress",
+    "client_environment",
+    "has_node_url",
+    "is_loopback",
+    "load_config",
+    "read_yaml",
+    "setting_paths",
+    "split_address",
+]
+
+FILE_BYTES_MAX: Final = 1 << 20
+T = TypeVar("T")
+"""Unused here, but kept because programs written for earlier releases may import it."""
+
+
+def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None) -> Config:
+    """Load and validate a node's settings.
+
+    Args:
+        path: the YAML file, or None to use no file.
+        flags: overrides nested like the YAML, such as `{"cluster": {"node_id": "chronos-2"}}`.
+
+    Raises:
+        InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
+    """
+    written = _sections(read_yaml(path), str(path)) if path is not None else {}
+    document, problems = expand(written, os.environ)
+    problems += _stray_environment()
+
+    class _Loaded(Config):
+        @classmethod
+        def settings_customise_sources(
+            cls,
+            settings_cls: type[BaseSettings],
+            init_settings: PydanticBaseSettingsSource,
+            env_settings: PydanticBaseSettingsSource,
+            dotenv_settings: PydanticBaseSettingsSource,
+            file_secret_settings: PydanticBaseSettingsSource,
+        ) -> tuple[PydanticBaseSettingsSource, ...]:
+            return init_settings, env_settings, InitSettingsSource(settings_cls, document)
+
+    try:
+        config: Config = _Loaded(**dict(flags or {}))
+    except ValidationError as error:
+        reported_fields = {problem.field for problem in problems}
+        invalid = [_problem(detail) for detail in error.errors()]
+        problems += [problem for problem in invalid if problem.field not in reported_fields]
+    except SettingsError as error:
+        problems.append(Problem("environment", str(error), "see docs/reference/configuration.md"))
+    else:
+        config = with_default_auth(config).read_from(path)
+        traces = with_otel_environment(config.traces, os.environ)
+        config = config.model_copy(update={"traces": traces})
+        problems += find_setting_conflicts(config)
+    if problems:
+        raise InvalidDocument(problems)
+    return config
+
+
+def read_yaml(path: Path) -> dict[str, Any]:
+    """Read a YAML file that contains one mapping. An empty file gives an empty mapping.
+
+    Raises:
+        InvalidDocument: the file cannot be read, is not YAML, or is not a mapping.
+    """
+    try:
+        text = decode(read_bytes(path, FILE_BYTES_MAX), str(path))
+    except NotUnicode as error:  # there is no option to specify this file's encoding
+        (problem,) = error.problems
+        raise InvalidDocument([replace(problem, hint="save it as UTF-8")]) from None
+    documents = parse(text, str(path))
+    if len(documents) > 1:
+        raise InvalidDocument(
+            [
+                Problem(
+                    str(path), "contains several YAML documents", "put all settings in one document"
+                )
+            ]
+        )
+    document = documents[0] if documents else None
+    if document is None:
+        return {}
+    if not isinstance(document, dict):
+        raise InvalidDocument(
+            [Problem(str(path), "is not a mapping", "write section: {key: value}")]
+        )
+    return document
+
+
+def _sections(document: Mapping[str, Any], name: str) -> dict[str, Any]:
+    """Return the non-empty settings sections, with their names in lower case.
+
+    pydantic matches section names case-insensitively.
+
+    Raises:
+        InvalidDocument: a section appears twice, in which case pydantic would drop the first.
+    """
+    sections: dict[str, Any] = {}
+    for key, section in document.items():
+        if key.lower() in sections:
+            reason = f"the key {key.lower()!r} appears twice"
+            raise InvalidDocument([Problem(name, reason, "keep one of them")])
+        sections[key.lower()] = section
+    return {
+        key: section
+        for key, section in sections.items()
+        if section is not None or key not in Config.model_fields
+    }
+
+
+def _stray_environment() -> list[Problem]:
+    """Report environment variables that would be ignored or contain unexpanded references.
+
+    An example is the misspelled `CHRONOS_CLUSTR__NODE_ID`.
+    """
+    sections = list(Config.model_fields)
+    problems = find_misspelled_variables(os.environ, PREFIX, setting_paths(Config))
+    problems += find_unexpanded_variables(os.environ, PREFIX)
+    for name in sorted(os.environ):
+        if not name.startswith(PREFIX) or "__" not in name:
+            continue
+        section = name[len(PREFIX) :].partition("__")[0].lower()
+        if section not in sections:
+            problems.append(Problem(name, "is not a known setting", _suggest(section, sections)))
+    return problems
+
+
+def setting_paths(
+    model: type[BaseModel], within: tuple[str, ...] = ()
+) -> Iterator[tuple[str, ...]]:
+    """Yield the path of every setting, using the keys that users write."""
+    for name, field in model.model_fields.items():
+        path = (*within, field.alias or name)
+        section = field.annotation
+        if isinstance(section, type) and issubclass(section, BaseModel):
+            yield from setting_paths(section, path)
+        else:
+            yield path
+
+
+def _problem(error: Any) -> Problem:
+    """Convert a pydantic error to a Problem, named by the key that the user wrote."""
+    location = [str(part) for part in error["loc"]]
+    field = ".".join(location) or "config"
+    kind = error["type"]
+    value = repr(error.get("input"))
+    shown = value if len(value) <= 60 else value[:57] + "..."
+    if kind == "extra_forbidden":
+        return Problem(field, "is not a known setting", _suggest(location[-1], _keys(location)))
+    if kind == "value_error":
+        reason, _, hint = str(error["ctx"]["error"]).partition("; ")
+        return Problem(field, reason, hint or "see docs/reference/configuration.md")
+    if kind == "literal_error":
+        return Problem(
+            field, f"{shown} is not an allowed value", f"use one of {error['ctx']['expected']}"
+        )
+    if kind in ("model_type", "model_attributes_type", "dict_type"):
+        return Problem(
+            field, f"{shown} is not a section", f"keys: {', '.join(_keys([*location, '']))}"
+        )
+    message = error["msg"]
+    if field.endswith((".key", "secret")):
+        shown = "the value"
+    return Problem(field, f"{shown} is invalid", message[0].lower() + message[1:])
+
+
+def _keys(location: list[str]) -> list[str]:
+    """Return the valid keys of the settings section that contains `location`."""
+    model: type[BaseModel] = Config
+    for part in location[:-1]:
+        field_info = model.model_fields.get(part)
+        if field_info is None:
+            continue
+        for candidate in (field_info.annotation, *get_args(field_info.annotation)):
+            if isinstance(candidate, type) and issubclass(candidate, BaseModel):
+                model = candidate
+    return [field.alias or name for name, field in model.model_fields.items()]
+
+
+def _suggest(wrong: str, valid_keys: list[str]) -> str:
+    close = difflib.get_close_matches(wrong.lower(), valid_keys, n=1)
+    return f"did you mean {close[0]}?" if close else f"one of {', '.join(valid_keys)}"

@@ -1,0 +1,35 @@
+"""Base class for sections of the configuration file."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal, get_args, get_origin
+
+from pydantic import BaseModel, ConfigDict, ValidationInfo, field_validator, model_validator
+
+from engine.model.validation.reader import match_spelling
+
+
+class Section(BaseModel):
+    """A section of the configuration file. It is immutable and rejects unknown keys."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid", validate_by_name=False)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _leave_out(cls, value: object) -> object:
+        """Ignore known keys without a value, as when all their children are commented out."""
+        if not isinstance(value, Mapping):
+            return value
+        known_keys = {field.alias or name for name, field in cls.model_fields.items()}
+        return {
+            key: item for key, item in value.items() if item is not None or key not in known_keys
+        }
+
+    @field_validator("*", mode="before")
+    @classmethod
+    def _read_word(cls, value: object, info: ValidationInfo) -> object:
+        """Match the value of a multiple-choice setting case-insensitively."""
+        kind = cls.model_fields[str(info.field_name)].annotation
+        is_word = get_origin(kind) is Literal and isinstance(value, str)
+        return match_spelling(str(value), get_args(kind)) if is_word else value

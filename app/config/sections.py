@@ -1,0 +1,332 @@
+"""Settings sections for the cluster, listeners, scheduler, dispatcher and history."""
+
+from __future__ import annotations
+
+import ssl
+from pathlib import Path
+from typing import Annotated, Final, Literal
+
+from pydantic import Field, ValidationInfo, field_validator, model_validator
+
+from app.config.section import Section
+from app.config.setting_sources import with_secret
+from app.config.values import (
+    MINUTE_US,
+    SECOND_US,
+    Address,
+    Addresses,
+    Certificates,
+    Days,
+    Duration,
+    Modes,
+    Names,
+    Networks,
+    Origins,
+    Paths,
+    Proxy,
+    RateText,
+    WebAddress,
+)
+from engine.core.certificates import TlsFiles
+
+AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
+ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
+
+
+class RaftSettings(Section):
+    """Raft consensus settings.
+
+    `secret` is shared by all nodes; if it is empty, traffic between nodes is not encrypted. While
+    `secret` is being rotated node by node, `previous_secret` is accepted too.
+
+    `peers` may include this node's own address, which is ignored, so all nodes can use the same
+    list.
+    """
+
+    address: Address = "127.0.0.1:7000"
+    peers: Addresses = ()
+    secret: str = Field(default="", repr=False)
+    secret_file: Path | None = None
+    previous_secret: str = Field(default="", repr=False)
+    previous_secret_file: Path | None = None
+    heartbeat_timeout_us: Duration = Field(default=500_000, alias="heartbeat_timeout", ge=10_000)
+    election_timeout_us: Duration = Field(default=SECOND_US, alias="election_timeout", ge=50_000)
+    snapshot_interval_us: Duration = Field(
+        default=30 * SECOND_US, alias="snapshot_interval", ge=100_000
+    )
+    snapshot_threshold: int = Field(default=1000, ge=1)
+
+    @field_validator("peers")
+    @classmethod
+    def _are_others(cls, peers: tuple[str, ...], known: ValidationInfo) -> tuple[str, ...]:
+        return tuple(peer for peer in peers if peer != known.data.get("address"))
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_files(cls, value: object) -> object:
+        return with_secret(with_secret(value, "secret"), "previous_secret")
+
+
+class ClusterSettings(Section):
+    """The node's identity, data directory and cluster membership."""
+
+    node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
+    data_dir: Path = Path("data/var/chronos-1")
+    held: bool = False
+    backup_folders: Paths = ()
+    raft: RaftSettings = RaftSettings()
+
+
+class TlsSettings(Section):
+    """The REST API's TLS certificate, and whether clients must present their own."""
+
+    cert_file: Path | None = None
+    key_file: Path | None = None
+    client_ca_file: Path | None = None
+    client_auth: Literal["none", "optional", "required"] = "none"
+
+    @property
+    def files(self) -> TlsFiles | None:
+        """The certificate files for the listener, or None if it uses plain HTTP."""
+        if self.cert_file is None or self.key_file is None:
+            return None
+        return TlsFiles(
+            self.cert_file, self.key_file, self.client_ca_file, _VERIFY_MODES[self.client_auth]
+        )
+
+
+_VERIFY_MODES: Final = {
+    "none": ssl.CERT_NONE,
+    "optional": ssl.CERT_OPTIONAL,
+    "required": ssl.CERT_REQUIRED,
+}
+
+
+class LimitSettings(Section):
+    """Cluster-wide API rate limits. A limit of `600/m` allows a burst of 600 requests."""
+
+    per_address: RateText = "60000/m"
+    per_caller: RateText = "60000/m"
+
+
+class HttpServerSettings(Section):
+    """The REST API's listen address, TLS, rate limits, allowed origins and timeouts."""
+
+    address: Address = "127.0.0.1:8080"
+    tls: TlsSettings = TlsSettings()
+    limits: LimitSettings = LimitSettings()
+    trusted_proxies: Networks = ("127.0.0.1", "::1")
+    cors_origins: Origins = ()
+    read_timeout_us: Duration = Field(default=30 * SECOND_US, alias="read_timeout", ge=1000)
+    write_timeout_us: Duration = Field(default=30 * SECOND_US, alias="write_timeout", ge=1000)
+
+    def url(self, address: str = "") -> str:
+        """Return the URL of an address (by default, this listener's) with the API's scheme."""
+        return f"{'https' if self.tls.files else 'http'}://{address or self.address}"
+
+
+class KedaSettings(Section):
+    """The listener that KEDA queries for worker counts. It is off unless `address` is set."""
+
+    address: Address | None = None
+
+
+class ServerSettings(Section):
+    """The node's network listeners.
+
+    `eventbridge` maps AWS services, such as `sqs` or `eu-west-1/sqs`, to connection names. If it
+    has any entry, the node also serves EventBridge Scheduler clients.
+    """
+
+    http: HttpServerSettings = HttpServerSettings()
+    keda: KedaSettings = KedaSettings()
+    eventbridge: dict[AwsService, ConnectionName] = Field(default_factory=dict)
+
+
+class RetryPolicySettings(Section):
+    """The default retry policy for jobs that do not define their own."""
+
+    max_attempts: int = Field(default=3, ge=1, le=100)
+    initial_interval_us: Duration = Field(default=SECOND_US, alias="initial_interval", ge=0)
+    max_interval_us: Duration = Field(default=MINUTE_US, alias="max_interval", ge=0)
+    multiplier: float = Field(default=2.0, ge=1.0, le=10.0)
+
+
+class SchedulerSettings(Section):
+    """Scheduler settings: the tick interval, job defaults and watched folders."""
+
+    tick_interval_us: Duration = Field(
+        default=SECOND_US, alias="tick_interval", ge=10_000, le=MINUTE_US
+    )
+    execution_timeout_us: Duration = Field(
+        default=5 * MINUTE_US, alias="execution_timeout", ge=1000
+    )
+    wait_alarm_us: Duration = Field(default=15 * MINUTE_US, alias="wait_alarm", ge=0)
+    missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
+    default_retry_policy: RetryPolicySettings = RetryPolicySettings()
+    watched_folders: Paths = ()
+    namespace_folders: dict[str, Paths] = Field(default_factory=dict)
+
+
+class HttpDispatchSettings(Section):
+    """Settings of the HTTP client that calls the targets of jobs."""
+
+    timeout_us: Duration = Field(default=30 * SECOND_US, alias="timeout", ge=1000)
+    max_idle_conns: int = Field(default=100, ge=0, le=100_000)
+    idle_conn_timeout_us: Duration = Field(default=90 * SECOND_US, alias="idle_conn_timeout", ge=0)
+    ca_file: Certificates = None
+    cert_file: Certificates = None
+    key_file: Path | None = None
+    google_identity: WebAddress = ""
+    azure_identity: WebAddress = ""
+    proxy: Proxy = Field(default="", repr=False)
+    no_proxy: str = ""
+    follow_redirects: bool = False
+
+
+class ConcurrencySettings(Section):
+    """Limits on concurrent runs, for this node as a whole and for each job."""
+
+    max_concurrent_jobs: int = Field(default=1000, ge=1, le=100_000)
+    per_job_limit: int = Field(default=0, ge=0, le=100_000)
+
+
+class LocalSecretSettings(Section):
+    """Allowlist of this node's environment variables and files that jobs may read.
+
+    Jobs refer to them as `${env:NAME}` and `${file:/path}`.
+    """
+
+    env: Names = ()
+    files: Paths = ()
+
+
+class CommandSettings(Section):
+    """The kinds of job commands that this machine runs. None run unless `modes` is set.
+
+    Commands run as the node's own user or as one of `users`; `*` allows any user. During shutdown,
+    the node waits up to `drain_timeout` for running commands.
+    """
+
+    modes: Modes = ()
+    users: Names = ()
+    drain_timeout_us: Duration = Field(default=5 * MINUTE_US, alias="drain_timeout", ge=0)
+
+
+class ContainerSettings(Section):
+    """The local container engine that runs container jobs. It is off unless `socket` is set.
+
+    Anyone who may use the engine effectively has root access to this machine.
+    """
+
+    socket: Path | None = None
+
+    @field_validator("socket")
+    @classmethod
+    def _is_absolute(cls, socket: Path | None) -> Path | None:
+        if socket is not None and not socket.is_absolute():
+            raise ValueError(f"{socket} is not an absolute path, such as /run/docker.sock")
+        return socket
+
+
+class DispatcherSettings(Section):
+    """Settings for executing runs: commands, containers, secrets, HTTP and concurrency."""
+
+    commands: CommandSettings = CommandSettings()
+    containers: ContainerSettings = ContainerSettings()
+    secrets: LocalSecretSettings = LocalSecretSettings()
+    http: HttpDispatchSettings = HttpDispatchSettings()
+    concurrency: ConcurrencySettings = ConcurrencySettings()
+
+    @property
+    def runs_commands(self) -> bool:
+        """Whether jobs can run commands or containers on this node's machine."""
+        return bool(self.commands.modes or self.containers.socket)
+
+
+class PrometheusSettings(Section):
+    """The Prometheus scrape endpoint."""
+
+    enabled: bool = True
+    path: str = Field(default="/metrics", pattern=r"^/[A-Za-z0-9._/-]+$")
+    public: bool = False
+    jobs_max: int = Field(default=1000, ge=0, le=10_000)
+
+
+class RetentionRuleSettings(Section):
+    """The retention period for the runs of one namespace or one job."""
+
+    namespace: str = ""
+    job: str = ""
+    keep_days: Days = Field(alias="keep")
+
+    @model_validator(mode="after")
+    def _names_one(self) -> RetentionRuleSettings:
+        if bool(self.namespace) == bool(self.job):
+            raise ValueError(
+                "a retention rule needs either a namespace or a job; for example, {job: "
+                "shop/orders, keep: 7d}"
+            )
+        if self.job and "/" not in self.job and not self.job.startswith("job_"):
+            raise ValueError(f"{self.job!r} has no namespace; write it as default/{self.job}")
+        return self
+
+
+class RetentionSettings(Section):
+    """How long runs are retained. The first matching rule applies; `keep` is the default."""
+
+    keep_days: Days = Field(default=None, alias="keep")
+    incidents_days: Days = Field(default=None, alias="incidents")
+    rules: tuple[RetentionRuleSettings, ...] = ()
+    archive: Path | None = None
+
+
+class HistorySettings(Section):
+    """Settings for this node's run history."""
+
+    retention: RetentionSettings = RetentionSettings()
+
+
+class AnalyticsSettings(Section):
+    """Settings for the leader's background analysis of job runs."""
+
+    enabled: bool = True
+    interval_us: Duration = Field(default=30 * SECOND_US, alias="interval", ge=SECOND_US)
+    training_us: Duration = Field(default=6 * 3600 * SECOND_US, alias="training", ge=60 * SECOND_US)
+
+
+class SearchSettings(Section):
+    """Settings for semantic search.
+
+    `model` is a Hugging Face model, such as `Xenova/all-MiniLM-L6-v2`, or a folder with the model's
+    files.
+    """
+
+    model: str = Field(default="", max_length=500)
+
+
+class MetricsSettings(Section):
+    """Settings for exporting metrics."""
+
+    prometheus: PrometheusSettings = PrometheusSettings()
+
+
+class LoggingSettings(Section):
+    """The log level, format and destination. `output` is stdout, stderr or a file path."""
+
+    level: Literal["debug", "info", "warning", "error"] = "info"
+    format: Literal["json", "text"] = "json"
+    output: str = "stdout"
+
+
+class NotificationSettings(Section):
+    """URLs for incident notifications and for an external health monitor.
+
+    `console_url` is the base of the links in notifications. `api_url` is where recipients reach
+    this API to respond without an API key. `watcher_url` is called every minute while the cluster
+    is healthy.
+    """
+
+    console_url: WebAddress = ""
+    api_url: WebAddress = ""
+    watcher_url: WebAddress = ""

@@ -1,1 +1,0 @@
-"""Sections of the console's People page: users, roles and API keys."""

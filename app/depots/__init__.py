@@ -1,1 +1,0 @@
-"""Cold storage (`depot` resources), to which nodes move the attempts of old runs."""

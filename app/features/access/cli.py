@@ -1,0 +1,87 @@
+"""The `chronosctl auth` commands, which show identities and permissions."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+import typer
+
+from app.cli.logins import save_session
+from app.cli.output import Output, OutputOption, columns_of, show, write
+from app.cli.session import REFUSED, connected
+from app.features.access.login_cli import read_password
+
+app = typer.Typer(
+    help="Show your identity, check permissions and set passwords.", no_args_is_help=True
+)
+
+Permission = Annotated[
+    str, typer.Argument(metavar="PERMISSION", help=("The permission to check, such as job:delete."))
+]
+Namespace = Annotated[
+    str,
+    typer.Option("--namespace", "-n", help=("Namespace to check. Defaults to the whole cluster.")),
+]
+
+
+@app.command()
+def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """Show your identity and the namespaces in which you have each permission."""
+    with connected(context) as client:
+        identity = client.whoami()
+    rows = [
+        [permission, _format_scope(scope)] for permission, scope in identity["permissions"].items()
+    ]
+    show(identity, output, [identity["name"], *columns_of([["PERMISSION", "WHERE"], *rows])])
+
+
+@app.command("can-i")
+def can_i(context: typer.Context, permission: Permission, namespace: Namespace = "") -> None:
+    """Check whether you have a permission. Exits with code 1 if you do not."""
+    with connected(context) as client:
+        decision = client.can_i(permission, namespace)
+    if not decision["allowed"]:
+        granters = ", ".join(decision["ask"]) or "a user with admin:users"
+        write(f"no; {granters} can grant it")
+        raise typer.Exit(REFUSED)
+    write("yes")
+
+
+@app.command("who-can")
+def who_can(
+    context: typer.Context,
+    permission: Permission,
+    namespace: Namespace = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the users and API keys that have a permission."""
+    with connected(context) as client:
+        holders = client.who_can(permission, namespace)
+    names = [*holders["users"], *(f"key:{name}" for name in holders["keys"])]
+    show(holders, output, names or ["(none)"])
+
+
+@app.command()
+def password(
+    context: typer.Context,
+    user: Annotated[
+        str | None, typer.Argument(help=("The user whose password to set. Defaults to yourself."))
+    ] = None,
+) -> None:
+    """Set a user's password. This ends all of the user's existing sessions."""
+    with connected(context) as client:
+        name = str(client.whoami()["name"])
+        is_own = user in (None, name)
+        old = read_password("Old password") if is_own else ""
+        new = read_password("New password", is_new=True)
+        session = client.set_password(user or name, new, old)
+        if session["token"]:
+            save_session(client.url, session)
+    write(f"password of {user or name} changed")
+
+
+def _format_scope(scope: dict[str, Any]) -> str:
+    if not scope.get("everywhere"):
+        return ", ".join(scope["namespaces"])
+    but = ", ".join(scope.get("except") or [])
+    return f"everywhere except {but}" if but else "everywhere"

@@ -1,0 +1,55 @@
+"""API models for the owners of jobs and resources, and for transferring ownership."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class OwnedResource(Shape):
+    """A job or resource that acts with its owner's permissions."""
+
+    resource: str = Field(
+        description=(
+            "The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."
+        )
+    )
+    owner: str = Field(
+        description=(
+            "The owner. Empty if an earlier release stored the resource and no owner has been "
+            "assigned yet."
+        )
+    )
+    permissions: list[str] = Field(
+        description=("The permissions that the owner needs, and in which namespaces.")
+    )
+    suspended_reason: str = Field(
+        description=(
+            "Why the resource is suspended. Empty unless the owner lacks a required permission."
+        )
+    )
+
+
+class OwnedResources(Shape):
+    """Jobs and resources that have an owner, or need one."""
+
+    resources: list[OwnedResource]
+    total: int
+
+
+class TransferRequest(Shape):
+    """A request to give jobs and resources a new owner. Set either `resources` or `from`."""
+
+    to: str = Field(description="The new owner: a user, key:NAME or client:NAME.")
+    resources: list[str] = Field(
+        [],
+        description=(
+            "The jobs and resources to transfer, such as job/web/deploy or trigger/web/push."
+        ),
+    )
+    from_: str = Field(
+        "",
+        alias="from",
+        description=("Transfer all jobs and resources that this owner currently has."),
+    )

@@ -1,0 +1,196 @@
+"""API models for job recommendations and for balancing start times across jobs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from app.features.jobs.schemas import Job, RetryPolicy
+
+
+class TimeSlot(Shape):
+    """A job's results for one hour of the day, in the job's time zone.
+
+    `score` ranges from 0 to 1. `load` is in run starts per minute.
+    """
+
+    hour: int
+    score: float
+    success_rate: float
+    success_low: float
+    runs: int
+    failures: int
+    duration_ms: float | None
+    lateness_ms: float | None
+    load: float
+
+
+class AdviceBackTest(Shape):
+    """How a recommendation performed on runs that were not used to derive it.
+
+    The savings are fractions.
+    """
+
+    learned: int
+    judged: int
+    holds: bool
+    time_saved: float
+    failures_saved: float
+    agreement: float
+
+
+class RetrySuggestion(Shape):
+    """A recommended retry policy, or the reason why none is recommended.
+
+    `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
+    """
+
+    suggested: RetryPolicy | None
+    why: str
+    cures: list[dict[str, int]]
+
+
+class Recommendations(Shape):
+    """All recommendations derived from a job's run history.
+
+    `confidence` is the fraction of resamples of the history that agree with the recommendation.
+    """
+
+    job_id: str
+    version: int
+    runs: int
+    enough: bool
+    schedule: str
+    timezone: str
+    optimal_time_slots: list[TimeSlot]
+    suggested_schedule: str | None
+    why: str
+    insights: list[str]
+    confidence: float
+    retry: RetrySuggestion
+    backtest: AdviceBackTest | None
+    next_today: list[dict[str, str]]
+    next_suggested: list[dict[str, str]]
+
+
+class Outlook(Shape):
+    """The estimated results of a schedule over a past period.
+
+    Estimates are null if there is no data for the hours in which the schedule fires.
+    """
+
+    schedule: str
+    fires: int
+    failing: float | None
+    turnaround_ms: float | None
+    by_hour: list[int]
+
+
+class WhatIf(Shape):
+    """A simulation of a job's last 30 days with the recommended schedule.
+
+    `gone` and `added` list the fire times that would be removed and added.
+    """
+
+    job_id: str
+    since: str
+    until: str
+    why: str
+    today: Outlook
+    suggested: Outlook | None
+    gone: list[str]
+    added: list[str]
+
+
+class AppliedAdvice(Shape):
+    """A job after recommendations were applied to it.
+
+    `rolled_back_by` is the request that undoes the change.
+    """
+
+    job: Job
+    previous_version: int
+    new_version: int
+    rolled_back_by: str
+
+
+class BalancePeak(Shape):
+    """The peak load of one week, measured by its busiest minutes."""
+
+    starts: int
+    load: int
+    at: str | None
+    per_minute: list[int]
+
+
+class BalanceMove(Shape):
+    """A proposal to start a job later within its start window, keeping the window's end."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    minutes: int
+    schedule: str
+    new_schedule: str
+    window: str
+    new_window: str
+
+
+class BalanceBatch(Shape):
+    """A batch of job start time changes that were applied together to spread load."""
+
+    batch: str
+    at: str
+    by: str
+    moved: int
+    undoable: int
+
+
+class BalancePlan(Shape):
+    """A plan to spread out jobs that start in the same minute, with peaks before and after.
+
+    `per_minute` covers the day that has the busiest minute under the current schedules, starting at
+    00:00 UTC.
+    """
+
+    since: str
+    jobs: int
+    windows: int
+    steady_per_minute: float
+    why: str
+    day: str
+    before: BalancePeak
+    after: BalancePeak
+    moves: list[BalanceMove]
+    batches: list[BalanceBatch]
+
+
+class BalanceRequest(Shape):
+    """A request to apply a balancing plan, for all jobs or for the listed job versions."""
+
+    jobs: list[dict[str, Any]] | None = Field(
+        None,
+        description=(
+            'Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, '
+            "any version is accepted."
+        ),
+    )
+    switched_off: bool = False
+    namespace: str | None = None
+
+
+class BalanceUndo(Shape):
+    """A request to undo a batch of start time changes made by load balancing."""
+
+    batch: str
+
+
+class BalanceDone(Shape):
+    """The jobs that a balancing request changed, and those that it skipped with reasons."""
+
+    batch: str
+    changed: list[dict[str, Any]]
+    skipped: list[dict[str, Any]]

@@ -1,0 +1,118 @@
+"""Leader task that runs anomaly detection in a subprocess and records the anomalies.
+
+It runs while this node owns scheduling. Recording the same anomaly again is harmless, so a new
+leader can start without any state.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Final
+
+import msgspec
+import structlog
+
+from analytics.shared_failures import LOOKBACK_US
+from app.node.worker_process import WorkerProcess
+from app.node.worker_tasks import AnomalyRequest
+from engine.core.clock import Clock
+from engine.core.errors import ChronosError
+from engine.core.ids import Instant
+from engine.dispatch.target_names import job_server_name
+from engine.history.export.segments import live_paths
+from engine.model.finding import Finding
+from engine.model.jobs.job import Job
+from engine.raft.store import Store
+from engine.state.messages import Committed
+from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.findings import RecordFindings
+from engine.state.messages.imports import ExecutionsImported
+
+WORKER_FUNCTION: Final = "app.features.anomalies.analyst_worker:look"
+RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported})
+FIRST_AFTER_S: Final = 5.0
+ROUND_S_MAX: Final = 600.0
+IDLE_US: Final = 900_000_000
+"""The subprocess, which uses about 250 MiB, is stopped if no run finishes for this long."""
+
+log = structlog.get_logger(__name__)
+
+
+class AnomalyMonitor:
+    """Periodically runs anomaly detection, and writes new anomalies to the Raft log.
+
+    Args:
+        node: this node's ID, recorded as the actor of its commands.
+        export_dir: the directory of the history's exported segments.
+        interval_us: the time between two rounds, in microseconds.
+    """
+
+    def __init__(
+        self, node: str, store: Store, clock: Clock, *, export_dir: Path, interval_us: int
+    ):
+        self._node = node
+        self._store = store
+        self._clock = clock
+        self._export_dir = export_dir
+        self._interval_s = interval_us / 1e6
+        self._proposed: dict[str, Finding] = {}
+        self._has_new_runs = True
+        self._last_new_run_us = clock.now_us()
+
+    def take(self, committed: Committed) -> None:
+        """Record whether a committed log entry finished any runs. Thread-safe."""
+        if not RUN_END_EVENTS.isdisjoint(map(type, committed.events)):
+            self._has_new_runs = True
+
+    async def run(self) -> None:
+        """Detect anomalies until cancelled, retrying after errors in the next round."""
+        wait_s = min(FIRST_AFTER_S, self._interval_s)
+        while True:
+            await asyncio.sleep(wait_s)
+            wait_s = self._interval_s
+            # There is nothing to analyze until the first run has finished.
+            if self._is_idle() or not live_paths(self._export_dir, "executions"):
+                continue
+            try:
+                async with WorkerProcess(WORKER_FUNCTION, Finding, self._export_dir) as worker:
+                    self._proposed.clear()
+                    while not self._is_idle():
+                        async with asyncio.timeout(ROUND_S_MAX):
+                            await self._round(worker)
+                        await asyncio.sleep(self._interval_s)
+            except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
+                log.warning("anomaly detection round failed", error=str(error))
+
+    def _is_idle(self) -> bool:
+        now_us = self._clock.now_us()
+        if self._has_new_runs:
+            self._has_new_runs, self._last_new_run_us = False, now_us
+        return now_us - self._last_new_run_us >= IDLE_US
+
+    async def _round(self, worker: WorkerProcess[Finding]) -> None:
+        now_us = self._clock.now_us()
+        # In a thread: with many jobs, this would block the scheduler's loop and delay runs.
+        request = await asyncio.to_thread(_build_round, self._store.view.jobs, now_us)
+        async for findings in worker.ask(request):
+            # Propose only the anomalies that are new or have changed.
+            if news := [
+                finding for finding in findings if self._proposed.get(finding.id) != finding
+            ]:
+                await self._store.propose(RecordFindings(findings=tuple(news)), actor=self._node)
+                self._proposed.update((finding.id, finding) for finding in news)
+        before = now_us - 2 * LOOKBACK_US
+        self._proposed = {
+            k: finding for k, finding in self._proposed.items() if finding.last_us >= before
+        }
+
+
+def _build_round(jobs_of: Callable[[], Sequence[Job]], now_us: Instant) -> AnomalyRequest:
+    jobs = jobs_of()
+    return AnomalyRequest(
+        now_us=now_us,
+        zones={job.id: job.spec.timezone for job in jobs if job.spec.timezone != "UTC"},
+        names={job.id: job.name for job in jobs},
+        hosts={job.id: host for job in jobs if (host := job_server_name(job.spec))},
+    )

@@ -1,0 +1,277 @@
+"""Routes for anomalies (`findings`) in job runs: list, inspect, acknowledge and resolve."""
+
+from __future__ import annotations
+
+from itertools import takewhile
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
+
+import numpy as np
+from fastapi import Depends, Query
+from numpy.typing import NDArray
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed, seed_of
+from analytics.models.detector import detectors, lookback_runs
+from analytics.models.detector import judge as judge_runs
+from analytics.models.runs import Runs
+from analytics.models.selection import SUSTAINED_DETECTORS, back_test, detectors_for
+from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, find_job, services_of
+from app.api.envelope import Envelope, documents
+from app.api.paging import page_of
+from app.api.problems import answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.anomalies.schemas import Anomalies, Findings
+from app.features.anomalies.schemas import Finding as FindingShape
+from engine.core.clock import rfc3339
+from engine.core.registry import UnknownName
+from engine.model.finding import Finding, FindingState
+from engine.model.jobs.job import Document, Job
+
+if TYPE_CHECKING:
+    from app.node.services import Services
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["findings"],
+    dependencies=[Depends(confirm_read)],
+)
+
+ACTIONS: Final = {
+    "acknowledge": FindingState.ACKNOWLEDGED,
+    "mute": FindingState.MUTED,
+    "resolve": FindingState.RESOLVED,
+    "reopen": FindingState.OPEN,
+}
+
+
+@router.get("/findings", responses=documents(200, Envelope[Findings], 400, 404))
+async def list_findings(
+    request: Request,
+    state: Annotated[
+        str | None,
+        Query(
+            description=(
+                "Only anomalies in these states, separated by commas: open, acknowledged, muted "
+                "or resolved."
+            )
+        ),
+    ] = None,
+    job_id: Annotated[
+        str | None,
+        Query(description=("Only anomalies of this job, given by ID or namespace/name.")),
+    ] = None,
+    limit: Limit = 100,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List the retained anomalies, newest first."""
+    services = services_of(request)
+    states = _parse_states(state)
+    only = await run_in_threadpool(_resolve_job_id, services, job_id) if job_id else None
+    matching = [
+        finding
+        for finding in services.view.findings()
+        if (states is None or finding.state.value in states)
+        and (only is None or finding.job_id == only)
+    ]
+    page, following = page_of(
+        matching, lambda finding: (-finding.last_us, finding.id), limit, cursor, offset
+    )
+    page_documents = [
+        finding_document(finding, services.view.job(finding.job_id)) for finding in page
+    ]
+    return fetched(
+        request, {"findings": page_documents, "total": len(matching), "next_cursor": following}
+    )
+
+
+def _resolve_job_id(services: Services, ref: str) -> str:
+    """Return the ID of a job that exists in the cluster or only in imported history."""
+    if services.view.job(ref) is None and (name := services.queries.imported_job(ref)):
+        return name.id
+    return find_job(services, ref).id
+
+
+def _parse_states(text: str | None) -> set[str] | None:
+    if not text:
+        return None
+    valid = [state.value for state in FindingState]
+    names = {name.strip() for name in text.split(",") if name.strip()}
+    for name in names:
+        if name not in valid:
+            raise invalid("state", f"{name[:60]!r} is not a state", "one of " + ", ".join(valid))
+    return names
+
+
+def finding_document(finding: Finding, job: Job | None) -> Document:
+    """Return an anomaly's API representation."""
+    title, explanation = describe_detector(finding.detector)
+    return {
+        "id": finding.id,
+        "job_id": finding.job_id,
+        "job_name": job.name if job else finding.job_name,
+        "namespace": job.namespace if job else finding.namespace,
+        "imported": job is None,
+        "timezone": job.spec.timezone if job else "",
+        "detector": finding.detector,
+        "title": title,
+        "explanation": explanation,
+        "signal": finding.signal,
+        "state": finding.state.value,
+        "first_at": rfc3339(finding.first_us),
+        "last_at": rfc3339(finding.last_us),
+        "runs": finding.runs,
+        "score": finding.score,
+        "value": finding.value,
+        "low": finding.low,
+        "high": finding.high,
+        "unit": finding.unit,
+        "execution_id": finding.execution_id,
+        "evidence": finding.evidence,
+        "by": finding.by,
+        "note": finding.note,
+    }
+
+
+@router.get("/findings/{finding_id}", responses=documents(200, Envelope[FindingShape], 404))
+async def read_finding(request: Request, finding_id: str) -> Response:
+    """Show an anomaly."""
+    return fetched(request, _finding_by_id(request, finding_id))
+
+
+def _finding_by_id(request: Request, finding_id: str) -> Document:
+    view = services_of(request).view
+    if (finding := view.finding(finding_id)) is not None:
+        return finding_document(finding, view.job(finding.job_id))
+    raise not_found("finding", finding_id, "use an id listed by GET /api/v1/findings")
+
+
+@router.post(
+    "/findings/{finding_id}/{action}",
+    responses=documents(200, Envelope[FindingShape], 400, 404, 503),
+)
+@needs("finding:update")
+async def judge_finding(
+    request: Request,
+    finding_id: str,
+    action: Literal["acknowledge", "mute", "resolve", "reopen"],
+    key: Key,
+    note: Annotated[
+        str, Query(max_length=1000, description=("A note on the reason, stored with the anomaly."))
+    ] = "",
+) -> Response:
+    """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it ends."""
+    await services_of(request).gate.findings.judge(
+        finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key
+    )
+    return answer(_finding_by_id(request, finding_id))
+
+
+@router.get("/jobs/{ref:jobref}/anomalies", responses=documents(200, Envelope[Anomalies], 400, 404))
+async def job_anomalies(
+    request: Request,
+    ref: str,
+    detector: Annotated[
+        str | None,
+        Query(description=("Name of the detector. Defaults to the one that suits the job best.")),
+    ] = None,
+    runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
+) -> Response:
+    """Score a job's latest runs with one anomaly detector.
+
+    The response has each run's value and expected range, which runs were outside it, and the job's
+    version changes.
+    """
+    services = services_of(request)
+    job = services.view.job(ref)
+    name = None if job else await run_in_threadpool(services.queries.imported_job, ref)
+    if name is None:
+        job = find_job(services, ref)
+    subject = job or name
+    assert subject is not None  # find_job raises if the job is unknown
+    zone = job.spec.timezone if job else "UTC"
+    data = await run_in_threadpool(_anomalies, services.queries, subject.id, zone, detector, runs)
+    job_findings = [finding for finding in services.view.findings() if finding.job_id == subject.id]
+    data["job_name"], data["namespace"] = subject.name, subject.namespace
+    data["imported"] = job is None
+    data["timezone"] = job.spec.timezone if job else ""
+    data["findings"] = [finding_document(finding, job) for finding in reversed(job_findings)]
+    return fetched(request, data)
+
+
+def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int) -> Document:
+    past = Runs.of_table(queries.job_runs(job_id, max(most, runs_needed())), zone)
+    seed = seed_of(job_id)
+    tests = back_test(past, seed)
+    watching = detectors_for(past, seed)
+    try:
+        chosen = detectors.get(name or watching[0])
+    except UnknownName as error:
+        raise invalid(
+            "detector", str(error), "omit it to use the detector that suits the job best"
+        ) from None
+    name = name or watching[0]
+    if name in SUSTAINED_DETECTORS:
+        past = Runs.of_table(queries.job_hours(job_id, max(most, lookback_runs(name))), zone)
+    run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
+    past = past.only(slice(-most, None))
+    flagged = judged.flagged
+    return {
+        "job_id": job_id,
+        "detector": name,
+        "unit": judged.unit,
+        "least": chosen.least,
+        "enough": run_count >= chosen.least,
+        "verdict": _summarize_flags(flagged),
+        "detectors": [
+            {
+                "name": detector_name,
+                "title": detectors.get(detector_name).title,
+                "explanation": detectors.get(detector_name).explanation,
+                "signal": detectors.get(detector_name).signal.value,
+                "watching": detector_name in watching,
+            }
+            for detector_name in detectors.names()
+        ],
+        "back_tests": [
+            {"detector": test.detector, "found": test.found, "false_alarms": test.false_alarms}
+            for test in tests
+        ],
+        "runs": [
+            {
+                "execution_id": str(past.ids[index]),
+                "scheduled_time": rfc3339(int(past.at_us[index])),
+                "value": _finite_or_none(judged.value[index]),
+                "expected": _finite_or_none(judged.expected[index]),
+                "low": _finite_or_none(judged.low[index]),
+                "high": _finite_or_none(judged.high[index]),
+                "score": _finite_or_none(judged.score[index]),
+                "flagged": bool(flagged[index]),
+                "failed": bool(past.failed[index]),
+            }
+            for index in range(len(past))
+        ],
+        "deploys": [
+            {
+                "version": int(past.version[index]),
+                "scheduled_time": rfc3339(int(past.at_us[index])),
+            }
+            for index in np.flatnonzero(np.diff(past.version)) + 1
+        ],
+    }
+
+
+def _summarize_flags(flagged: NDArray[np.bool_]) -> Document:
+    """Summarize how many runs were unusual, in total and at the end. Input is oldest first."""
+    unusual, latest = int(flagged.sum()), sum(1 for _ in takewhile(bool, flagged[::-1]))
+    summary = f"{unusual} of {len(flagged)} runs were outside the expected range"
+    if latest:
+        summary += f", including the latest {latest}" if latest > 1 else ", including the latest"
+    return {"unusual": unusual, "latest": latest, "words": summary}
+
+
+def _finite_or_none(value: float) -> float | None:
+    return float(value) if np.isfinite(value) else None

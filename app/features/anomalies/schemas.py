@@ -1,0 +1,80 @@
+"""API models for anomalies detected in a job's runs."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class Finding(Shape):
+    """An anomaly: an episode of unusual runs of a job, found by one detector."""
+
+    id: str
+    job_id: str
+    job_name: str
+    namespace: str
+    imported: bool
+    timezone: str = Field(
+        "", description=("The job's time zone. Empty if the job no longer exists.")
+    )
+    detector: str
+    title: str
+    explanation: str
+    signal: Literal["duration", "failures", "cadence", "mixed"]
+    state: Literal["open", "acknowledged", "muted", "resolved"]
+    first_at: str
+    last_at: str
+    runs: int
+    score: float
+    value: float
+    low: float
+    high: float
+    unit: str
+    execution_id: str
+    evidence: str
+    by: str
+    note: str
+
+
+class Findings(Shape):
+    """A page of anomalies, newest first."""
+
+    findings: list[Finding]
+    total: int
+    next_cursor: str | None
+
+
+class Verdict(Shape):
+    """A summary of how many of a job's runs were outside the expected range."""
+
+    unusual: int = Field(description="Number of runs outside the expected range.")
+    latest: int = Field(
+        description=("Number of consecutive most recent runs that were outside the expected range.")
+    )
+    words: str
+
+
+class Anomalies(Shape):
+    """A job's latest runs, as scored by an anomaly detector.
+
+    A `score` of 1 is the edge of the expected range.
+    """
+
+    job_id: str
+    job_name: str
+    namespace: str
+    imported: bool
+    timezone: str = Field("", description="The job's time zone. Empty for an imported job.")
+    detector: str
+    unit: str
+    least: int
+    enough: bool
+    verdict: Verdict
+    detectors: list[dict[str, Any]]
+    back_tests: list[dict[str, Any]]
+    runs: list[dict[str, Any]]
+    deploys: list[dict[str, Any]]
+    findings: list[Finding]

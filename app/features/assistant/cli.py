@@ -1,0 +1,154 @@
+"""The natural-language commands `chronosctl ask`, `troubleshoot` and `suggest`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.documents import job_ref
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.plans import confirm_and_apply
+from app.cli.session import REFUSED, connected, refuse
+from app.client.client import Client
+from app.features.sql.cli import show_sql_result
+
+SLOTS: Final = ("schedule", "description", "use_case", "starts")
+Yes = Annotated[
+    bool, typer.Option("--yes", help=("Apply the change without asking for confirmation."))
+]
+Zone = Annotated[
+    str | None, typer.Option(help=("Time zone to use if the sentence does not specify one."))
+]
+
+
+def ask(
+    context: typer.Context,
+    sentence: Annotated[
+        list[str],
+        typer.Argument(
+            help=(
+                "A job description or a question, such as: call https://example.com/run "
+                "every weekday at 9am; or: which jobs failed last night?"
+            )
+        ),
+    ],
+    timezone: Zone = None,
+    namespace: Annotated[
+        str | None,
+        typer.Option(
+            "--namespace",
+            "-n",
+            help=("Namespace of the job, if the sentence does not specify one."),
+        ),
+    ] = None,
+    yes: Yes = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Create a job from a sentence, or answer a question about past runs.
+
+    A job is only saved after you confirm it. With `-o json`, the plan is printed and nothing is
+    saved.
+    """
+    text = " ".join(sentence)
+    with connected(context) as client:
+        parsed = client.parse_sentence(text, timezone, namespace)
+        if parsed["about"] == "past":
+            _answer_question(client, text, timezone, output)
+        elif parsed["about"] == "failure":
+            _show_fixes(client.suggest_fix(text), output)
+        elif output is not Output.TABLE:
+            show(parsed, output, ())
+        else:
+            _refuse_unclear(parsed)
+            if parsed["provider"] != "grammar":
+                write(f"# interpreted by {parsed['provider']}: review it carefully")
+            confirm_and_apply(client, parsed["plan"], yes=yes)
+
+
+def _refuse_unclear(parsed: dict[str, Any]) -> None:
+    """If a sentence is ambiguous or incomplete, print what to add and exit."""
+    if not (parsed["message"] or parsed["missing"]):
+        return
+    typer.echo(
+        parsed["message"] or f"also specify the job's {' and '.join(parsed['missing'])}", err=True
+    )
+    for choice in parsed.get("choices", ()):
+        typer.echo(f'add "{choice}"', err=True)
+    raise typer.Exit(REFUSED)
+
+
+def _answer_question(client: Client, question: str, timezone: str | None, output: Output) -> None:
+    """Translate a question into SQL, then print the SQL and its result."""
+    statement = client.ask_history(question, timezone)
+    _refuse_unclear({"missing": (), **statement})
+    typer.echo(statement["sql"], err=True)
+    if statement["query"]:
+        show_sql_result(client.run_query(statement["query"]), output)
+    else:
+        show_sql_result(client.sql(statement["sql"]), output)
+
+
+def troubleshoot(
+    context: typer.Context,
+    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    fix: Annotated[
+        int,
+        typer.Option(
+            min=0, help=("Preview the suggested fix with this number, and apply it if you confirm.")
+        ),
+    ] = 0,
+    yes: Yes = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Explain why a job is failing and suggest fixes, based on its run history."""
+    with connected(context) as client:
+        diagnosis = client.troubleshoot(job_ref(job))
+        if not fix:
+            _show_fixes(diagnosis, output)
+            return
+        chosen = diagnosis["suggestions"][fix - 1 : fix]
+        if not chosen:
+            refuse(f"there are only {len(diagnosis['suggestions'])} suggested fixes")
+        if version := chosen[0]["rollback_to"]:
+            refuse(
+                f"review this fix, then run: chronosctl job rollback {diagnosis['job']} {version}"
+            )
+        if not chosen[0]["change"]:
+            refuse(f"this fix must be applied manually: {chosen[0]['description']}")
+        confirm_and_apply(
+            client, client.plan_job(chosen[0]["change"], diagnosis["job_id"]), yes=yes
+        )
+
+
+def _show_fixes(diagnosis: dict[str, Any], output: Output) -> None:
+    show(diagnosis, output, _fix_lines(diagnosis))
+
+
+def _fix_lines(diagnosis: dict[str, Any]) -> Iterator[str]:
+    if diagnosis["job"]:
+        yield f"{diagnosis['job']}: {diagnosis['failures']} failures in {diagnosis['days']} days"
+    if not diagnosis["suggestions"]:
+        yield "no fixes to suggest"
+    for number, suggestion in enumerate(diagnosis["suggestions"], 1):
+        yield f"{number}. {suggestion['title']}: {suggestion['description']}"
+        if suggestion["change"]:
+            yield f"   chronosctl troubleshoot {diagnosis['job']} --fix {number}"
+        if suggestion["rollback_to"]:
+            yield f"   chronosctl job rollback {diagnosis['job']} {suggestion['rollback_to']}"
+
+
+def suggest(
+    context: typer.Context,
+    description: Annotated[
+        list[str],
+        typer.Argument(help=("What the job does, such as: nightly backup of the orders.")),
+    ],
+    timezone: Zone = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Suggest a schedule for a job, based on its type of work and on quiet times."""
+    with connected(context) as client:
+        result = client.suggest_schedule(" ".join(description), timezone)
+    show(result, output, rows(result["suggestions"], SLOTS))

@@ -1,0 +1,199 @@
+"""Turns a natural-language sentence into a job draft and plan, without writing anything."""
+
+from __future__ import annotations
+
+import re
+from itertools import count
+from typing import Final, NamedTuple
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.deps import services_of
+from app.api.fire_times import timing_document
+from app.api.problems import invalid
+from app.features.assistant.model import ModelResponseError, ask_model
+from app.features.assistant.parsing import UnclearPhrase
+from app.features.assistant.prompts import JOB_TASK, job_from_response, question_from_response
+from app.features.assistant.questions import QUESTION_START
+from app.features.assistant.quiet_minutes import quiet_slots
+from app.features.assistant.sentences import (
+    Draft,
+    draft_from_sentence,
+    job_to_change,
+    missing_job_fields,
+)
+from app.features.jobs.job_plans import FIRES, plan_of
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import job_document, parse_timing
+from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Document, Job, unsaved_job
+from engine.timing.dialects import Dialect
+from engine.timing.explain import explain
+
+GRAMMAR: Final = "grammar"
+_WHY: Final = re.compile(r"\s*why (?:did|does|do|is|are)\b", re.IGNORECASE)
+_NAMES: Final = ("name", "namespace")
+_QUESTION_RESPONSE: Final[Document] = {
+    "provider": GRAMMAR,
+    "confidence": 0.0,
+    "schedule": None,
+    "draft": {},
+    "missing": [],
+    "message": "",
+    "choices": [],
+    "preview": None,
+    "plan": None,
+}
+"""Response for a sentence that is a question. It describes no job and is handled elsewhere."""
+
+
+class DraftRequest(NamedTuple):
+    """A sentence that describes a job, with the default time zone and namespace."""
+
+    sentence: str
+    timezone: str
+    namespace: str
+
+
+async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Document:
+    """Parse a sentence into a job draft, with its open questions or else its plan.
+
+    Raises:
+        InvalidDocument: the sentence is too long, or the time zone does not exist.
+    """
+    services = services_of(request)
+    if QUESTION_START.match(query.sentence):
+        about = "failure" if _WHY.match(query.sentence) else "past"
+        return {**_QUESTION_RESPONSE, "about": about, "timezone": query.timezone}
+    draft, timezone = _parse_with_grammar(services, query)
+    provider = GRAMMAR
+    if draft.unknown and services.config.assistant.url:
+        provider, draft = await _complete_with_model(
+            services, query._replace(timezone=timezone), draft
+        )
+    draft, existing = _resolve_name_conflict(services, query.namespace, draft)
+    if "schedule" in draft.missing and not draft.question:
+        quiet = await run_in_threadpool(quiet_slots, services, query.sentence, timezone)
+        choices = tuple(slot.phrase for slot in quiet.slots)
+        draft = draft._replace(question="when should it run?", choices=choices)
+    job, plan = draft.job, None
+    if "dispatch" in job and not existing:  # a new command job
+        job = {"timeout": COMMAND_TIMEOUT, "retry_policy": {"max_attempts": COMMAND_ATTEMPTS}} | job
+    if not (draft.question or draft.missing):
+        document = {"namespace": query.namespace, **job, "enabled": True}
+        if existing:
+            document = {name: value for name, value in job.items() if name not in _NAMES}
+            if "schedule" in job:
+                document["dialect"] = Dialect.DEBIAN.value  # the grammar only writes this dialect
+        plan = await plan_of(request, document, existing.id if existing else "")
+    return {
+        "about": "job",
+        "provider": provider,
+        "confidence": 0.0 if draft.question else 1.0,
+        "schedule": job.get("schedule"),
+        "timezone": job.get("timezone", timezone),
+        "draft": job,
+        "missing": [*draft.missing],
+        "message": draft.question,
+        "choices": [*draft.choices],
+        "preview": plan["preview"] if plan else _preview(services, job),
+        "plan": plan,
+    }
+
+
+def _parse_with_grammar(services: Services, query: DraftRequest) -> tuple[Draft, str]:
+    """Parse a sentence with the built-in grammar, and return the draft and its time zone.
+
+    If the sentence changes an existing job, that job's time zone is used.
+    """
+    ref = job_to_change(query.sentence)
+    existing = services.view.job(ref if "/" in ref else f"{query.namespace}/{ref}") if ref else None
+    timezone = existing.spec.timezone if existing else query.timezone
+    before = existing.spec.schedule if existing and existing.spec.dialect is Dialect.DEBIAN else ""
+    try:
+        return draft_from_sentence(
+            query.sentence, timezone, services.clock.now_us(), before
+        ), timezone
+    except UnclearPhrase as unclear:
+        raise invalid("input", unclear.question, "a shorter one") from None
+
+
+def _resolve_name_conflict(
+    services: Services, namespace: str, draft: Draft
+) -> tuple[Draft, Job | None]:
+    """Handle a draft whose name is taken: either update that job or pick another name."""
+    target_ns, name = draft.job.get("namespace") or namespace, draft.job.get("name")
+    same = services.view.job(f"{target_ns}/{name}") if name else None
+    if same is None:
+        if draft.changes:
+            draft = draft._replace(question=f"there is no job {target_ns}/{name}", choices=())
+        return draft, None
+    if draft.named:
+        return draft._replace(missing=()), same
+    names = (f"{name}-{number}" for number in count(2))
+    free = next(
+        candidate for candidate in names if services.view.job(f"{target_ns}/{candidate}") is None
+    )
+    if not _has_same_target(same, draft.job):
+        return draft._replace(job={**draft.job, "name": free}), None
+    schedule = explain(same.spec.timing, same.id)
+    question = f"{target_ns}/{name} does that already: {schedule}. Change it, or add another?"
+    return (
+        draft._replace(
+            question=draft.question or question,
+            choices=draft.choices or (f"call it {name}", f"call it {free}"),
+        ),
+        None,
+    )
+
+
+async def _complete_with_model(
+    services: Services, query: DraftRequest, draft: Draft
+) -> tuple[str, Draft]:
+    """Use a language model to complete a draft with words that the grammar does not know.
+
+    Returns the name of the parser that was used, and the draft. The model cannot change the URL,
+    the command or the job to update that the grammar found in the sentence.
+    """
+    settings, now = services.config.assistant, services.clock.now_us()
+    prompt = {"sentence": query.sentence, "timezone": query.timezone, "now": rfc3339(now) or ""}
+    try:
+        response = await ask_model(settings, services.egress.route(), JOB_TASK, prompt)
+    except ModelResponseError as error:
+        return GRAMMAR, draft._replace(question=f"{draft.question} ({settings.model}: {error})")
+    read = job_from_response(response)
+    if question := question_from_response(response):
+        return settings.model, draft._replace(question=question)
+    if "schedule" not in read:
+        return GRAMMAR, draft
+    sure = {name: value for name, value in draft.job.items() if name != "name" or draft.named}
+    job = {"timezone": query.timezone} | draft.job | read | sure
+    try:
+        parse_timing({"schedule": job["schedule"], "timezone": job["timezone"]}, "")
+    except InvalidDocument as error:
+        question_text = (
+            f"{settings.model} reads it as {read['schedule']!r:.80}: {error.problems[0].reason}"
+        )
+        return GRAMMAR, draft._replace(question=question_text)
+    return settings.model, draft._replace(job=job, missing=missing_job_fields(job), question="")
+
+
+def _preview(services: Services, draft: Document) -> Document | None:
+    """Preview the fire times of a draft from its schedule alone."""
+    if not draft.get("schedule"):
+        return None
+    now = services.clock.now_us()
+    timing = {"schedule": draft["schedule"], "timezone": draft["timezone"]}
+    job = unsaved_job(parse_timing(timing, ""), at=now)
+    return timing_document(job, services.view.fires(job), now, FIRES)
+
+
+def _has_same_target(job: Job, draft: Document) -> bool:
+    """Return whether a job already calls the same URL or runs the same command as a draft."""
+    existing = job_document(job)
+    if "webhook" in draft:
+        return bool((existing.get("webhook") or {}).get("url") == draft["webhook"]["url"])
+    command = (existing.get("dispatch") or {}).get("command") or {}
+    return bool(command.get("run") == draft["dispatch"]["command"]["run"])

@@ -1,0 +1,173 @@
+"""Assistant routes that explain why a job fails and suggest fixes, without changing it."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlsplit
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.advice.advisor import RUNS_MAX
+from analytics.advice.causes import cause_of
+from analytics.advice.repairs import FailingJob, Repair, repairs
+from analytics.models.runs import Runs
+from app.api.body import read_object
+from app.api.deps import find_job, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer
+from app.api.routing import ApiRouter
+from app.features.assistant.schemas import Problem as ProblemShape
+from app.features.assistant.schemas import Repairs, Trouble
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.history.queries.recoveries import FailureRecovery, failures_of
+from engine.model.jobs.job import Document, Job
+from engine.model.validation.reader import Reader
+
+router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
+
+DAY_US: Final = 86_400_000_000
+DAYS: Final = 30
+FAILURES_MAX: Final = 200
+CONTEXT_MAX: Final = 10_000
+_CODE: Final = re.compile(r"\b[45]\d\d\b")
+_NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
+
+
+class ReportedFailure(NamedTuple):
+    """A failure as a user describes it. The text is only searched for known keywords."""
+
+    error: str
+    status_code: int
+
+
+@router.post(
+    "/troubleshoot",
+    responses=documents(200, Envelope[Repairs], 400, 404),
+    openapi_extra=json_body(Trouble),
+)
+async def troubleshoot(request: Request) -> Response:
+    """Suggest fixes for a failing job, each with the number of failures that support it.
+
+    Without a job, the suggestions are based on the error alone. `change` is a merge patch: preview
+    it with `POST /api/v1/assistant/plan`, and apply it with `PATCH /api/v1/jobs/{job_id}`.
+    """
+    services, problems = services_of(request), list[Problem]()
+    reader = Reader(await read_object(request), "", problems)
+    error = f"{reader.text('error_type')} {reader.text('error_message')}".strip()
+    reported = ReportedFailure(error, reader.number("status_code", 0, 0, 999, int))
+    ref = reader.text("job_id")
+    if not (ref or error or reported.status_code):
+        reader.fault("job_id", "is missing", "send a job_id, an error_message or a status_code")
+    if problems:
+        raise InvalidDocument(problems)
+    job = find_job(services, ref) if ref else None
+    return answer(await run_in_threadpool(_repairs, services, job, reported))
+
+
+@router.post(
+    "/suggest-fix",
+    responses=documents(200, Envelope[Repairs], 400),
+    openapi_extra=json_body(ProblemShape),
+)
+async def suggest_fix(request: Request) -> Response:
+    """Suggest fixes for a problem described in free text.
+
+    The job name, status code and error are extracted from the text.
+    """
+    services, problems = services_of(request), list[Problem]()
+    reader = Reader(await read_object(request), "", problems)
+    description = reader.text("problem")
+    context = reader.take("context")
+    if not description.strip():
+        reader.fault("problem", "is missing", "such as: orders-backup fails with 503")
+    if problems:
+        raise InvalidDocument(problems)
+    text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
+    code = _CODE.search(text)
+    job = _job_in(services, text)
+    return answer(
+        await run_in_threadpool(
+            _repairs, services, job, ReportedFailure(text, int(code[0]) if code else 0)
+        )
+    )
+
+
+def _job_in(services: Services, text: str) -> Job | None:
+    """Return the first job whose name appears in a text."""
+    for name in _NAME.findall(text):
+        job = services.view.job(name if "/" in name else f"default/{name}")
+        if job is not None:
+            return job
+    return None
+
+
+def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> Document:
+    suggestions, failures = list[Repair](), list[FailureRecovery]()
+    if job is not None:
+        since = services.clock.now_us() - DAYS * DAY_US
+        failures = failures_of(services.history, job.id, _host_prefix(job), since, FAILURES_MAX)
+        runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
+        suggestions = [
+            *_shared_incident_repairs(services, job),
+            *repairs(FailingJob(spec=job.spec, runs=runs, failures=failures)),
+        ]
+    cause = cause_of(reported.status_code, reported.error)
+    if cause and all(repair.title != cause.title for repair in suggestions):
+        suggestions.append(Repair(cause.title, cause.description, cause.category, "medium", 0, 0))
+    return {
+        "job_id": job.id if job else None,
+        "job": f"{job.namespace}/{job.name}" if job else "",
+        "failures": len(failures),
+        "days": DAYS,
+        "latest": _failure_document(failures[0]) if failures else None,
+        "suggestions": [_repair_document(repair) for repair in suggestions],
+    }
+
+
+def _host_prefix(job: Job) -> str:
+    """Return the URL prefix shared by all jobs that call the same host as this job."""
+    parts = urlsplit(job.spec.url)
+    return f"{parts.scheme}://{parts.netloc}/" if parts.netloc else ""
+
+
+def _shared_incident_repairs(services: Services, job: Job) -> list[Repair]:
+    """Point out open incidents that affect other jobs too, where the cause lies elsewhere."""
+    return [
+        Repair(
+            "Check what the failing jobs have in common",
+            f"{incident.title}: {incident.jobs_total - 1} other jobs are failing too.",
+            "shared",
+            "high",
+            incident.jobs_total,
+            incident.jobs_total,
+        )
+        for incident in services.view.incidents()
+        if incident.is_open and incident.jobs_total > 1 and job.id in incident.jobs
+    ]
+
+
+def _failure_document(failure: FailureRecovery) -> Document:
+    return {
+        "execution_id": failure.id,
+        "error": failure.error,
+        "status_code": failure.status_code,
+        "ended_at": rfc3339(failure.ended_us),
+    }
+
+
+def _repair_document(repair: Repair) -> dict[str, Any]:
+    return {
+        "title": repair.title,
+        "description": repair.description,
+        "priority": repair.priority,
+        "category": repair.category,
+        "seen": repair.seen,
+        "of": repair.of,
+        "change": dict(repair.change) or None,
+        "rollback_to": repair.version or None,
+    }

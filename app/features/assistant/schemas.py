@@ -1,0 +1,263 @@
+"""API models for the assistant, which turns natural language into job drafts and plans."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import BaseModel, Field
+
+from app.api.envelope import Detail, Shape, Violation
+from app.features.jobs.apply_schemas import PlannedCost
+from app.features.jobs.schemas import EditEffect, Preview
+
+
+class Sentence(BaseModel):
+    """A natural-language request, such as "call https://example.com/run daily at 9am"."""
+
+    input: str = Field(min_length=1)
+    timezone: str = Field(
+        "UTC", description=("Time zone to use if the sentence does not specify one.")
+    )
+    namespace: str = Field(
+        "default", description=("Namespace to use if the sentence does not specify one.")
+    )
+
+
+class JobFieldChange(Shape):
+    """A job field that a plan would change. Secrets are redacted."""
+
+    field: str
+    before: Any
+    after: Any
+
+
+class JobPlan(Shape):
+    """A preview of what creating or updating a job would do.
+
+    To accept the plan, send `document` to `POST /api/v1/jobs`. For an update, send it to
+    `PATCH /api/v1/jobs/{job_id}` with `version` in the `If-Match` header.
+    """
+
+    action: Literal["create", "update", "none"]
+    job: str = Field(description="As namespace/name.")
+    job_id: str | None
+    version: int | None = Field(description="Current version of the job that would be updated.")
+    document: dict[str, Any]
+    allowed: bool
+    against: list[Detail] = Field(description="Reasons why the change would be refused.")
+    violations: list[Violation] = Field(description="Policy rules that forbid the change.")
+    warnings: list[Violation] = Field(
+        description=("Policy rules that warn about the change but allow it.")
+    )
+    differences: list[JobFieldChange]
+    preview: Preview | None = Field(
+        description=("When the job would run. Null if the change would be refused.")
+    )
+    effect: EditEffect | None = Field(
+        description=("How an update would change the job's fire times in the next day.")
+    )
+    cost: PlannedCost | None = Field(
+        description=("How an update would change the cost of the job's runs.")
+    )
+
+
+class ToPlan(BaseModel):
+    """A job document to plan. If `job` is set, it holds only the fields to change."""
+
+    document: dict[str, Any]
+    job: str = Field("", description="The existing job to update, by ID or as namespace/name.")
+
+
+class Parsed(Shape):
+    """The job that a natural-language sentence describes.
+
+    Nothing is saved. The caller can apply `plan` to make the change.
+    """
+
+    about: Literal["job", "past", "failure"] = Field(
+        description=(
+            "What the sentence is about. Send questions about the past to /assistant/query, "
+            "and questions about why a job fails to /assistant/suggest-fix."
+        )
+    )
+    provider: str = Field(
+        description=("What parsed the sentence: `grammar`, or the name of a language model.")
+    )
+    confidence: float = Field(
+        description=("1 if every word of the sentence was understood, otherwise 0.")
+    )
+    schedule: str | None
+    timezone: str
+    draft: dict[str, Any] = Field(
+        description=("A job document with the fields that the sentence specifies.")
+    )
+    missing: list[str] = Field(
+        description=(
+            "Required parts of the job that the sentence leaves out: name, schedule or target."
+        )
+    )
+    message: str = Field(description="What is unclear in the sentence. Empty if nothing is.")
+    choices: list[str] = Field(
+        description=("Phrases that resolve the ambiguity when appended to the input.")
+    )
+    preview: Preview | None = Field(description="When the described job would run.")
+    plan: JobPlan | None = Field(
+        description=("The plan for saving the job, if the sentence describes it completely.")
+    )
+
+
+class ParseResult(Shape):
+    """A short summary of a parsed natural-language job description."""
+
+    schedule: str
+    name: str
+    timezone: str
+    confidence: float
+    suggestions: list[str]
+    parsed: dict[str, str]
+
+
+class Trouble(BaseModel):
+    """A failure to diagnose, given as a job or just as an error."""
+
+    job_id: str = Field("", description="The failing job, by ID or as namespace/name.")
+    error_type: str = ""
+    error_message: str = ""
+    status_code: int = 0
+
+
+class Problem(BaseModel):
+    """A failure to diagnose, described in natural language."""
+
+    problem: str = Field(
+        description=("Description of the failure, such as: orders-backup fails with 503.")
+    )
+    context: Any = Field(
+        None, description=("Additional details about the failure, such as log lines.")
+    )
+
+
+class Repair(Shape):
+    """A suggested fix for a failing job, which would help in `seen` out of `of` failures."""
+
+    title: str
+    description: str
+    priority: Literal["high", "medium", "low"]
+    category: str
+    seen: int
+    of: int
+    change: dict[str, Any] | None = Field(
+        description=("A JSON merge patch that applies the fix to the job.")
+    )
+    rollback_to: int | None = Field(description="The job version to roll back to.")
+
+
+class LatestFailure(Shape):
+    """A job's most recent failed run."""
+
+    execution_id: str
+    error: str
+    status_code: int
+    ended_at: str
+
+
+class Repairs(Shape):
+    """Suggested fixes for a failing job, most helpful first.
+
+    They are based on the job's failures in the last `days` days.
+    """
+
+    job_id: str | None
+    job: str
+    failures: int
+    days: int
+    latest: LatestFailure | None
+    suggestions: list[Repair]
+
+
+class Schedule(BaseModel):
+    """A schedule expression and its time zone, as written in a job."""
+
+    schedule: str
+    timezone: str = "UTC"
+
+
+class ExplainedSchedule(Shape):
+    """A schedule with a plain-language explanation."""
+
+    schedule: str
+    explanation: str
+    preview: Preview
+
+
+class CheckedSchedule(Shape):
+    """The result of validating a schedule.
+
+    `explanation` describes the schedule if it is valid, and the error if it is not.
+    """
+
+    schedule: str
+    valid: bool
+    explanation: str
+    preview: Preview | None
+
+
+class WorkToSchedule(BaseModel):
+    """A natural-language description of a task that needs a schedule."""
+
+    description: str = Field(
+        description=("What the job does, such as: nightly backup of the orders database.")
+    )
+    timezone: str = "UTC"
+
+
+class Suggestion(Shape):
+    """A suggested schedule.
+
+    `starts` counts the runs of other jobs that started in the same minutes in the last `days` days.
+    """
+
+    description: str
+    schedule: str
+    use_case: str
+    starts: int
+
+
+class Suggested(Shape):
+    """Suggested schedules for a type of task, with the most common one first."""
+
+    kind: str
+    timezone: str
+    days: int
+    fullest_minute: int = Field(
+        description=("Number of run starts in the busiest minute of the day.")
+    )
+    suggestions: list[Suggestion]
+
+
+class Question(BaseModel):
+    """A natural-language question about the run history."""
+
+    input: str = Field(description="The question, such as: which jobs failed last night?")
+    timezone: str = Field(
+        "UTC", description=("Time zone in which to interpret the times in the question.")
+    )
+
+
+class Statement(Shape):
+    """SQL generated for a natural-language question.
+
+    The SQL has not been run, so the user can review and edit it first.
+    """
+
+    provider: str = Field(
+        description=("Source of the SQL: `grammar`, `saved`, or the name of a language model.")
+    )
+    sql: str
+    query: str = Field(
+        description=("Name of the saved query that the SQL comes from. Empty if there is none.")
+    )
+    message: str = Field(description="What is unclear in the question. Empty if nothing is.")
+    choices: list[str] = Field(
+        description=("Phrases that resolve the ambiguity when substituted for the unclear words.")
+    )

@@ -1,0 +1,483 @@
+"""Audit log routes: search, export, Merkle proofs and erasure of personal data."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response, StreamingResponse
+
+from app.api.body import read_object
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    actor_of,
+    confirm_read,
+    instant,
+    node_services,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.auth.audit_events import AccessEvent
+from app.features.audit.formats import EXPORT_FORMATS, ExportFormat, public_record
+from app.features.audit.schemas import (
+    AuditRecords,
+    AuditState,
+    AuditVerdict,
+    ConsistencyProof,
+    ErasePerson,
+    InclusionProof,
+    PersonErased,
+    ResolveAuditAlarm,
+)
+from engine.core.clock import rfc3339
+from engine.core.errors import NotReady, Problem
+from engine.core.ids import sub_request_id
+from engine.guard.caller import KEY_NAME_PREFIX, access_of, address_of
+from engine.guard.visibility import visibility_of
+from engine.history.audit.queries import AuditFilter, audit_record_pages, latest_audit_records
+from engine.history.audit.tree import AuditPosition
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.proof.head import AuditHead, fingerprint
+from engine.proof.record import BLOCK, ERASURE, RESOLUTION
+
+if TYPE_CHECKING:
+    from app.node.services import Services
+
+router = ApiRouter(
+    prefix="/api/v1/audit",
+    needs="admin:audit",
+    tags=["audit"],
+    dependencies=[Depends(confirm_read)],
+)
+PROOF: Final = "proof"
+REASON_MAX: Final = 2_000
+RESOLVE_FLAGS: Final = ("restart_signing", "accept_old_erasures")
+ERASURES_MAX: Final = 20
+"""Maximum number of erasure commands that one request proposes for one name."""
+HISTORY_WAIT_S: Final = 60.0
+_RECORD_ID: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
+_NDJSON: Final = "application/x-ndjson"
+
+
+def audit_filter(
+    request: Request,
+    user_id: Annotated[
+        str, Query(description="Only records of actions by this user or API key.")
+    ] = "",
+    action: Annotated[
+        str, Query(description="Only records of this action, such as update_job.")
+    ] = "",
+    resource: Annotated[
+        str,
+        Query(
+            description=(
+                "Only records about this resource: a job's ID or namespace/name, or an execution "
+                "ID."
+            )
+        ),
+    ] = "",
+    namespace: str = "",
+    ip_address: str = "",
+    success: Annotated[
+        bool | None,
+        Query(
+            description=("Set to false for refused actions only, or true for successful ones only.")
+        ),
+    ] = None,
+    start_time: Annotated[
+        str | None, Query(description=("Only records at or after this time (RFC 3339)."))
+    ] = None,
+    end_time: Annotated[
+        str | None, Query(description="Only records before this time (RFC 3339).")
+    ] = None,
+    q: Annotated[
+        str, Query(max_length=500, description=("Only records that contain all of these words."))
+    ] = "",
+) -> AuditFilter:
+    """Build the audit record filter from a request's query parameters."""
+    job = services_of(request).view.job(resource) if resource else None
+    return AuditFilter(
+        user=user_id,
+        action=action,
+        resource=job.id if job else resource,
+        namespace=namespace,
+        address=ip_address,
+        success=success,
+        since_us=instant(start_time, "start_time") if start_time else None,
+        until_us=instant(end_time, "end_time") if end_time else None,
+        words=tuple(q.split()[:20]),
+    )
+
+
+AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]
+
+
+@router.get("", responses=documents(200, Envelope[AuditRecords], 400, 403))
+async def list_audit(
+    request: Request, wanted: AuditFilterParameter, limit: Limit = 100, cursor: Cursor = None
+) -> Response:
+    """List audit records of changes, refusals and reads, newest first."""
+    services = services_of(request)
+    await run_in_threadpool(_catch_up, services)
+    before = _parse_record_id(cursor, "cursor") if cursor else None
+    total, records = await run_in_threadpool(
+        latest_audit_records, services.history, wanted, before, limit + 1
+    )
+    page = records[:limit]
+    return fetched(
+        request,
+        {
+            "records": [public_record(record) for record in page],
+            "total": total,
+            "next_cursor": page[-1]["id"] if len(records) > limit else None,
+        },
+    )
+
+
+@router.get(
+    "/export",
+    response_class=StreamingResponse,
+    responses={
+        **documents(200, None, 400, 403, 409),
+        200: {
+            "description": "The audit records, oldest first.",
+            "content": {_NDJSON: {}, "text/csv": {}},
+        },
+    },
+)
+async def export_audit(
+    request: Request,
+    wanted: AuditFilterParameter,
+    format: Annotated[  # the parameter's public name
+        str,
+        Query(
+            description=(
+                "Export format: jsonl, csv, ocsf or proof. A proof contains all records and is "
+                "the input for `chronosctl audit verify`."
+            )
+        ),
+    ] = "jsonl",
+    after: Annotated[
+        int,
+        Query(
+            ge=0,
+            description=("For the proof format, the number of already verified records to skip."),
+        ),
+    ] = 0,
+) -> Response:
+    """Export all matching audit records, oldest first."""
+    services = services_of(request)
+    await run_in_threadpool(_catch_up, services)
+    if format == PROOF:
+        return await _proof(request, wanted, after)
+    form = EXPORT_FORMATS.get(format)
+    if form is None:
+        formats = ", ".join((*EXPORT_FORMATS, PROOF))
+        raise invalid("format", f"{format[:60]!r} is not a format", f"one of {formats}")
+    return _download_response(_export_chunks(services, wanted, form), form.media, form.suffix)
+
+
+@router.get("/head", responses=documents(200, Envelope[AuditState]))
+async def show_audit_head(request: Request) -> Response:
+    """Show the size and root hash of this node's audit log, and the latest signed head."""
+    services = node_services(request)
+    grown = await run_in_threadpool(services.audit_tree.now)
+    head = services.view.audit_head
+    root = (await run_in_threadpool(grown.root, grown.size)).hex() if grown.size else ""
+    head_document = _head_document(head) if head else None
+    return fetched(request, {"size": grown.size, "root": root, "head": head_document})
+
+
+@router.get("/status", responses=documents(200, Envelope[AuditVerdict]))
+async def show_audit_status(
+    request: Request,
+    thorough: Annotated[
+        bool,
+        Query(
+            description=(
+                "Re-read all of this node's audit records before responding, however many there "
+                "are."
+            )
+        ),
+    ] = False,
+) -> Response:
+    """Show whether the audit log passes verification on all nodes, and the reason."""
+    return fetched(
+        request, await run_in_threadpool(_verification_status, node_services(request), thorough)
+    )
+
+
+@router.post(
+    "/resolve",
+    responses=documents(200, Envelope[AuditVerdict], 400, 403, 409, 503),
+    openapi_extra=json_body(ResolveAuditAlarm),
+)
+async def resolve_audit_alarm(request: Request, key: Key) -> Response:
+    """Close the alarms about an altered audit log. It only verifies again once it is repaired."""
+    body = await read_object(request)
+    reason = body.get("reason")
+    if not isinstance(reason, str) or not reason.strip() or len(reason) > REASON_MAX:
+        raise invalid(
+            "reason", f"must have 1 to {REASON_MAX:,} characters", "describe what happened"
+        )
+    for flag in RESOLVE_FLAGS:
+        if not isinstance(body.get(flag, False), bool):
+            raise invalid(flag, "is not a boolean", "true or false")
+    fields = ("reason", *RESOLVE_FLAGS)
+    if unknown := next((field for field in body if field not in fields), None):
+        raise invalid(unknown, "is not a known field", ", ".join(fields))
+    restart, accepts = (body.get(flag, False) for flag in RESOLVE_FLAGS)
+    services, actor = node_services(request), actor_of(request)
+    await services.audit_keeper.look()
+    is_repeated = services.view.result_of_request(key) is not None
+    if restart and not is_repeated and services.audit_keeper.can_continue_signing():
+        detail = "a node may still have the signed audit log"
+        problem = Problem("restart_signing", detail, "repair the other nodes from that one")
+        _note_conflict(services, actor, RESOLUTION)
+        raise Refusal("CONFLICT", f"signing was not restarted: {detail}", [problem])
+    blanks = await run_in_threadpool(services.audit_keeper.unproven_blanks) if accepts else []
+    accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
+    await services.gate.audit.resolve(
+        reason, accepted, restart_signing=restart, actor=actor, request_id=key
+    )
+    return answer(await run_in_threadpool(_verification_status, services, accepts))
+
+
+def _note_conflict(services: Services, actor: str, action: str, target: str = "") -> None:
+    """Audit a refusal that never reaches the Raft log as a rejected command."""
+    services.attempts.note(
+        AccessEvent(action, str(actor), address_of(actor), target, code="CONFLICT")
+    )
+
+
+def _verification_status(services: Services, is_thorough: bool) -> Document:
+    verified, reason = services.audit_keeper.status(is_thorough=is_thorough)
+    return {"verified": verified, "reason": reason, "alarms": [*services.audit_keeper.alarms()]}
+
+
+@router.get("/inclusion", responses=documents(200, Envelope[InclusionProof], 400, 404))
+async def prove_inclusion(
+    request: Request,
+    record: Annotated[str, Query(description="ID of the audit record to prove.")],
+    size: Annotated[
+        int | None,
+        Query(
+            ge=1,
+            description=("Size of the tree to prove against. Defaults to the latest signed size."),
+        ),
+    ] = None,
+) -> Response:
+    """Return a Merkle proof that a record is included in the audit log."""
+    from engine.history.audit.export import record_number  # rarely used
+
+    services = node_services(request)
+    grown = await run_in_threadpool(services.audit_tree.now)
+    position = _parse_record_id(record, "record")
+    number = await run_in_threadpool(record_number, services.history, grown, position)
+    if number is None:
+        raise not_found("record", record, "use an id listed by GET /api/v1/audit")
+    head = services.view.audit_head
+    if size is None:
+        size = head.size if head and number < head.size <= grown.size else grown.size
+    if not number < size <= grown.size:
+        raise invalid(
+            "size",
+            f"a tree of size {size} does not include this record",
+            f"{number + 1} to {grown.size}",
+        )
+    path = await run_in_threadpool(grown.inclusion, number, size)
+    return fetched(
+        request,
+        {
+            "id": record,
+            "number": number,
+            "size": size,
+            "leaf": grown.leaf(number).hex(),
+            "path": [part.hex() for part in path],
+            "root": (await run_in_threadpool(grown.root, size)).hex(),
+        },
+    )
+
+
+@router.get("/consistency", responses=documents(200, Envelope[ConsistencyProof], 400))
+async def prove_consistency(
+    request: Request,
+    before: Annotated[int, Query(ge=1, description="Size of the earlier tree.")],
+    size: Annotated[
+        int | None, Query(ge=1, description=("Size of the later tree. Defaults to all records."))
+    ] = None,
+) -> Response:
+    """Return a Merkle proof that an earlier state of the audit log has not been altered."""
+    grown = await run_in_threadpool(node_services(request).audit_tree.now)
+    size = grown.size if size is None else size
+    if not before <= size <= grown.size:
+        raise invalid("size", f"{size} is not the size of a later tree", f"up to {grown.size}")
+    path = await run_in_threadpool(grown.consistency, before, size)
+    return fetched(
+        request,
+        {
+            "before": before,
+            "size": size,
+            "path": [part.hex() for part in path],
+            "old_root": grown.root(before).hex(),
+            "root": grown.root(size).hex(),
+        },
+    )
+
+
+@router.post(
+    "/erase",
+    responses=documents(200, Envelope[PersonErased], 400, 403, 409, 503),
+    openapi_extra=json_body(ErasePerson),
+)
+@needs("admin:users")
+async def erase_person(request: Request, key: Key) -> Response:
+    """Erase a former user's name and addresses, and those of their API keys, from the audit."""
+    from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
+    from engine.model.erasure import NOT_ERASED  # rarely used
+
+    body = await read_object(request)
+    name = body.get("person")
+    if not isinstance(name, str) or not 1 <= len(name) <= 320:
+        raise invalid(
+            "person",
+            "is missing or not a valid name",
+            "use the name as it appears in the audit log",
+        )
+    if unknown := next((field for field in body if field != "person"), None):
+        raise invalid(unknown, "is not a known field", "person")
+    services, actor = node_services(request), actor_of(request)
+    await services.attempts.flush(whole=True)
+    await _wait_for_history(services)
+    keys = await run_in_threadpool(keys_of, services.history, name)
+    deleted_keys = [
+        KEY_NAME_PREFIX + key_name
+        for key_name in keys
+        if services.view.resource(KINDS["key"].key(key_name)) is None
+    ]
+    if hold := await run_in_threadpool(services.holds.hold_blocking_erasure, [name, *deleted_keys]):
+        message = f"the legal hold {hold.name} protects records that mention {name}"
+        # With the account as its target, a later erasure covers this record too.
+        kind = "key" if name.startswith(KEY_NAME_PREFIX) else "user"
+        _note_conflict(services, actor, ERASURE, f"{kind}//{name.removeprefix(KEY_NAME_PREFIX)}")
+        raise Refusal("CONFLICT", message, [Problem("person", message, "lift the hold first")])
+    matched = await run_in_threadpool(count_mentions, services.history, [name, *deleted_keys])
+    person = await _erase(services, name, actor, key)
+    for key_name in deleted_keys:  # keys that still exist have a new owner
+        await _erase(
+            services, key_name, actor, sub_request_id(key, key_name.removeprefix(KEY_NAME_PREFIX))
+        )
+    return answer(
+        {
+            "person": person,
+            "matched_records": matched,
+            "matched_keys": deleted_keys,
+            "remains": NOT_ERASED,
+        }
+    )
+
+
+async def _erase(services: Services, name: str, actor: str, request_id: str) -> str:
+    """Repeat an erasure until no audit record has the name, and return the first pseudonym.
+
+    An erasure changes only the records that it lists, and more may be written while it is proposed.
+    """
+    from engine.history.audit.erasure import ErasurePlan, plan_erasure  # rarely used
+
+    person = ""
+    for number in range(ERASURES_MAX):
+        previous = next(reversed([*services.view.erased()]), "")
+        await _wait_for_history(services)
+        remaining = await run_in_threadpool(plan_erasure, services.history, name)
+        if person and remaining == ErasurePlan():
+            return person
+        part = sub_request_id(request_id, f"again {number}") if number else request_id
+        pseudonym = await services.gate.audit.erase(
+            name, *remaining, previous=previous, actor=actor, request_id=part
+        )
+        person = person or pseudonym
+    raise Refusal("CONFLICT", "some audit records still contain the name; repeat the erasure")
+
+
+async def _wait_for_history(services: Services) -> None:
+    index = services.view.applied_index
+    if not await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S):
+        raise NotReady("this node's history is behind the log; try again, or use another node")
+
+
+def _catch_up(services: Services) -> None:
+    """Wait briefly until the history has all entries that this node has applied."""
+    services.history.wait_for(services.view.applied_index, 2.0)
+
+
+def _parse_record_id(text: str, field: str) -> AuditPosition:
+    match = _RECORD_ID.fullmatch(text)
+    if match is None:
+        raise invalid(field, f"{text[:60]!r} is not the id of a record", "such as 120-0")
+    return AuditPosition(int(match[1]), int(match[2]))
+
+
+def _head_document(head: AuditHead) -> Document:
+    return {
+        "size": head.size,
+        "root": head.root,
+        "signed_at": rfc3339(head.at_ms * 1000),
+        "key": head.key,
+        "fingerprint": fingerprint(head.key),
+        "signature": head.signature,
+    }
+
+
+def _export_chunks(
+    services: Services, record_filter: AuditFilter, form: ExportFormat
+) -> Iterator[bytes]:
+    yield form.head
+    for page in audit_record_pages(services.history, record_filter):
+        yield form.write(page)
+
+
+async def _proof(request: Request, record_filter: AuditFilter, after: int) -> Response:
+    """Export all records with their hashes, hiding the content that the caller may not see."""
+    from engine.history.audit.export import proof_lines  # rarely used
+
+    if record_filter != AuditFilter():
+        raise invalid("format", "a proof must contain all records", "leave out the filters")
+    if after % BLOCK:
+        raise invalid("after", f"{after} is not a whole number of blocks", f"a multiple of {BLOCK}")
+    services = node_services(request)
+    size = (await run_in_threadpool(services.audit_tree.now)).size
+    if after > size:
+        problem = Problem(
+            "after", f"this node has only {size} records", "check this node's audit alarms"
+        )
+        raise Refusal(
+            "CONFLICT",
+            f"{after} records were verified before, but this node has only {size}",
+            [problem],
+        )
+    visible = visibility_of(access_of(actor_of(request))).audit
+
+    def is_shown(namespace: str) -> bool:
+        return namespace in visible if namespace else visible.is_everywhere
+
+    head = services.view.audit_head
+    await _wait_for_history(services)
+    lines = proof_lines(services.history, services.audit_tree, after, is_shown, head)
+    return _download_response(lines, _NDJSON, "proof")
+
+
+def _download_response(parts: Iterator[bytes], media: str, suffix: str) -> Response:
+    headers = {
+        "Content-Disposition": f'attachment; filename="chronos-audit.{suffix}"',
+        "Cache-Control": "no-store",
+    }
+    return StreamingResponse(parts, media_type=media, headers=headers)

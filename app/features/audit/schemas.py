@@ -1,0 +1,155 @@
+"""API models for the audit log (who did what, to what, from where) and its proofs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class AuditChange(Shape):
+    """A field that an audited command changed. Secrets are redacted."""
+
+    of: str = Field(
+        description=("The job or resource that the field belongs to, such as default/backup.")
+    )
+    field: str
+    before: Any
+    after: Any
+
+
+class AuditRecord(Shape):
+    """An audit log record of a change, a refused request or a read."""
+
+    id: str = Field(description="Position of the record in the log.")
+    timestamp: str
+    user_id: str = Field(
+        description=("The user who acted, or their pseudonym if their personal data was erased.")
+    )
+    person: str = Field(description="The pseudonym that represents the user in audit proofs.")
+    ip_address: str
+    action: str
+    resource: str
+    resource_name: str = Field(
+        description=("Name of the affected resource. For a job, this is its latest name.")
+    )
+    namespace: str = Field(
+        description=("Namespace of the action. Empty if it did not concern exactly one namespace.")
+    )
+    success: bool
+    error: str = Field(description="Why the request was refused.")
+    times: int = Field(description="Number of identical events that this record represents.")
+    changes: list[AuditChange]
+    details: dict[str, Any]
+
+
+class AuditRecords(Shape):
+    """A page of audit records, newest first."""
+
+    records: list[AuditRecord]
+    total: int
+    next_cursor: str | None
+
+
+class SignedHead(Shape):
+    """The Merkle tree root of the first `size` audit records, signed by the cluster.
+
+    Hashes, keys and signatures are hexadecimal.
+    """
+
+    size: int
+    root: str
+    signed_at: str
+    key: str = Field(description="The Ed25519 public key that verifies the signature.")
+    fingerprint: str
+    signature: str = Field(
+        description=("Signature over a TreeHeadSignature structure, as defined in RFC 6962.")
+    )
+
+
+class AuditState(Shape):
+    """The number of audit records on this node, and the latest signed tree head."""
+
+    size: int
+    root: str
+    head: SignedHead | None
+
+
+class InclusionProof(Shape):
+    """Proof that an audit record is in the Merkle tree of the first `size` records.
+
+    Hashes are hexadecimal.
+    """
+
+    id: str
+    number: int = Field(description="From 0.")
+    size: int
+    leaf: str
+    path: list[str]
+    root: str
+
+
+class ConsistencyProof(Shape):
+    """Proof that the audit tree of `size` records extends the tree of `before` records."""
+
+    before: int
+    size: int
+    path: list[str]
+    old_root: str
+    root: str
+
+
+class ErasePerson(Shape):
+    """A request to erase a person's identity from the audit log."""
+
+    person: str = Field(description="The person's name, as it appears in the audit log.")
+
+
+class PersonErased(Shape):
+    """The result of erasing a person's identity from the audit log."""
+
+    person: str = Field(description="The pseudonym that replaces the person's name.")
+    matched_records: int = Field(
+        description=(
+            "Number of audit records that contained the name of the person or of one of their "
+            "API keys."
+        )
+    )
+    matched_keys: list[str] = Field(
+        description=("The person's deleted API keys, whose names were also erased.")
+    )
+    remains: list[str] = Field(description="Locations where the person's name may still appear.")
+
+
+class AuditVerdict(Shape):
+    """The result of verifying the audit log across the whole cluster."""
+
+    verified: bool | None = Field(
+        description=("Whether the audit log passed verification. Null if unknown.")
+    )
+    reason: str
+    alarms: list[str] = Field(description="Audit alarms that have not been resolved yet.")
+
+
+class ResolveAuditAlarm(Shape):
+    """A request to resolve the open audit alarms, with the reason."""
+
+    reason: str = Field(
+        description=("What happened and what was done about it. This is recorded in the audit log.")
+    )
+    restart_signing: bool = Field(
+        default=False,
+        description=(
+            "Discard the earlier signatures and start signing again. Only allowed if no "
+            "node's audit log matches them."
+        ),
+    )
+    accept_old_erasures: bool = Field(
+        default=False,
+        description=(
+            "Accept, in their current state, audit records that an erasure in an earlier "
+            "release blanked."
+        ),
+    )

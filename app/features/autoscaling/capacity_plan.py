@@ -1,0 +1,293 @@
+"""Plans a day's worker capacity for a set of jobs, from their schedules and durations.
+
+The plan is based on the jobs in the Raft log and on runs that finished before the day began. It is
+therefore the same on every node, and stays the same all day unless a job is changed.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from analytics.advice.capacity.backtest import TRAINING_DAYS, known_demand, learn_habits_before
+from analytics.advice.capacity.demand import LOOKBACK_MINUTES, MINUTE_S, Floats, IntArray
+from analytics.advice.capacity.durations import DurationProfiles, PastRuns
+from analytics.advice.capacity.planning import (
+    Bounds,
+    Plan,
+    Strategy,
+    break_even_probability,
+    plan_workers,
+)
+from analytics.advice.capacity.pool import STEPS_PER_MINUTE, lookback_steps
+from engine.core.clock import MINUTE_US, SECOND_US
+from engine.core.durations import parse_duration
+from engine.core.ids import Instant, JobId
+from engine.dispatch.target_names import job_target_name, normalize_target_name
+from engine.history.queries.workload import recent_runs_per_job as latest_runs
+from engine.history.readable import Readable
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.kinds.scaler import ScalerSpec
+from engine.state.view import View
+from engine.timing.schedule import Schedule
+
+HOUR_US: Final = 60 * MINUTE_US
+DAY_US: Final = 24 * HOUR_US
+HORIZON_MINUTES: Final = 25 * 60
+"""Minutes that a plan covers from the start of its hour, plus start-up and cooldown time."""
+ROWS_MAX: Final = 1_000_000
+RUNS_MAX: Final = 24 * TRAINING_DAYS
+RUNS_MIN: Final = 8
+"""Lower bound of the past runs read per job, which are chosen to total about `ROWS_MAX`."""
+BUSIEST: Final = 5
+
+
+class AutoscalerScope(NamedTuple):
+    """An autoscaler's spec, and the namespace that it is in."""
+
+    spec: ScalerSpec
+    namespace: str
+
+    @property
+    def strategy(self) -> Strategy:
+        """The strategy that determines the autoscaler's worker count."""
+        return Strategy(self.spec.strategy)
+
+    @property
+    def wait_s(self) -> float:
+        """The number of seconds that a run may wait for a worker."""
+        return parse_duration(self.spec.wait or "0s") / SECOND_US
+
+    @property
+    def bounds(self) -> Bounds:
+        """The autoscaler's limits: worker size and count, start-up time and cooldown."""
+        spec = self.spec
+        size = spec.runs_per_worker
+        is_priced = self.strategy is Strategy.COST_OPTIMIZED
+        return Bounds(
+            runs_per_worker=size,
+            least=spec.min_workers,
+            most=spec.max_workers,
+            startup_min=_minutes(spec.startup),
+            cooldown_min=_minutes(spec.cooldown),
+            **(
+                {"enough": break_even_probability(spec.price, spec.wait_price, size)}
+                if is_priced
+                else {}
+            ),
+        )
+
+    def jobs(self, view: View) -> list[Job]:
+        """Return the jobs whose runs the autoscaler's workers execute, by namespace and name."""
+        target = normalize_target_name(self.spec.target) if self.spec.target else ""
+        return [
+            job
+            for job in view.jobs()
+            if self.spec.covers(job, self.namespace)
+            and (not target or job_target_name(job.spec) == target)
+        ]
+
+
+class JobHourLoad(NamedTuple):
+    """The number of a job's runs that are due in an hour, and their total minutes."""
+
+    job_id: JobId
+    runs: int
+    busy_min: float
+
+
+class HourLoad(NamedTuple):
+    """The number of runs that are due in an hour, and the jobs with the most work in it."""
+
+    runs: int
+    busiest: tuple[JobHourLoad, ...]
+
+
+class _Fires(NamedTuple):
+    """A schedule's fire times, and the median interval between them.
+
+    It holds the schedule so that its `id()`, the cache key, is not reused.
+    """
+
+    schedule: Schedule
+    due_us: IntArray
+    apart_s: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class CapacityForecast:
+    """The capacity forecast of one autoscaler for the coming day.
+
+    Attributes:
+        begin_us: the first minute of the plan.
+        plan: the number of workers for each minute.
+        jobs: the index of each job that the workers serve, including disabled jobs.
+        places: the number of slots that a run of each job needs.
+        hours: the runs that start in each hour, by hours since 1970.
+        unlearned: the jobs that have upcoming runs but no past runs to learn from.
+    """
+
+    begin_us: Instant
+    plan: Plan
+    jobs: dict[JobId, int]
+    places: Floats
+    hours: dict[int, HourLoad]
+    unlearned: tuple[JobId, ...]
+
+    def minute(self, at_us: Instant) -> int:
+        """Return the index in the plan of the minute that contains an instant."""
+        return (at_us - self.begin_us) // MINUTE_US
+
+
+def _minutes(text: str) -> int:
+    return -(-parse_duration(text or "0s") // MINUTE_US)
+
+
+def forecast_capacity(
+    view: View, history: Readable, scope: AutoscalerScope, now_us: Instant
+) -> CapacityForecast:
+    """Compute an autoscaler's capacity forecast for the current hour and the next day."""
+    jobs = scope.jobs(view)
+    numbers = {job.id: number for number, job in enumerate(jobs)}
+    hour_us = now_us // HOUR_US * HOUR_US
+    behind = -(
+        -lookback_steps(scope.bounds) // STEPS_PER_MINUTE
+    )  # so that the first decision can look back too
+    begin_us = hour_us - behind * MINUTE_US
+    minutes = behind + HORIZON_MINUTES + scope.bounds.startup_min + scope.bounds.cooldown_min
+    habits, learned_jobs = _learn_durations(history, [*numbers], hour_us, scope.wait_s)
+    everybody = np.arange(len(jobs))
+    lasts_s = habits.took_s.mean(axis=1)[habits.of(everybody)]
+    # Runs that were due earlier may still be running when the plan begins.
+    before = min(LOOKBACK_MINUTES, int(habits.took_s.max() // MINUTE_S) + 1)
+    since_us, until_us = begin_us - before * MINUTE_US, begin_us + minutes * MINUTE_US
+    number, due_us = upcoming_fires(view, jobs, lasts_s, since_us, until_us)
+    due_s = due_us / SECOND_US
+    ahead = PastRuns(
+        job=number,
+        due_s=due_s,
+        took_s=np.zeros(len(number)),
+        is_known=np.ones(len(number), dtype=np.bool_),
+    )
+    needs = known_demand(habits, ahead, begin_us / SECOND_US, minutes, scope.wait_s)
+    is_upcoming = due_us >= hour_us
+    unlearned = np.setdiff1d(np.unique(number[is_upcoming]), learned_jobs)
+    return CapacityForecast(
+        begin_us=begin_us,
+        plan=plan_workers(needs, scope.bounds),
+        jobs=numbers,
+        places=habits.places(scope.wait_s)[habits.of(everybody)],
+        hours=_by_hour(jobs, habits, number[is_upcoming], due_s[is_upcoming]),
+        unlearned=tuple(jobs[index].id for index in unlearned),
+    )
+
+
+def _learn_durations(
+    history: Readable, jobs: Sequence[JobId], hour_us: Instant, wait_s: float
+) -> tuple[DurationProfiles, IntArray]:
+    """Learn run durations from runs that ended before today, and return which jobs had any.
+
+    Jobs that had none by then are learned from the runs that ended before the current hour.
+    """
+    day_us = hour_us // DAY_US * DAY_US
+    since = day_us - TRAINING_DAYS * DAY_US
+    most = min(RUNS_MAX, max(RUNS_MIN, ROWS_MAX // max(1, len(jobs))))
+    past = past_of(latest_runs(history, jobs, since, day_us, most), jobs)
+    young = np.setdiff1d(np.arange(len(jobs)), past.job)
+    if len(young) and hour_us > day_us:
+        names = [jobs[number] for number in young]
+        past = PastRuns.joined(
+            past, past_of(latest_runs(history, names, day_us, hour_us, most), jobs)
+        )
+    end_s = float(past.due_s[-1] + past.took_s.max()) + 1 if len(past.due_s) else 0.0
+    return learn_habits_before(past, max(end_s, day_us / SECOND_US), wait_s), np.unique(past.job)
+
+
+def job_indexes(table: pa.Table, jobs: Sequence[JobId]) -> IntArray:
+    """Return, for each row of a table, the index of its job in `jobs`."""
+    column = table.column("job_id").combine_chunks()
+    indexes = pc.index_in(column, value_set=pa.array(jobs, type=column.type))
+    return np.asarray(indexes.to_numpy(zero_copy_only=False), dtype=np.int64)
+
+
+def past_of(table: pa.Table, jobs: Sequence[JobId]) -> PastRuns:
+    """Convert a table of runs to the arrays that the capacity planner uses."""
+    return PastRuns(
+        job=job_indexes(table, jobs),
+        due_s=table.column("due_us").to_numpy() / SECOND_US,
+        took_s=np.maximum(0.0, table.column("duration_ms").to_numpy() / 1000),
+        is_known=np.asarray(table.column("is_known").to_numpy(), dtype=np.bool_),
+    )
+
+
+def upcoming_fires(
+    view: View, jobs: Sequence[Job], lasts_s: Floats, since_us: Instant, until_us: Instant
+) -> tuple[IntArray, IntArray]:
+    """Return the job indexes and fire times of the runs due in a period.
+
+    Disabled and paused jobs are left out.
+
+    Args:
+        view: the cluster state.
+        jobs: the jobs to consider.
+        lasts_s: each job's run duration. A job that forbids overlap skips fire times meanwhile.
+        since_us: the start of the period.
+        until_us: the end of the period.
+    """
+    # Jobs with the same timing share a schedule object, and so its fire times.
+    fires: dict[int, _Fires] = {}
+    is_held = bool(view.pauses() or view.resources("policy"))
+    numbers, times = [], []
+    for number, job in enumerate(jobs):
+        if not job.enabled or view.run_elsewhere(job):
+            continue
+        schedule = view.fires(job)
+        if id(schedule) not in fires:
+            fire_times = np.array(schedule.between(since_us, until_us), dtype=np.int64)
+            apart_s = (
+                float(np.median(np.diff(fire_times))) / SECOND_US if len(fire_times) > 1 else np.inf
+            )
+            fires[id(schedule)] = _Fires(schedule, fire_times, apart_s)
+        _, due, apart_s = fires[id(schedule)]
+        if is_held:
+            due = (
+                due[[view.held_at(job, int(fire_us)) is None for fire_us in due]]
+                if len(due)
+                else due
+            )
+        if lasts_s[number] > apart_s and job.spec.concurrency is not Concurrency.ALLOW:
+            due = due[:: math.ceil(lasts_s[number] / apart_s)]
+        numbers.append(np.full(len(due), number, dtype=np.int64))
+        times.append(due)
+    nothing = np.zeros(0, dtype=np.int64)
+    return np.concatenate([nothing, *numbers]), np.concatenate([nothing, *times])
+
+
+def _by_hour(
+    jobs: Sequence[Job], habits: DurationProfiles, number: IntArray, due_s: Floats
+) -> dict[int, HourLoad]:
+    """Return the number of runs and the busiest jobs for each hour."""
+    size = max(1, len(jobs))
+    took_min = habits.took_s.mean(axis=1)[habits.of(number, due_s)] / MINUTE_S
+    both = (due_s // 3600).astype(np.int64) * size + number
+    keys, inverse, count = np.unique(both, return_inverse=True, return_counts=True)
+    busy = np.bincount(inverse, took_min, len(keys))
+    hours, first = np.unique(keys // size, return_index=True)
+    loads = {}
+    for hour, (low, high) in zip(hours.tolist(), pairwise([*first, len(keys)]), strict=True):
+        most = low + np.argsort(-busy[low:high], kind="stable")[:BUSIEST]
+        loads[hour] = HourLoad(
+            runs=int(count[low:high].sum()),
+            busiest=tuple(
+                JobHourLoad(jobs[int(keys[index] % size)].id, int(count[index]), float(busy[index]))
+                for index in most
+            ),
+        )
+    return loads

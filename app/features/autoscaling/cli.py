@@ -1,0 +1,112 @@
+"""The `chronosctl capacity` and `chronosctl scaler` commands, for planning worker counts."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from analytics.reports.wording import count_with_noun
+from app.cli.output import Output, OutputOption, columns_of, rows, show
+from app.cli.resources import add_status, commands_of
+from app.cli.session import connected
+from app.client.transport import Json
+
+app = typer.Typer(help="Plan how many workers are needed over the next day.", no_args_is_help=True)
+scalers = commands_of(
+    "scaler",
+    "scalers",
+    ("strategy", "min_workers", "max_workers", "enabled"),
+    "Manage autoscalers, which adjust the number of workers to what jobs need.",
+)
+COLUMNS: Final = ("scaler", "state", "strategy", "workers", "planned", "needed", "told", "fault")
+RESULTS: Final = {
+    "worker_hours": "worker-hours",
+    "wait_mean_s": "mean wait, s",
+    "wait_p95_s": "95 % waited at most, s",
+    "late": "share of late runs",
+    "changes": "changes",
+}
+JOBS_SHOWN: Final = 3
+Scaler = Annotated[
+    str | None,
+    typer.Argument(
+        help=("Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs.")
+    ),
+]
+Namespace = Annotated[
+    list[str] | None,
+    typer.Option("--namespace", "-n", help=("Only jobs in this namespace. Can be repeated.")),
+]
+Tag = Annotated[
+    list[str] | None,
+    typer.Option(
+        help=("Only jobs with this tag, given as key:value. If repeated, any tag may match.")
+    ),
+]
+Size = Annotated[
+    int | None,
+    typer.Option(min=1, help=("Number of runs that one worker can execute concurrently.")),
+]
+
+add_status(scalers, "scaler", COLUMNS, "Show how many workers each autoscaler requests.")
+
+
+@app.command()
+def plan(
+    context: typer.Context,
+    scaler: Scaler = None,
+    namespace: Namespace = None,
+    tag: Tag = None,
+    runs_per_worker: Size = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show how many workers are needed in the next 24 hours, and which jobs run when."""
+    with connected(context) as client:
+        capacity = client.capacity_plan(
+            scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker
+        )
+    cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
+    lines = [
+        f"{count_with_noun(capacity['runs'], 'run')} of {count_with_noun(capacity['jobs'], 'job')}: "
+        f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
+        "",
+        *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
+    ]
+    show(capacity, output, lines)
+
+
+def _hour(hour: Json) -> list[str]:
+    names = [f"{job['namespace']}/{job['job_name']}" for job in hour["jobs"][:JOBS_SHOWN]]
+    return [hour["at"], str(hour["workers"]), str(hour["runs"]), ", ".join(names) or "-"]
+
+
+@app.command()
+def backtest(
+    context: typer.Context,
+    scaler: Scaler = None,
+    namespace: Namespace = None,
+    tag: Tag = None,
+    runs_per_worker: Size = None,
+    days: Annotated[
+        int, typer.Option(min=1, max=14, help=("Maximum number of complete days to simulate."))
+    ] = 7,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Simulate recent days to compare planned scaling with reactive scaling."""
+    with connected(context) as client:
+        result = client.capacity_backtest(
+            scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker, days=days
+        )
+    lines = [result["why"]]
+    if result["planned"]:
+        compared: list[dict[str, Any]] = [
+            {
+                "measure": label,
+                "reactive": result["reactive"][name],
+                "planned": result["planned"][name],
+            }
+            for name, label in RESULTS.items()
+        ]
+        lines += ["", *rows(compared, ("measure", "reactive", "planned"))]
+    show(result, output, lines)

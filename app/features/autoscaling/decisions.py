@@ -1,0 +1,162 @@
+"""Decides how many workers an autoscaler requests now, from the Raft log and history.
+
+No state is carried between decisions, because the history shows which runs were open recently. All
+nodes therefore agree, and a new leader, or another node that KEDA queries, continues seamlessly.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from analytics.advice.capacity.demand import STEP_S, Floats
+from analytics.advice.capacity.planning import Strategy
+from analytics.advice.capacity.pool import WorkerCountPolicy, lookback_steps, workers_for
+from app.features.autoscaling.capacity_plan import (
+    HOUR_US,
+    AutoscalerScope,
+    CapacityForecast,
+    forecast_capacity,
+    job_indexes,
+)
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.history.queries.workload import finished_run_intervals
+from engine.history.readable import Readable
+from engine.model.kinds.scaler import ScalerSpec
+from engine.model.resource import SCALER, Resource
+from engine.model.runs.execution import Status, Trigger
+from engine.state.view import View
+
+STEP_US: Final = STEP_S * SECOND_US
+_OPEN: Final = np.iinfo(np.int64).max
+
+
+class Decision(NamedTuple):
+    """An autoscaler's decision: the workers requested, planned, and needed by open runs."""
+
+    at_us: Instant
+    workers: int
+    planned: int
+    needed: int
+
+
+class _CachedPlan(NamedTuple):
+    """A cached capacity plan, with the inputs that it was computed from."""
+
+    made_of: tuple[object, ...]
+    jobs: object
+    foreseen: CapacityForecast
+
+
+def scope_of(scaler: Resource) -> AutoscalerScope:
+    """Return an autoscaler's spec and namespace. The spec was validated when it was saved."""
+    return AutoscalerScope(ScalerSpec.model_construct(None, **_as_tuples(scaler)), scaler.namespace)
+
+
+def _as_tuples(scaler: Resource) -> dict[str, object]:
+    return {
+        name: tuple(value) if isinstance(value, list) else value
+        for name, value in scaler.body.items()
+    }
+
+
+class ScaleDecider:
+    """Computes autoscaler decisions, caching each plan while it is valid. Thread-safe.
+
+    Args:
+        view: the cluster state, with jobs and autoscalers.
+        history: provides the finished runs.
+    """
+
+    def __init__(self, view: View, history: Readable):
+        self._view = view
+        self._history = history
+        self._kept: dict[str, _CachedPlan] = {}
+        self._lock = threading.Lock()
+
+    def foreseen(self, scaler: Resource, now_us: Instant) -> CapacityForecast:
+        """Return an autoscaler's plan, recomputed each hour and when jobs or pauses change."""
+        view = self._view
+        made_of = (scaler.created_us, scaler.version, now_us // HOUR_US, tuple(view.pauses()))
+        jobs = view.jobs()
+        with self._lock:  # concurrent callers get the same plan
+            cached = self._kept.get(scaler.key)
+            if cached is None or cached.made_of != made_of or cached.jobs is not jobs:
+                forecast = forecast_capacity(view, self._history, scope_of(scaler), now_us)
+                cached = self._kept[scaler.key] = _CachedPlan(made_of, jobs, forecast)
+                existing = {resource.key for resource in view.resources(SCALER)}
+                for key in self._kept.keys() - existing:
+                    del self._kept[key]
+            return cached.foreseen
+
+    def decide(self, scaler: Resource, now_us: Instant) -> Decision:
+        """Return the number of workers that an autoscaler should request now."""
+        scope, foreseen = scope_of(scaler), self.foreseen(scaler, now_us)
+        strategy, bounds = scope.strategy, scope.bounds
+        # Runs that have just started did so by the log's time, which may be slightly ahead.
+        at_us = min(max(now_us, self._view.now_us), now_us + STEP_US)
+        count, is_reactive = lookback_steps(bounds), strategy is Strategy.REACTIVE
+        moments = [at_us - steps_back * STEP_US for steps_back in reversed(range(count))]
+        wait_us = int(scope.wait_s * SECOND_US)
+        scheduled, unscheduled = self._slot_demand(
+            foreseen, moments, wait_us, is_reactive=is_reactive
+        )
+        first = (at_us - foreseen.begin_us) // STEP_US - count + 1
+        controller, workers = WorkerCountPolicy(strategy, bounds, foreseen.plan), 0
+        for step, (scheduled_slots, other_slots) in enumerate(
+            zip(scheduled, unscheduled, strict=True), first
+        ):
+            workers = controller.at(step, scheduled_slots, other_slots)
+        planned = 0 if is_reactive else int(foreseen.plan.workers[foreseen.minute(at_us)])
+        return Decision(
+            at_us, workers, planned, workers_for(scheduled[-1] + unscheduled[-1], bounds)
+        )
+
+    def _slot_demand(
+        self,
+        foreseen: CapacityForecast,
+        moments: Sequence[Instant],
+        wait_us: int,
+        *,
+        is_reactive: bool,
+    ) -> tuple[list[float], list[float]]:
+        """Return the slots that scheduled and unscheduled open runs needed at each moment.
+
+        The `reactive` strategy treats all runs as unscheduled. A run that has been open for longer
+        than it may wait needs a whole slot, whatever its job usually needs.
+        """
+        names = [*foreseen.jobs]
+        over = finished_run_intervals(self._history, names, moments[0])
+        open_runs = self._view.open_executions()
+        # An attempt that was lost since the last moment, as in a failover, is due again by now.
+        due_by_us = max(moments[-1], self._view.now_us)
+        open_now = [
+            (
+                run.started_us or run.due_us,
+                foreseen.jobs[run.job_id],
+                run.trigger is Trigger.SCHEDULE,
+            )
+            for run in open_runs
+            if run.job_id in foreseen.jobs
+            and (
+                run.status is Status.RUNNING or (run.starts_at_due_time and run.due_us <= due_by_us)
+            )
+        ]
+        still = np.array(open_now, dtype=np.int64).reshape(-1, 3)
+        begun = np.append(over.column("since_us").to_numpy(), still[:, 0])
+        end = np.append(over.column("until_us").to_numpy(), np.full(len(still), _OPEN))
+        job = np.append(job_indexes(over, names), still[:, 1])
+        is_known = np.append(over.column("is_known").to_numpy(), still[:, 2]).astype(np.bool_)
+        part: Floats = np.ones(len(job)) if is_reactive else foreseen.places[job]
+        scheduled, unscheduled = list[float](), list[float]()
+        for moment in moments:
+            is_open = (begun <= moment) & (moment < end)
+            slots = np.where(begun <= moment - wait_us, 1.0, part) * is_open
+            foreknown = 0.0 if is_reactive else float(slots[is_known].sum())
+            scheduled.append(foreknown)
+            unscheduled.append(float(slots.sum()) - foreknown)
+        return scheduled, unscheduled

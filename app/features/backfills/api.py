@@ -1,0 +1,196 @@
+"""Routes for backfills, which run past fire times, and for listing missed fire times."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import (
+    Key,
+    actor_of,
+    confirm_read,
+    find_job,
+    instant,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.backfills.planning import BackfillPlan, plan_backfill
+from app.features.backfills.schemas import Backfill as BackfillShape
+from app.features.backfills.schemas import BackfillPreview, BackfillRequest, Backfills, Missed
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
+from engine.core.errors import Problem
+from engine.core.ids import backfill_id
+from engine.history.queries.fire_times import missed_ranges, was_backfilled
+from engine.model.jobs.job import Document
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.backfill_document import backfill_document, parse_backfill
+
+DAY_US: Final = 86_400_000_000
+MISSED_DAYS: Final = 7
+MISSED_MAX: Final = 500
+
+router = ApiRouter(
+    prefix="/api/v1", needs="job:read", tags=["backfills"], dependencies=[Depends(confirm_read)]
+)
+
+
+@router.post(
+    "/jobs/{ref:jobref}/backfill",
+    status_code=202,
+    responses=documents(202, Envelope[BackfillShape], 400, 404, 409, 503)
+    | documents(200, Envelope[BackfillPreview]),
+    openapi_extra=json_body(BackfillRequest),
+)
+@needs("backfill:create")
+async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = False) -> Response:
+    """Start a backfill that runs a job's past fire times, a few at a time.
+
+    With `dry_run`, only preview the backfill.
+    """
+    services = services_of(request)
+    job = find_job(services, ref)
+    options = parse_backfill(await read_object(request), services.clock.now_us())
+    actor = actor_of(request)
+    existing = [
+        backfill for backfill in services.view.backfills() if backfill.id == backfill_id(key)
+    ]
+    if existing and not dry_run:  # a repeated request
+        return answer(_backfill_response(services, existing[0]), 202)
+    if not dry_run and await run_in_threadpool(was_backfilled, services.history, backfill_id(key)):
+        reason = "this Idempotency-Key was already used for an earlier backfill"
+        raise Refusal("CONFLICT", reason, [Problem("Idempotency-Key", reason, "send a new key")])
+    plan = await run_in_threadpool(
+        plan_backfill,
+        services.history,
+        job,
+        services.view.fires(job),
+        options,
+        backfill_id(key),
+        actor,
+    )
+    if dry_run:
+        return answer(_preview(services, plan))
+    await services.gate.backfills.start(
+        plan.backfill, generation=job.generation, actor=actor, request_id=key
+    )
+    return answer(_backfill_response(services, _find(services, plan.backfill.id)), 202)
+
+
+@router.get("/backfills", responses=documents(200, Envelope[Backfills], 404))
+async def list_backfills(
+    request: Request,
+    job: Annotated[
+        str, Query(description=("Only backfills of this job, given by ID or namespace/name."))
+    ] = "",
+) -> Response:
+    """List backfills, newest first."""
+    services = services_of(request)
+    job_id = find_job(services, job).id if job else None
+    backfills = [
+        _backfill_response(services, backfill)
+        for backfill in reversed(services.view.backfills())
+        if job_id in (None, backfill.job_id)
+    ]
+    return fetched(request, {"backfills": backfills, "total": len(backfills)})
+
+
+@router.get("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404))
+async def read_backfill(request: Request, identity: str) -> Response:
+    """Show a backfill's progress."""
+    services = services_of(request)
+    return fetched(request, _backfill_response(services, _find(services, identity)))
+
+
+@router.delete("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404, 503))
+@needs("backfill:delete")
+async def cancel_backfill(request: Request, identity: str, key: Key) -> Response:
+    """Cancel a backfill. No more runs are started, and runs in progress continue."""
+    services = services_of(request)
+    await services.gate.backfills.cancel(identity, actor=actor_of(request), request_id=key)
+    return answer(_backfill_response(services, _find(services, identity)))
+
+
+@router.get("/missed", responses=documents(200, Envelope[Missed], 400, 404))
+@needs("execution:read")
+async def list_missed(
+    request: Request,
+    since: Annotated[
+        str,
+        Query(
+            description=(
+                "Only missed fire times recorded since this time (RFC 3339). Default: a week ago."
+            )
+        ),
+    ] = "",
+    job: Annotated[
+        str,
+        Query(description=("Only missed fire times of this job, given by ID or namespace/name.")),
+    ] = "",
+) -> Response:
+    """List the fire times that the scheduler missed and did not catch up on."""
+    services = services_of(request)
+    now = services.clock.now_us()
+    since_us = instant(since, "since") if since else now - MISSED_DAYS * DAY_US
+    job_id = find_job(services, job).id if job else None
+    rows = await run_in_threadpool(
+        missed_ranges, services.history, since_us, job_id, MISSED_MAX + 1
+    )
+    page = rows[:MISSED_MAX]
+    return fetched(
+        request,
+        {
+            "missed": [
+                {
+                    "execution_id": row.id,
+                    "job_id": row.job_id,
+                    "job_name": row.job_name,
+                    "namespace": row.namespace,
+                    "reason": row.reason,
+                    "fires": row.fires,
+                    "first": rfc3339(row.first_us),
+                    "last": rfc3339(row.last_us),
+                    "recorded_at": rfc3339(row.recorded_us),
+                }
+                for row in page
+            ],
+            "fires": sum(row.fires for row in page),
+            "more": len(rows) > MISSED_MAX,
+        },
+    )
+
+
+def _find(services: Services, identity: str) -> Backfill:
+    for backfill in services.view.backfills():
+        if backfill.id == identity:
+            return backfill
+    raise not_found("backfill", identity, "use an id listed by GET /api/v1/backfills")
+
+
+def _backfill_response(services: Services, backfill: Backfill) -> Document:
+    job = services.view.job(backfill.job_id)
+    return backfill_document(backfill, f"{job.namespace}/{job.name}" if job else "")
+
+
+def _preview(services: Services, plan: BackfillPlan) -> Document:
+    return _backfill_response(services, plan.backfill) | {
+        "first": [rfc3339(fire) for fire in plan.first],
+        "usual_ms": plan.usual_ms,
+        "lasts": None
+        if plan.lasts_us is None
+        else format_duration(_round_up_estimate(plan.lasts_us)),
+    }
+
+
+def _round_up_estimate(duration_us: int) -> int:
+    """Round an estimated duration up to whole seconds, or milliseconds if it is short."""
+    step = 1_000_000 if duration_us > 1_000_000 else 1_000
+    return -(-duration_us // step) * step

@@ -1,0 +1,96 @@
+"""Commands that backfill past fire times and list missed ones."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected
+from app.cli.times import TIME
+
+app = typer.Typer(help="Run a job for past fire times.", no_args_is_help=True)
+
+COLUMNS: Final = (
+    *("id", "job_name", "state", "from", "until", "total", "begun", "succeeded", "failed"),
+    *("parallel", "by", "note", "reason"),
+)
+WHICH: Final = (
+    "Which fire times to run: undone (skipped, or failed without a later success), "
+    "skipped, failed, or all (every fire time of the current schedule)."
+)
+MISSED: Final = ("namespace", "job_name", "fires", "first", "last", "reason")
+Identity = Annotated[str, typer.Argument(metavar="BACKFILL", help="ID of the backfill.")]
+
+
+@app.command()
+def start(
+    context: typer.Context,
+    ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
+    since: Annotated[str, typer.Option("--from", help="Start of the period to backfill.", **TIME)],
+    until: Annotated[
+        str, typer.Option(help="End of the period (exclusive). Defaults to now.", **TIME)
+    ] = "",
+    which: Annotated[str, typer.Option(help=WHICH)] = "undone",
+    parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
+    note: str = "",
+    dry_run: Annotated[
+        bool,
+        typer.Option("--dry-run", help=("Show what would run, without starting the backfill.")),
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Run a job for past fire times, a few at a time, within its concurrency limits."""
+    document: dict[str, Any] = {"from": since, "which": which, "parallel": parallel, "note": note}
+    document |= {"until": until} if until else {}
+    with connected(context) as client:
+        data = client.start_backfill(ref, document, dry_run=dry_run)
+    if not dry_run:
+        show(data, output, rows([data], COLUMNS))
+        return
+    lasts = f"about {data['lasts']}" if data["lasts"] else "an unknown time"
+    summary = f"{data['total']:,} fire times in {data['stretches']} ranges, taking {lasts}"
+    show(data, output, [summary, *data["first"], *(["..."] if data["total"] > 20 else [])])
+
+
+@app.command("list")
+def list_backfills(
+    context: typer.Context,
+    job: Annotated[str, typer.Option(help="Only backfills of this job.")] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List backfills, newest first."""
+    with connected(context) as client:
+        data = client.backfills(job)
+    show(data, output, rows(data["backfills"], COLUMNS))
+
+
+@app.command()
+def get(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
+    """Show the progress of a backfill."""
+    with connected(context) as client:
+        data = client.backfill(identity)
+    show(data, output, rows([data], COLUMNS))
+
+
+@app.command()
+def cancel(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
+    """Cancel a backfill. Runs that have already started continue."""
+    with connected(context) as client:
+        data = client.cancel_backfill(identity)
+    show(data, output, rows([data], COLUMNS))
+
+
+def missed(
+    context: typer.Context,
+    since: Annotated[
+        str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
+    ] = "",
+    job: Annotated[str, typer.Option(help="Only missed fire times of this job.")] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the fire times that the cluster missed and did not catch up on."""
+    with connected(context) as client:
+        data = client.missed(since, job)
+    show(data, output, rows(data["missed"], MISSED))

@@ -1,0 +1,126 @@
+"""Backfill planning: how many runs, at which fire times, and how long they will take."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.history.queries.fire_times import spans_needing_backfill
+from engine.history.queries.job_patterns import usual_duration_ms
+from engine.history.readable import Readable
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
+from engine.model.runs.backfill_document import BackfillRequest, Which
+from engine.timing.parse import schedule_of
+from engine.timing.schedule import Schedule, Span
+
+TIME_RANGES_MAX: Final = 1_000
+FIRES_MAX: Final = 1_000_000
+_PREVIEW_FIRES: Final = 20
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BackfillPlan:
+    """A preview of a backfill that has not been started.
+
+    Attributes:
+        backfill: the backfill in its initial state.
+        first: the first fire times that it will run, in microseconds UTC.
+        usual_ms: the job's typical run duration, or None if it is unknown.
+        lasts_us: the estimated total duration at the backfill's `parallel` setting, or None if it
+            is unknown.
+    """
+
+    backfill: Backfill
+    first: tuple[Instant, ...]
+    usual_ms: float | None
+    lasts_us: int | None
+
+
+def plan_backfill(
+    history: Readable,
+    job: Job,
+    schedule: Schedule,
+    request: BackfillRequest,
+    identity: str,
+    actor: str,
+) -> BackfillPlan:
+    """Plan a backfill from the job's current schedule and this node's history.
+
+    Raises:
+        InvalidDocument: the request covers no fire times, or too many.
+    """
+    if schedule_of(job.spec.timing, job.id).count(request.since_us, request.until_us) > FIRES_MAX:
+        reason = f"the time range contains more than {FIRES_MAX:,} fire times"
+        raise InvalidDocument(
+            [
+                Problem(
+                    "from",
+                    reason,
+                    "choose a later start, and split the range into several backfills",
+                )
+            ]
+        )
+    spans = _spans(history, job, schedule, request)
+    blank = Backfill(
+        id=identity,
+        job_id=job.id,
+        spans=spans or ((request.since_us, request.until_us),),
+        total=0,
+        next_us=None,
+        parallel=_parallel(job, request.parallel),
+        note=request.note,
+        by=actor,
+    )
+    fires = blank.fires(schedule)
+    total = fires.count(request.since_us - 1, request.until_us - 1) if spans else 0
+    if not total:
+        reason = f"no fire time in the time range is {request.which}"
+        raise InvalidDocument(
+            [Problem("from", reason, "choose an earlier start, or set which: all")]
+        )
+    first = fires.between(request.since_us - 1, request.until_us - 1, _PREVIEW_FIRES)
+    usual_ms = usual_duration_ms(history, job.id)
+    lasts = None if usual_ms is None else int(total * usual_ms * 1000 / blank.parallel)
+    return BackfillPlan(
+        backfill=Backfill(
+            id=identity,
+            job_id=job.id,
+            spans=spans,
+            total=total,
+            next_us=first[0],
+            parallel=blank.parallel,
+            note=request.note,
+            by=actor,
+        ),
+        first=tuple(first),
+        usual_ms=usual_ms,
+        lasts_us=lasts,
+    )
+
+
+def _parallel(job: Job, requested: int) -> int:
+    return requested if job.spec.concurrency is Concurrency.ALLOW else 1
+
+
+def _spans(
+    history: Readable, job: Job, schedule: Schedule, request: BackfillRequest
+) -> tuple[Span, ...]:
+    if request.which is Which.ALL:
+        return ((request.since_us, request.until_us),)
+    incomplete = spans_needing_backfill(
+        history,
+        job.id,
+        request.since_us,
+        request.until_us,
+        skipped=request.which is not Which.FAILED,
+        failed=request.which is not Which.SKIPPED,
+    )
+    apart = clip_spans(merge_spans(incomplete), request.since_us, request.until_us)
+    spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
+    if len(spans) > TIME_RANGES_MAX:
+        reason = f"more than {TIME_RANGES_MAX:,} separate time ranges are {request.which}"
+        raise InvalidDocument([Problem("from", reason, "choose a later start, or set which: all")])
+    return spans

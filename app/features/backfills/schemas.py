@@ -1,0 +1,92 @@
+"""API models for backfills and missed fire times."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class BackfillRequest(Shape):
+    """A request to run a job for past fire times, computed from its current schedule."""
+
+    from_: str = Field(alias="from", description="RFC 3339; included.")
+    until: str | None = Field(
+        None, description=("End of the period (RFC 3339, exclusive). Defaults to now.")
+    )
+    which: Literal["undone", "skipped", "failed", "all"] = "undone"
+    parallel: int = Field(
+        1,
+        description=(
+            "Number of runs at the same time. Must be 1 unless the job allows overlapping runs."
+        ),
+    )
+    note: str = ""
+
+
+class Backfill(Shape):
+    """A backfill, which runs a job for past fire times.
+
+    `next` is the first fire time that has not been started.
+    """
+
+    id: str
+    job_id: str
+    job_name: str
+    from_: str = Field(alias="from")
+    until: str
+    stretches: int
+    total: int
+    begun: int
+    succeeded: int
+    failed: int
+    next: str | None
+    parallel: int
+    state: Literal["running", "done", "cancelled"]
+    reason: str
+    note: str
+    by: str
+    started_at: str | None
+    ended_at: str | None
+
+
+class BackfillPreview(Backfill):
+    """A preview of a backfill, with its first fire times and estimated duration."""
+
+    first: list[str]
+    usual_ms: float | None
+    lasts: str | None
+
+
+class Backfills(Shape):
+    """A list of backfills, newest first."""
+
+    backfills: list[Backfill]
+    total: int
+
+
+class MissedStretch(Shape):
+    """A range of fire times that the cluster missed and did not catch up on."""
+
+    execution_id: str
+    job_id: str
+    job_name: str
+    namespace: str
+    reason: str
+    fires: int
+    first: str
+    last: str
+    recorded_at: str
+
+
+class Missed(Shape):
+    """Ranges of missed fire times, newest first.
+
+    `fires` is the total number of fire times in them.
+    """
+
+    missed: list[MissedStretch]
+    fires: int
+    more: bool

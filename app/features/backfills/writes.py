@@ -1,0 +1,46 @@
+"""Starts and cancels backfills, which run a job for past fire times."""
+
+from __future__ import annotations
+
+from app.writes.level import ClusterLevel
+from app.writes.policies import Policies
+from app.writes.proposer import Proposer
+from app.writes.refused import known_job
+from engine.model.runs.backfill import Backfill
+from engine.state.messages.backfills import CancelBackfill, StartBackfill
+from engine.state.view import View
+
+
+class Backfills:
+    """Write operations on backfills."""
+
+    def __init__(self, proposer: Proposer, view: View, level: ClusterLevel, policies: Policies):
+        self._proposer = proposer
+        self._view = view
+        self._level = level
+        self._policies = policies
+
+    async def start(
+        self, backfill: Backfill, *, generation: int, actor: str, request_id: str
+    ) -> None:
+        """Start a backfill that was planned with the given generation of the job's schedule.
+
+        Raises:
+            Refused: the job was deleted or edited, too many backfills are running, or a policy
+                currently denies runs of the job.
+        """
+        command = StartBackfill(
+            backfill=backfill, generation=self._level.generation_if_supported(generation)
+        )
+        if self._proposer.accepted(request_id) is None:
+            self._proposer.check(command, actor)
+            self._policies.check_run(known_job(self._view, backfill.job_id))
+        await self._proposer.propose(command, actor, request_id)
+
+    async def cancel(self, identity: str, *, actor: str, request_id: str) -> None:
+        """Cancel a backfill, so that it starts no more runs.
+
+        Raises:
+            Refused: the backfill does not exist.
+        """
+        await self._proposer.propose(CancelBackfill(id=identity), actor, request_id)

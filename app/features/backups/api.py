@@ -1,0 +1,74 @@
+"""Routes that show the status of backups and start one on demand."""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import answer, fetched
+from app.api.resources import find_resource
+from app.api.routing import ApiRouter
+from app.features.backups.schemas import BackupStates, BackupStatus
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.resource import BACKUP, Resource
+
+router = ApiRouter(
+    prefix="/api/v1/backups",
+    needs="admin:cluster",
+    tags=["backups"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("/-/status", responses=documents(200, Envelope[BackupStates]))
+async def list_backup_states(request: Request) -> Response:
+    """Show the status of every backup."""
+    services = services_of(request)
+    statuses = [_status_document(services, backup) for backup in services.view.resources(BACKUP)]
+    return fetched(request, {"backups": statuses, "total": len(statuses)})
+
+
+@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[BackupStatus], 404))
+async def backup_status(request: Request, ref: str) -> Response:
+    """Show a backup's status and the period that it covers."""
+    services = services_of(request)
+    return fetched(request, _status_document(services, find_resource(services, KINDS[BACKUP], ref)))
+
+
+@router.post(
+    "/{ref:jobref}/-/run",
+    status_code=202,
+    responses=documents(202, Envelope[BackupStatus], 400, 404),
+)
+async def run_backup(request: Request, ref: str, key: Key) -> Response:
+    """Back up the cluster state now, and verify the copy."""
+    services = services_of(request)
+    backup = find_resource(services, KINDS[BACKUP], ref)
+    write_service = node_services(request).gate
+    await write_service.backups.ask(backup.name, actor=actor_of(request), request_id=key)
+    return answer(_status_document(services, backup), 202)
+
+
+def _status_document(services: Services, backup: Resource) -> Document:
+    archived = services.view.archived(backup.name)
+    if not backup.body.get("enabled", True):
+        state = "off"
+    elif archived.fault:
+        state = "failing"
+    else:
+        state = "kept" if archived.point else "new"
+    return {
+        "backup": backup.name,
+        "state": state,
+        "since": rfc3339(archived.since_us or None),
+        "through": rfc3339(archived.through_us or None),
+        "checked_at": rfc3339(archived.checked_us or None),
+        "size_bytes": archived.size,
+        "fault": archived.fault,
+    }

@@ -1,0 +1,39 @@
+"""The `chronosctl backup` commands, which manage online backups of the cluster."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, show
+from app.cli.resources import add_status, commands_of
+from app.cli.session import connected
+
+app = commands_of(
+    "backup",
+    "backups",
+    ("place", "every", "keep", "enabled"),
+    "Manage online backups of the cluster. Use `chronos restore` to restore one.",
+)
+COLUMNS: Final = ("backup", "state", "since", "through", "checked_at", "fault")
+
+
+add_status(
+    app,
+    "backup",
+    COLUMNS,
+    "Show the time range to which the cluster can be restored from each backup.",
+)
+
+
+@app.command()
+def run(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the backup.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Take a full snapshot for a backup now, and verify it."""
+    with connected(context) as client:
+        response = client.run_backup(name)
+    show(response, output, [f"backup {name} started"])

@@ -1,0 +1,79 @@
+"""Backup monitoring: a metric that the leader exports, and alarms on every node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.model.backup_progress import BackupProgress
+from engine.model.resource import BACKUP, Resource
+from engine.state.view import View
+
+STALLED_US: Final = 3_600 * SECOND_US
+"""Time without progress after which a backup counts as stalled.
+
+A working backup advances every minute, except while it copies a large state or history.
+"""
+
+
+def enabled_backups(view: View) -> Iterator[tuple[str, BackupProgress]]:
+    """Yield the name and progress of each enabled backup."""
+    for backup in view.resources(BACKUP):
+        if backup.body.get("enabled", True):
+            yield backup.name, view.archived(backup.name)
+
+
+def is_failing(view: View, backup: Resource, now_us: Instant, uptime_s: float) -> bool:
+    """Return whether an enabled backup has an error or has stopped advancing."""
+    archived = view.archived(backup.name)
+    idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
+    return bool(archived.fault) or idle_us > STALLED_US
+
+
+def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
+    """Yield an alarm for each backup that fails, or that hangs without an error.
+
+    The text identifies the incident, so it omits the error, which may vary between retries. A node
+    that has just started gives the leader time to catch up.
+    """
+    for backup in view.resources(BACKUP):
+        if not backup.body.get("enabled", True):
+            continue
+        if is_failing(view, backup, now_us, uptime_s):
+            yield (
+                f"backup {backup.name} is failing: recent changes cannot be restored; see "
+                "chronosctl backup status for the error and the last successful backup"
+            )
+
+
+class BackupMetrics(Collector):
+    """Prometheus collector for the progress of backups.
+
+    Args:
+        view: the cluster state.
+        leads: returns whether this node is the leader.
+    """
+
+    def __init__(self, view: View, leads: Callable[[], bool]):
+        self._view = view
+        self._leads = leads
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the latest restorable time of each enabled backup, on the leader only."""
+        through = GaugeMetricFamily(
+            "chronos_backup_through_timestamp_seconds",
+            "Latest point in time that can be restored from the backup.",
+            labels=("backup",),
+        )
+        for name, archived in enabled_backups(self._view) if self._leads() else ():
+            through.add_metric((name,), archived.through_us / SECOND_US)
+        yield through
+
+    def describe(self) -> Iterator[Metric]:
+        """Describe no metrics, so that registration does not query the node before it starts."""
+        return iter(())

@@ -1,0 +1,169 @@
+"""Point-in-time restore of a node's data directory from the pieces of a backup."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from app.features.backups.pieces import Module, Piece, RestorePlan, chains_of, unpack_entries
+from app.features.backups.storage import Storage
+from app.features.plugins.catalog import modules_of
+from app.features.plugins.files import ModuleFiles
+from engine.core.clock import SystemClock
+from engine.core.errors import CorruptData
+from engine.core.ids import Instant, new_request_id
+from engine.federation.register import Register
+from engine.history.store import History
+from engine.model.resource import PLUGIN, REGION
+from engine.raft.pysync.bootstrap import write_initial_state
+from engine.raft.pysync.snapshots import SnapshotDamaged, open_snapshot
+from engine.raft.replica import Replica
+from engine.raft.tail import Line
+from engine.state.entry import Entry, encode
+from engine.state.messages.regions import NoteRegister
+from engine.state.messages.resources import ApplyResources
+
+HISTORY_TIMEOUT_S: Final = 3_600.0
+HISTORY_LAG_MAX: Final = 50_000
+"""Number of log entries by which the history may lag before log replay pauses."""
+
+
+class Restored(NamedTuple):
+    """The log index and time to which a data directory was restored."""
+
+    entry: int
+    at_us: Instant
+
+
+def restore(
+    storage: Storage,
+    data_dir: Path,
+    until_us: Instant | None = None,
+    *,
+    is_new_region: bool = False,
+) -> Restored:
+    """Restore a data directory to a point in time, by default the backup's latest.
+
+    Args:
+        storage: the location of the backup.
+        data_dir: the node's data directory, which must be empty.
+        until_us: the point in time to restore.
+        is_new_region: whether the result will be a new cluster alongside the original one.
+
+    Raises:
+        NotInBackup: the backup does not cover that time.
+        CorruptData: a piece is damaged.
+    """
+    way = RestorePlan.to(chains_of(storage.files()), until_us)
+    history = History(data_dir, node="restored", clock=SystemClock(), export_every_s=0)
+    history.start()
+    try:
+        for piece in way.rows:
+            load_rows(storage, way.chain, piece, history.import_range)
+        replica = Replica(watermark=lambda: history.watermark, on_gap=_raise_history_gap)
+        replica.subscribe(history.project)
+        load(storage, way.chain, way.state, replica.restore)
+        reached = Restored(way.state.upto, way.state.at_us)
+        for line in entries(storage, way.chain, way.log, way.state.upto):
+            if until_us is not None and line.at_us > until_us:
+                break
+            replica.apply(line.entry, line.raw)
+            reached = Restored(line.entry, line.at_us)
+            if history.lag > HISTORY_LAG_MAX:
+                history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
+        if is_new_region:
+            reached = _detach_from_regions(replica, reached)
+        if not history.wait_for(reached.entry, HISTORY_TIMEOUT_S):
+            raise CorruptData(
+                f"the history was not written: {history.fault or 'it takes too long'}"
+            )
+        if erased := replica.view.erased():
+            history.forget(erased)  # the backed-up rows may predate the erasure
+        _put_modules(storage, way.chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
+        write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
+    finally:
+        history.stop()
+    return reached
+
+
+def _put_modules(storage: Storage, chain: str, named: Iterable[str], data_dir: Path) -> None:
+    """Restore plugin modules from a backup chain into the data directory."""
+    files = ModuleFiles(data_dir / "plugins")
+    stored = next(
+        candidate.modules
+        for candidate in chains_of(storage.files(chain))
+        if candidate.name == chain
+    )
+    for digest in stored.intersection(named):
+        with storage.local(f"{chain}/{Module(digest).name}") as path:
+            if files.keep(path.read_bytes()) != digest:
+                raise CorruptData(f"{chain}/{Module(digest).name} is damaged")
+
+
+def _detach_from_regions(replica: Replica, reached: Restored) -> Restored:
+    """Remove all regions from a restored cluster, so that it does not act as the original."""
+    view = replica.view
+    forget = ApplyResources(delete=tuple(region.key for region in view.resources(REGION)))
+    alone = NoteRegister(epoch=view.epoch, register=Register())
+    entry = reached.entry
+    for command in (forget, alone) if forget.delete else ():
+        entry += 1
+        log_entry = Entry(
+            at=reached.at_us,
+            actor="restore",
+            request_id=new_request_id(),
+            command=command,
+            clock=view.clock,
+        )
+        replica.apply(entry, encode(log_entry))
+    return Restored(entry, reached.at_us)
+
+
+def entries(storage: Storage, chain: str, pieces: Iterable[Piece], after: int) -> Iterator[Line]:
+    """Yield the log entries in backup pieces that come after the index `after`.
+
+    Raises:
+        CorruptData: a piece is damaged.
+    """
+    for piece in pieces:
+        with storage.local(f"{chain}/{piece.name}") as path:
+            lines = unpack_entries(path.read_bytes(), piece.name)
+        yield from (line for line in lines if line.entry > after)
+        after = piece.upto
+
+
+def load(
+    storage: Storage, chain: str, piece: Piece, take: Callable[[Iterable[bytes], int], None]
+) -> None:
+    """Pass the snapshot in a backup piece to the callback `take`.
+
+    Raises:
+        CorruptData: the snapshot is damaged.
+    """
+    with storage.local(f"{chain}/{piece.name}") as path:
+        try:
+            with open_snapshot(path) as (_, last, state):
+                take(state, last[1])
+        except SnapshotDamaged as error:
+            raise CorruptData(f"{piece.name} is damaged: {error}") from error
+
+
+def load_rows(storage: Storage, chain: str, piece: Piece, take: Callable[[bytes], object]) -> None:
+    """Pass the history rows in a backup piece to the callback `take`.
+
+    Raises:
+        CorruptData: the file is damaged; the message names it.
+    """
+    with storage.local(f"{chain}/{piece.name}") as path:
+        try:
+            take(path.read_bytes())
+        except CorruptData as error:
+            raise CorruptData(f"cannot read {chain}/{piece.name}: {error}") from error
+
+
+def _raise_history_gap(held: int, through: int) -> None:
+    raise CorruptData(
+        f"the backup has history only up to log entry {held}, but its snapshot needs it up to "
+        f"{through}"
+    )

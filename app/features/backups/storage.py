@@ -1,0 +1,129 @@
+"""File storage for backups, in an S3-compatible bucket or a local directory."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from hashlib import sha256
+from pathlib import Path, PurePosixPath
+from typing import Any, Final
+
+from pyarrow import fs
+
+from app.features.backups.messages import StorageLocation
+from engine.core.errors import ChronosError
+
+PIECE_BYTES: Final = 8 << 20
+CONNECT_S: Final = 10
+REQUEST_S: Final = 60
+
+
+class StorageAccessError(ChronosError):
+    """Raised when backup storage returns an error or does not respond."""
+
+
+class Storage:
+    """The files in a storage location, addressed by slash-separated names.
+
+    Args:
+        place: the storage location.
+        spare: a local directory for temporary copies.
+    """
+
+    def __init__(self, place: StorageLocation, spare: Path):
+        self._location = place
+        self._temp_dir = spare
+        self._fs = _bucket(place, spare) if place.is_bucket else fs.LocalFileSystem()
+
+    def _full_path(self, name: str) -> str:
+        return str(PurePosixPath(self._location.path, name))
+
+    def files(self, folder: str = "") -> list[tuple[str, int]]:
+        """List file names and sizes, in one folder or all. A missing folder counts as empty."""
+        with _wrap_os_errors():
+            selector = fs.FileSelector(
+                self._full_path(folder), recursive=True, allow_not_found=True
+            )
+            infos = self._fs.get_file_info(selector)
+        root = self._location.path
+        return [
+            (str(PurePosixPath(info.path).relative_to(root)), info.size)
+            for info in infos
+            if info.is_file
+        ]
+
+    def put(self, source: Path, name: str) -> None:
+        """Upload a file to the storage location atomically."""
+        with _wrap_os_errors():
+            if self._location.is_bucket:
+                with (
+                    source.open("rb") as file,
+                    self._fs.open_output_stream(self._full_path(name)) as out,
+                ):
+                    shutil.copyfileobj(file, out, PIECE_BYTES)
+                return
+            target = Path(self._full_path(name))
+            target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            part = target.with_name(f".{target.name}.part")
+            with source.open("rb") as file, part.open("wb") as copy:
+                shutil.copyfileobj(file, copy, PIECE_BYTES)
+                copy.flush()
+                os.fsync(copy.fileno())
+            part.replace(target)
+
+    @contextmanager
+    def local(self, name: str) -> Iterator[Path]:
+        """Download a stored file to a temporary path that exists for the `with` block."""
+        with tempfile.TemporaryDirectory(dir=self._temp_dir) as folder:
+            copy = Path(folder) / "copy"
+            self.get(name, copy)
+            yield copy
+
+    def get(self, name: str, copy: Path) -> None:
+        """Download a stored file to a local path."""
+        with (
+            _wrap_os_errors(),
+            self._fs.open_input_stream(self._full_path(name)) as file,
+            copy.open("wb") as out,
+        ):
+            shutil.copyfileobj(file, out, PIECE_BYTES)
+
+    def discard(self, name: str) -> None:
+        """Delete a file from the storage location."""
+        with _wrap_os_errors():
+            self._fs.delete_file(self._full_path(name))
+
+    def remove(self, folder: str) -> None:
+        """Delete a folder and its contents from the storage location."""
+        with _wrap_os_errors():
+            self._fs.delete_dir(self._full_path(folder))
+
+
+@contextmanager
+def _wrap_os_errors() -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise StorageAccessError(str(error).partition(" Detail:")[0]) from error
+
+
+def _bucket(location: StorageLocation, spare: Path) -> Any:
+    options: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
+    if location.key:
+        options |= {"access_key": location.key, "secret_key": location.secret}
+    if location.endpoint:
+        scheme, _, host = location.endpoint.rstrip("/").rpartition("://")
+        options |= {"endpoint_override": host, "scheme": scheme or "https"}
+    if location.region:
+        options["region"] = location.region
+    if location.ca:
+        # Name the CA bundle by its content, because locations with different CAs share this
+        # directory.
+        bundle = spare / f"ca-{sha256(location.ca.encode()).hexdigest()[:16]}.pem"
+        if not bundle.exists() or bundle.read_text() != location.ca:
+            bundle.write_text(location.ca)
+        options["tls_ca_file_path"] = str(bundle)
+    return fs.S3FileSystem(**options)

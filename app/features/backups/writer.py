@@ -1,0 +1,315 @@
+"""Leader task that writes an incremental backup every minute, and periodic snapshots.
+
+Progress is recorded in the Raft log, so the next leader continues from there. The files in the
+backup location must match that record. If they do not, because a cluster was restored from the
+backup or started writing there afresh, a new chain is started.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+from typing import Final
+
+import duckdb
+import structlog
+from msgspec import structs
+
+from app.features.backups.locations import LocationResolver
+from app.features.backups.messages import BackupFile, StorageLocation, TransferTask, VerifyTask
+from app.features.backups.pieces import (
+    LOG,
+    ROWS,
+    STATE,
+    Chain,
+    Module,
+    Piece,
+    chain_name,
+    chains_of,
+    pack_entries,
+)
+from app.features.plugins.catalog import modules_of
+from app.features.plugins.files import ModuleFiles
+from app.node.resource_tasks import ResourceTasks
+from app.node.worker_process import WorkerProcess
+from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import describe_error, report_item_failure, report_item_success
+from engine.core.durations import parse_duration
+from engine.core.errors import ChronosError, NotReady
+from engine.core.ids import Instant
+from engine.dispatch.egress import Egress
+from engine.history.storage.transfer import packed_range_end
+from engine.history.store import History
+from engine.model.backup_progress import BackupProgress
+from engine.model.kinds.backup import BackupSpec
+from engine.model.resource import BACKUP, PLUGIN, Resource
+from engine.raft.store import Store, accepted
+from engine.raft.tail import Tail
+from engine.state.messages.backups import NoteBackup
+
+log = structlog.get_logger(__name__)
+
+CARRY: Final = "app.features.backups.transfer:carry"
+TRY_OUT: Final = "app.features.backups.transfer:try_out"
+NICE: Final = 10
+POLL_INTERVAL_S: Final = 1.0
+INCREMENT_INTERVAL_US: Final = 60 * SECOND_US
+RETRY_DELAY_US: Final = 60 * SECOND_US
+CHAIN_AGE_MAX_US: Final = 7 * 86_400 * SECOND_US
+"""Maximum age of a backup chain before a new one is started.
+
+A chain holds all history since its start, including rows that retention has since deleted.
+"""
+HISTORY_TIMEOUT_S: Final = 60.0
+
+CopyState = Callable[[Path], Awaitable[int]]
+"""A function that writes the current state to a file and returns its last log index."""
+
+
+class BackupUploader:
+    """Uploads backup pieces to a storage location through a subprocess.
+
+    Args:
+        worker: the subprocess.
+        place: the destination of the pieces.
+        folder: the staging directory from which the subprocess reads them.
+    """
+
+    def __init__(self, worker: WorkerProcess[BackupFile], place: StorageLocation, folder: Path):
+        self._worker = worker
+        self._place = place
+        self._folder = folder
+
+    async def send(self, chain: str, piece: Piece | Module, data: bytes = b"") -> None:
+        """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
+        if data:
+            await asyncio.to_thread((self._folder / piece.name).write_bytes, data)
+        async for _ in self._worker.ask(
+            TransferTask(place=self._place, chain=chain, send=[piece.name])
+        ):
+            pass
+
+    async def look(self, remove: Sequence[str] = ()) -> list[Chain]:
+        """Delete the chains named in `remove`, and return the chains that remain in storage."""
+        task = TransferTask(place=self._place, remove=list(remove), is_asking=True)
+        files = [file async for batch in self._worker.ask(task) for file in batch]
+        return chains_of((file.name, file.size) for file in files)
+
+
+class BackupWriter:
+    """Writes and verifies all configured backups while this node is the leader.
+
+    Args:
+        node: this node's ID, used as the actor when recording progress.
+        tail: the latest Raft log entries.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster's clock.
+        egress: opens the connections that backups use.
+        copy_state: writes a snapshot of the current state.
+        modules: the plugin modules, of which the log holds only digests.
+        folder: the staging directory for files that are being uploaded.
+        allowed: the only local directories in which backups may be stored.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        store: Store,
+        history: History,
+        tail: Tail,
+        *,
+        epoch: Callable[[], int],
+        clock: Clock,
+        egress: Egress,
+        copy_state: CopyState,
+        modules: ModuleFiles,
+        folder: Path,
+        allowed: Sequence[Path],
+    ):
+        self._node = node
+        self._store = store
+        self._history = history
+        self._tail = tail
+        self._epoch = epoch
+        self._clock = clock
+        self._copy_state = copy_state
+        self._modules = modules
+        self._sent: dict[str, tuple[str, set[str]]] = {}
+        """For each backup, its latest chain and the plugin modules that the chain contains."""
+        self._folder = folder
+        self._places = LocationResolver(node, egress, allowed)
+        self._known: dict[str, int] = {}
+        """The version of each backup resource that this node has checked against its storage."""
+        self._failed_at: dict[str, Instant] = {}
+        """The time of each backup's last failure."""
+
+    async def run(self) -> None:
+        """Run every enabled backup independently, until cancelled."""
+        self._known.clear()
+        self._failed_at.clear()
+        watched = ResourceTasks("backup-writer", self._store.view, self._run_backup)
+        try:
+            while True:
+                backups = self._store.view.resources(BACKUP)
+                enabled = [backup for backup in backups if backup.body.get("enabled", True)]
+                await watched.follow(
+                    (backup, backup.body.get("connection", "")) for backup in enabled
+                )
+                await asyncio.sleep(POLL_INTERVAL_S)
+        finally:
+            await watched.end()
+
+    async def _run_backup(self, backup: Resource) -> None:
+        while True:
+            await self.look(backup)
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def look(self, backup: Resource) -> None:
+        """Write whatever is due for one backup, and record its progress in the Raft log."""
+        archived, now = self._store.view.archived(backup.name), self._clock.now_us()
+        tried_us = self._failed_at.get(backup.name, 0)
+        if now - tried_us < RETRY_DELAY_US and archived.asked_us <= tried_us:
+            return
+        try:
+            spec = BackupSpec.model_construct(None, **backup.body)
+            wants_state = (
+                self._known.get(backup.name) != backup.version
+                or archived.asked_us > archived.point_us
+                or now - archived.point_us >= parse_duration(spec.every)
+            )
+            if not wants_state and now - archived.through_us < INCREMENT_INTERVAL_US:
+                return
+            archived = await self._update_backup(backup, spec, archived, wants_state=wants_state)
+            self._known[backup.name] = backup.version
+            self._failed_at.pop(backup.name, None)
+            report_item_success("backup", backup.name)
+        except Exception as error:
+            if isinstance(error, ChronosError | OSError | duckdb.Error):
+                log.warning("backup failed", backup=backup.name, error=str(error))
+                reason = str(error) or type(error).__name__
+            else:
+                report_item_failure("backup", backup.name, error)
+                reason = describe_error(error)
+            self._failed_at[backup.name] = now
+            self._known.pop(backup.name, None)
+            archived = structs.replace(archived, fault=reason)
+        command = NoteBackup(epoch=self._epoch(), backup=backup.name, archived=archived)
+        try:
+            is_noted = accepted(await self._store.propose(command, actor=self._node))
+        except ChronosError as error:
+            log.warning(
+                "backup progress could not be recorded", backup=backup.name, error=str(error)
+            )
+            is_noted = False
+        if not is_noted:
+            self._failed_at[backup.name] = now
+            self._known.pop(backup.name, None)
+
+    async def _update_backup(
+        self, backup: Resource, spec: BackupSpec, archived: BackupProgress, *, wants_state: bool
+    ) -> BackupProgress:
+        """Bring a backup up to date with the latest log entry.
+
+        Raises:
+            ChronosError: the location cannot be opened, or the history has not caught up.
+            InvalidDocument: the storage returned an error, or expected files are missing.
+        """
+        location = await self._places.find(spec)
+        folder = self._folder / backup.name
+        await asyncio.to_thread(_recreate_directory, folder)
+        async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
+            carrier = BackupUploader(worker, location, folder)
+            if not wants_state:
+                await self._copy_modules(carrier, backup.name, archived.chain)
+            if not wants_state and (advanced := await self._copy_log(carrier, archived)):
+                return structs.replace(advanced, fault="")
+            chains, now = await carrier.look(), self._clock.now_us()
+            current = next((chain for chain in chains if chain.name == archived.chain), None)
+            if (
+                current is None
+                or not current.ends_at_progress(archived)
+                or now - current.begun_us >= CHAIN_AGE_MAX_US
+            ):
+                archived = BackupProgress(chain=chain_name(now))
+            index = await self._copy_state(folder / STATE)
+            point = Piece(STATE, 0, index, self._tail.at(index) or self._store.view.now_us)
+            await self._copy_modules(carrier, backup.name, archived.chain)
+            advanced = await self._copy_log(carrier, archived, point) if archived.through else None
+            archived = advanced or structs.replace(archived, through=index, through_us=point.at_us)
+            await self._copy_history(carrier, archived, point)
+            (folder / STATE).rename(folder / point.name)
+            await carrier.send(archived.chain, point)
+            old_us = now - parse_duration(spec.keep)
+            chains = [chain for chain in chains if chain.name != archived.chain]
+            expired = [chain.name for chain in chains if chain.last_us < old_us]
+            chains = await carrier.look(remove=expired)
+        async with WorkerProcess(TRY_OUT, BackupFile, folder, nice=NICE) as worker:
+            async for _ in worker.ask(
+                VerifyTask(place=location, chain=archived.chain, point=index)
+            ):
+                pass
+        return structs.replace(
+            archived,
+            since_us=next(chain.states[0].at_us for chain in chains if chain.states),
+            point=index,
+            point_us=point.at_us,
+            rows=index,
+            size=sum(chain.size for chain in chains),
+            checked_us=self._clock.now_us(),
+            fault="",
+        )
+
+    async def _copy_log(
+        self, carrier: BackupUploader, archived: BackupProgress, point: Piece | None = None
+    ) -> BackupProgress | None:
+        """Upload new log entries, at least up to `point`. Return None if some are already gone."""
+        lines = self._tail.after(archived.through)
+        if lines is None:
+            return None
+        ends = [(line.entry, line.at_us) for line in lines[-1:]]
+        ends += [(point.upto, point.at_us)] if point else []
+        if not ends or max(ends)[0] <= archived.through:
+            return archived
+        upto, at_us = max(ends)
+        piece = Piece(LOG, archived.through, upto, at_us)
+        await carrier.send(archived.chain, piece, await asyncio.to_thread(pack_entries, lines))
+        return structs.replace(archived, through=upto, through_us=at_us)
+
+    async def _copy_modules(self, carrier: BackupUploader, backup: str, chain: str) -> None:
+        """Upload the plugin modules that a chain lacks, before the pieces that refer to them."""
+        named = modules_of(self._store.view.resources(PLUGIN))
+        if not named or not chain:
+            return
+        cached_chain, sent = self._sent.get(backup, ("", set()))
+        if cached_chain != chain:
+            sent = set().union(
+                *(stored.modules for stored in await carrier.look() if stored.name == chain)
+            )
+            self._sent[backup] = chain, sent
+        for digest in sorted(named - sent):
+            data = await asyncio.to_thread(self._modules.read, digest)
+            if data is None:
+                raise NotReady(f"plugin module {digest[:12]} has not reached this node yet")
+            await carrier.send(chain, Module(digest), data)
+            sent.add(digest)
+
+    async def _copy_history(
+        self, carrier: BackupUploader, archived: BackupProgress, point: Piece
+    ) -> None:
+        """Upload the history rows of all log entries up to a snapshot."""
+        after = archived.rows
+        written = await asyncio.to_thread(self._history.wait_for, point.upto, HISTORY_TIMEOUT_S)
+        if not written:
+            raise NotReady("the history has not caught up yet; the backup will be retried")
+        while after < point.upto:
+            data = await asyncio.to_thread(self._history.export_range, after, point.upto)
+            piece = Piece(ROWS, after, packed_range_end(data), point.at_us)
+            await carrier.send(archived.chain, piece, data)
+            after = piece.upto
+
+
+def _recreate_directory(folder: Path) -> None:
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(mode=0o700, parents=True)

@@ -1,0 +1,21 @@
+"""Starts backups on request."""
+
+from __future__ import annotations
+
+from app.writes.proposer import Proposer
+from engine.state.messages.backups import AskBackup
+
+
+class Backups:
+    """Write operations on backups, other than editing their configuration."""
+
+    def __init__(self, proposer: Proposer):
+        self._proposer = proposer
+
+    async def ask(self, backup: str, *, actor: str, request_id: str) -> None:
+        """Request that the leader back up the cluster's state now.
+
+        Raises:
+            Refused: the backup does not exist.
+        """
+        await self._proposer.propose(AskBackup(backup=backup), actor, request_id)

@@ -1,0 +1,180 @@
+"""Routes for business calendars, which define when the jobs that use them must not run.
+
+Not to be confused with the `/calendar` route, which is a heatmap of past runs.
+"""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents, json_body, patch_body
+from app.api.merge import merged, retry_on_version_conflict
+from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.calendars.schemas import (
+    BusinessCalendar,
+    BusinessCalendars,
+    CalendarRequest,
+    Countries,
+)
+from app.node.services import Services
+from engine.core.clock import to_datetime
+from engine.core.errors import Problem
+from engine.model.calendar import Calendar
+from engine.model.calendar_document import calendar_document, parse_calendar
+from engine.model.jobs.job import Document
+
+YEARS_BEHIND = 1
+YEARS_AHEAD = 10
+
+router = ApiRouter(
+    prefix="/api/v1/calendars",
+    needs="job:read",
+    tags=["calendars"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("", responses=documents(200, Envelope[BusinessCalendars]))
+async def list_calendars(request: Request) -> Response:
+    """List business calendars by name, without their closed periods."""
+    services = services_of(request)
+    calendars = [
+        _calendar_response(services, calendar, whole=False)
+        for calendar in services.view.calendars()
+    ]
+    return fetched(request, {"calendars": calendars, "total": len(calendars)})
+
+
+@router.get("/countries", responses=documents(200, Envelope[Countries]))
+async def list_countries(request: Request) -> Response:
+    """List the countries whose public holidays are available, with their subdivision codes."""
+    # Import the holidays package on first use, not at node startup.
+    from app.features.calendars.closures import countries
+
+    available = await run_in_threadpool(countries)
+    rows = [
+        {"code": country.code, "name": country.name, "subdivisions": list(country.subdivisions)}
+        for country in available
+    ]
+    return fetched(request, {"countries": rows})
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(
+        201, Envelope[BusinessCalendar], 400, 409, 503, dry_run=Envelope[BusinessCalendar]
+    ),
+    openapi_extra=json_body(CalendarRequest),
+)
+@needs("calendar:update")
+async def create_calendar(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
+    calendar = await _parse_and_resolve(request, await read_object(request))
+    if dry_run:
+        return answer(_calendar_response(services_of(request), calendar))
+    saved = await _save(request, calendar, 0, key)
+    return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
+
+
+@router.get("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404))
+async def read_calendar(request: Request, name: str) -> Response:
+    """Show a business calendar, its closed periods and the jobs that use it."""
+    services = services_of(request)
+    calendar = _find(services, name)
+    return fetched(request, _calendar_response(services, calendar), version=calendar.version)
+
+
+@router.put(
+    "/{name}",
+    responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
+    openapi_extra=json_body(CalendarRequest),
+)
+@needs("calendar:update")
+async def update_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+    """Replace a business calendar. The jobs that use it follow the new version from now on."""
+    _find(services_of(request), name)
+    return await _replace(request, name, await read_object(request), if_version, key)
+
+
+@router.patch(
+    "/{name}",
+    responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
+    openapi_extra=patch_body(CalendarRequest),
+)
+@needs("calendar:update")
+async def patch_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+    """Update some fields of a business calendar with a merge patch (RFC 7396)."""
+    patch = await read_object(request)
+
+    async def edit(attempt: str) -> Response:
+        stored = _find(services_of(request), name)
+        patched = merged(calendar_document(stored), patch)
+        return await _replace(request, name, patched, if_version or stored.version, attempt)
+
+    return await retry_on_version_conflict(edit, key, if_version)
+
+
+async def _replace(
+    request: Request, name: str, document: Document, version: int | None, key: str
+) -> Response:
+    calendar = await _parse_and_resolve(request, document)
+    if calendar.name != name:
+        reason = f"is {calendar.name}, but the path says {name}"
+        problem = Problem("name", reason, "use the same name; a calendar cannot be renamed")
+        raise Refusal("VALIDATION_ERROR", f"name {reason}", [problem])
+    return answer(await _save(request, calendar, version, key))
+
+
+@router.delete("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404, 409, 503))
+@needs("calendar:delete")
+async def delete_calendar(request: Request, name: str, key: Key) -> Response:
+    """Delete a business calendar that no job uses."""
+    services = services_of(request)
+    deleted = _calendar_response(services, _find(services, name))
+    await services.gate.calendars.delete(name, actor=actor_of(request), request_id=key)
+    return answer(deleted)
+
+
+async def _parse_and_resolve(request: Request, document: Document) -> Calendar:
+    from app.features.calendars.closures import resolve
+
+    calendar = parse_calendar(document)
+    year = to_datetime(services_of(request).clock.now_us()).year
+    return await run_in_threadpool(resolve, calendar, year - YEARS_BEHIND, year + YEARS_AHEAD)
+
+
+async def _save(request: Request, calendar: Calendar, version: int | None, key: str) -> Document:
+    services = services_of(request)
+    await services.gate.calendars.save(
+        calendar, if_version=version, actor=actor_of(request), request_id=key
+    )
+    return _calendar_response(services, _find(services, calendar.name))
+
+
+def _find(services: Services, name: str) -> Calendar:
+    calendar = services.view.calendar(name)
+    if calendar is None:
+        raise not_found("calendar", name, "a name of GET /api/v1/calendars")
+    return calendar
+
+
+def _calendar_response(services: Services, calendar: Calendar, *, whole: bool = True) -> Document:
+    document = calendar_document(calendar)
+    if not whole:
+        document = {name: value for name, value in document.items() if name not in _DETAIL_FIELDS}
+    document["jobs"] = [
+        f"{job.namespace}/{job.name}"
+        for job in services.view.jobs()
+        if job.spec.calendar == calendar.name
+    ]
+    return document
+
+
+_DETAIL_FIELDS = ("ics", "closed", "spans")

@@ -1,0 +1,315 @@
+"""Computes a calendar's closed days and times from public holidays and iCalendar events.
+
+Holidays come from the `holidays` package. Events are parsed by `icalendar` and expanded by
+`recurring-ical-events`. The result is stored with the calendar, so nodes do not need the same
+versions of these packages.
+"""
+
+from __future__ import annotations
+
+import re
+import warnings
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import UTC, date, datetime
+from difflib import get_close_matches
+from textwrap import dedent
+from threading import Lock
+from typing import Final, NamedTuple
+
+import holidays
+import icalendar
+import recurring_ical_events
+from holidays.registry import COUNTRIES
+from icalendar.timezone import tzp
+
+from app.formats.text import lines
+from engine.core.clock import SystemClock, from_datetime
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
+from engine.model.validation.reader import one_of
+
+ENTRIES_MAX: Final = 20_000
+EXPANSION_TIMEOUT_US: Final = 10_000_000
+"""Time limit for expanding one calendar's events. A rule that never matches is slow."""
+
+_PROBLEMS_MAX: Final = 20
+_YEAR_FIRST: Final = 1970
+_LABEL_MAX: Final = 200
+_LANGUAGE: Final = "en_US"
+_PER_DAY_MAX: Final = 24
+_EPOCH: Final = date(1970, 1, 1)
+_MOMENTS: Final = ("DTSTART", "DTEND", "RECURRENCE-ID")
+_COUNTRY_ALIASES: Final = {"UK": "GB", "EL": "GR"}  # the codes that the European Union uses
+_TIMES: Final = ("BYHOUR", "BYMINUTE", "BYSECOND")
+_BLANK_ENDS: Final = re.compile(r"[ \t]+(?=\r\n(?![ \t])|\Z)")
+_PARSE_LOCK: Final = Lock()  # icalendar stores a file's time zones in process-wide state
+
+
+class Country(NamedTuple):
+    """A country with known holidays, and the codes of subdivisions that have their own."""
+
+    code: str
+    name: str
+    subdivisions: tuple[str, ...]
+
+
+def countries() -> list[Country]:
+    """Return the countries whose public holidays are known, sorted by name."""
+    names = {codes[1]: name.replace("_", " ").title() for name, codes in COUNTRIES.items()}
+    supported = holidays.list_supported_countries(include_aliases=False)
+    result = [
+        Country(code, names.get(code, code), tuple(parts)) for code, parts in supported.items()
+    ]
+    return sorted(result, key=lambda country: country.name)
+
+
+def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
+    """Return the calendar with its closed days and times computed for a range of years.
+
+    Both `first_year` and `last_year` are included.
+
+    Raises:
+        InvalidDocument: with a problem for each error in "country", "subdivision" and "ics".
+    """
+    problems: list[Problem] = []
+    days: set[ClosedDay] = set()
+    spans: set[ClosedSpan] = set()
+    try:
+        days.update(_holidays(calendar, first_year, last_year))
+    except InvalidDocument as error:
+        problems += error.problems
+    try:
+        for closed in _events(calendar.ics, first_year, last_year):
+            days.add(closed) if isinstance(closed, ClosedDay) else spans.add(closed)
+            if len(days) + len(spans) > ENTRIES_MAX:
+                reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
+                raise _ics_error(reason, "use fewer events, or events that repeat less often")
+    except InvalidDocument as error:
+        problems += error.problems
+    if problems:
+        raise InvalidDocument(problems)
+    return replace(
+        calendar,
+        closed=tuple(sorted(days)),
+        spans=tuple(sorted(spans)),
+        through_year=last_year,
+    )
+
+
+# ---- holidays -----------------------------------------------------------------------------------
+
+
+def _holidays(calendar: Calendar, first_year: int, last_year: int) -> list[ClosedDay]:
+    if not calendar.country:
+        return []
+    by_code = {country.code: country for country in countries()}
+    country = by_code.get(calendar.country)
+    if country is None:
+        letter = calendar.country[0]
+        alike = [
+            f"{candidate.code} ({candidate.name})"
+            for candidate in by_code.values()
+            if candidate.code[0] == letter
+        ]
+        slip = by_code.get(_COUNTRY_ALIASES.get(calendar.country, ""))
+        near = f"did you mean {slip.code}?" if slip else "one of " + ", ".join(sorted(alike))
+        reason = f"the holidays of {calendar.country} are not known"
+        raise InvalidDocument([Problem("country", reason, near)])
+    if calendar.subdivision and calendar.subdivision not in country.subdivisions:
+        reason = f"{country.name} has no subdivision {calendar.subdivision!r} with its own holidays"
+        raise InvalidDocument(
+            [Problem("subdivision", reason, _subdivision_hint(country, calendar))]
+        )
+    with warnings.catch_warnings():
+        # Some countries' movable holidays are only known for some years. Other years stay open.
+        warnings.simplefilter("ignore")
+        spoken = holidays.country_holidays(country.code).supported_languages
+        holiday_names = holidays.country_holidays(
+            country.code,
+            subdiv=calendar.subdivision or None,
+            years=range(first_year, last_year + 1),
+            # The default would be the machine's locale.
+            language=_LANGUAGE if _LANGUAGE in spoken else None,
+        )
+    days = (((day - _EPOCH).days, label) for day, label in holiday_names.items())
+    return [ClosedDay(day, day, label[:_LABEL_MAX]) for day, label in days]
+
+
+def _subdivision_hint(country: Country, calendar: Calendar) -> str:
+    if not country.subdivisions:
+        return "leave it out"
+    aliases = holidays.country_holidays(country.code).get_subdivision_aliases()
+    names = {alias: code for code, alias_names in aliases.items() for alias in (code, *alias_names)}
+    return _closest_code_hint(
+        calendar.subdivision, names | {code: code for code in country.subdivisions}
+    )
+
+
+def _closest_code_hint(text: str, names: dict[str, str]) -> str:
+    """Return a hint with the codes closest to a mistyped name or code, or with all codes."""
+    by_letters = {name.casefold(): code for name, code in names.items()}
+    if code := by_letters.get(text.casefold()):
+        return f"write {code}"
+    close = get_close_matches(text.casefold(), by_letters, n=3)
+    if close:
+        return "did you mean " + " or ".join(dict.fromkeys(by_letters[name] for name in close))
+    return one_of("", sorted(set(names.values())))
+
+
+# ---- events -------------------------------------------------------------------------------------
+
+
+def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | ClosedSpan]:
+    """Yield the days and time ranges that an iCalendar file's events close.
+
+    An event may be yielded more than once. A floating time is read as UTC, or in the zone that
+    X-WR-TIMEZONE names. Cancelled events close nothing, and neither do timed events marked as free
+    (TRANSP). All-day events marked as free do count, because holiday calendars mark theirs that
+    way.
+    """
+    if not ics.strip():
+        return
+    clock = SystemClock()
+    until = clock.monotonic_us() + EXPANSION_TIMEOUT_US
+    for series in _series(ics):
+        for year in range(first_year, last_year + 1):
+            if clock.monotonic_us() > until:
+                raise _ics_error(
+                    "takes too long to expand",
+                    "use fewer events, or remove recurrence rules that never match",
+                )
+            for event in _occurrences(series, year):
+                closed = _closure_of(event)
+                if closed is not None and _overlaps_years(closed, first_year, last_year):
+                    yield closed
+
+
+def _series(ics: str) -> list[icalendar.Calendar]:
+    """Split an iCalendar file into one calendar per event, including its overrides."""
+    # Normalize classic Mac line endings. Trailing blanks only matter on folded lines.
+    text = "\n".join(lines(ics))
+    if text.lstrip("\n").startswith((" ", "\t")):
+        text = dedent(text)  # pasted from YAML or an email, with every line indented
+    ics = _BLANK_ENDS.sub("", text.replace("\n", "\r\n"))
+    with _PARSE_LOCK:
+        tzp.use_default()
+        try:
+            calendars = icalendar.Calendar.from_ical(ics, multiple=True)
+        except (ValueError, IndexError, KeyError) as error:
+            reason = f"is not iCalendar: {str(error).splitlines()[0][:_LABEL_MAX]}"
+            raise _ics_error(reason, "BEGIN:VCALENDAR ... END:VCALENDAR") from None
+    begun = sum(line.strip().upper() == "BEGIN:VCALENDAR" for line in ics.splitlines())
+    if len(calendars) < begun:
+        raise _ics_error("is not iCalendar: the text is cut off", "add END:VCALENDAR at the end")
+    problems: list[Problem] = []
+    series: dict[tuple[int, str], icalendar.Calendar] = {}
+    for number, calendar in enumerate(calendars):
+        if not isinstance(calendar, icalendar.Calendar):
+            raise _ics_error("is not iCalendar: it has no VCALENDAR", "BEGIN:VCALENDAR")
+        for position, event in enumerate(calendar.walk("VEVENT"), 1):
+            problems += [
+                _event_problem(event, position, message) for message in _event_errors(event)
+            ]
+            key = (number, str(event.get("UID") or f"\0{position}"))
+            if key not in series:
+                series[key] = icalendar.Calendar()
+                if zone := calendar.get("X-WR-TIMEZONE"):
+                    series[key].add("X-WR-TIMEZONE", str(zone))
+            series[key].add_component(event)
+    if problems:
+        raise InvalidDocument(problems[:_PROBLEMS_MAX])
+    return list(series.values())
+
+
+def _event_errors(event: icalendar.Component) -> Iterator[str]:
+    """Yield the errors in an iCalendar event, before its recurrences are expanded."""
+    yield from (f"{name}: {reason}" for name, reason in event.errors)
+    if "DTSTART" not in event:
+        yield "has no DTSTART"
+    if event.errors or "DTSTART" not in event:
+        return
+    moments: dict[str, date] = {}
+    for name in _MOMENTS:
+        value = event.get(name)
+        if value is None:
+            continue
+        if not isinstance(value, icalendar.vDDDTypes) or not isinstance(value.dt, date):
+            yield f"{name}: is not a single date or time"
+            return
+        moments[name] = value.dt
+        zone = value.params.get("TZID")
+        if zone and isinstance(value.dt, datetime) and value.dt.tzinfo is None:
+            yield f"{name}: {str(zone)[:60]!r} is not a known time zone, nor defined by a VTIMEZONE"
+    if moments["DTSTART"].year < _YEAR_FIRST:
+        yield f"begins before {_YEAR_FIRST}, the earliest year from which events can be repeated"
+    if "DTEND" in moments and _moment(moments["DTEND"]) < _moment(moments["DTSTART"]):
+        yield "ends before it begins"
+    rules = event.get("RRULE", [])
+    if any(
+        _per_day(rule) > _PER_DAY_MAX for rule in (rules if isinstance(rules, list) else [rules])
+    ):
+        yield "recurs more often than once an hour"
+
+
+def _per_day(rule: icalendar.vRecur) -> int:
+    """Return the maximum number of times that a recurrence rule can match in a day."""
+    frequency = str(rule.get("FREQ", [""])[0])
+    if frequency in ("SECONDLY", "MINUTELY"):
+        return _PER_DAY_MAX + 1
+    hours, minutes, seconds = (len(rule.get(name, [0])) for name in _TIMES)
+    return (24 if frequency == "HOURLY" else hours) * minutes * seconds
+
+
+def _occurrences(series: icalendar.Calendar, year: int) -> list[icalendar.Event]:
+    try:
+        query = recurring_ical_events.of(series)
+        events: list[icalendar.Event] = query.between(date(year, 1, 1), date(year + 1, 1, 1))
+    except (ValueError, KeyError, TypeError, OverflowError, AttributeError) as error:
+        event = series.walk("VEVENT")[0]
+        raise InvalidDocument([_event_problem(event, 0, str(error).strip("'\""))]) from None
+    return events
+
+
+def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
+    if str(event.get("STATUS", "")).upper() == "CANCELLED":
+        return None
+    start, end = event.start, event.end
+    label = _label(event)
+    if not isinstance(start, datetime):
+        first, last = (start - _EPOCH).days, (_day(end) - _EPOCH).days - 1
+        return ClosedDay(first, max(first, last), label)
+    is_free = str(event.get("TRANSP", "")).upper() == "TRANSPARENT"
+    since, until = _moment(start), _moment(end)
+    return None if is_free or since >= until else ClosedSpan(since, until, label)
+
+
+def _overlaps_years(closed: ClosedDay | ClosedSpan, first_year: int, last_year: int) -> bool:
+    if isinstance(closed, ClosedSpan):
+        return True
+    first, after = ((date(year, 1, 1) - _EPOCH).days for year in (first_year, last_year + 1))
+    return closed.last_day >= first and closed.first_day < after
+
+
+def _moment(moment: date) -> int:
+    if not isinstance(moment, datetime):
+        moment = datetime(moment.year, moment.month, moment.day, tzinfo=UTC)
+    return from_datetime(moment if moment.tzinfo else moment.replace(tzinfo=UTC))
+
+
+def _day(moment: date) -> date:
+    return moment.date() if isinstance(moment, datetime) else moment
+
+
+def _label(event: icalendar.Component) -> str:
+    return str(event.get("SUMMARY") or event.get("UID") or "")[:_LABEL_MAX]
+
+
+def _event_problem(event: icalendar.Component, position: int, message: str) -> Problem:
+    label = _label(event)[:60]
+    name = f"event {label!r}" if label else f"event {position}"
+    return Problem("ics", f"{name}: {message[:_LABEL_MAX]}", "fix or remove the event")
+
+
+def _ics_error(reason: str, hint: str) -> InvalidDocument:
+    return InvalidDocument([Problem("ics", reason, hint)])

@@ -1,0 +1,51 @@
+"""Saves and deletes business calendars, updating the fire times of the jobs that use them."""
+
+from __future__ import annotations
+
+from app.writes.fire_times import FireTimes
+from app.writes.level import ClusterLevel
+from app.writes.proposer import Proposer
+from engine.model.calendar import Calendar
+from engine.state.messages.calendars import DeleteCalendar, SaveCalendar
+from engine.state.view import View
+
+
+class Calendars:
+    """Write operations on business calendars."""
+
+    def __init__(self, proposer: Proposer, view: View, fires: FireTimes, level: ClusterLevel):
+        self._proposer = proposer
+        self._view = view
+        self._fires = fires
+        self._level = level
+
+    async def save(
+        self, calendar: Calendar, *, if_version: int | None, actor: str, request_id: str
+    ) -> None:
+        """Save a resolved calendar. The jobs that observe it follow it from now on.
+
+        Raises:
+            Refused: the stored version is not the expected one, or there are too many calendars.
+        """
+
+        def save() -> SaveCalendar:
+            observers = [job for job in self._view.jobs() if job.spec.calendar == calendar.name]
+            reason = f"calendar {calendar.name} by {actor}"
+            due = (self._fires.due(job, reason) for job in observers)
+            return SaveCalendar(
+                calendar=calendar,
+                if_version=if_version,
+                moved=self._fires.moved(observers, calendar),
+                superseded=tuple(skip for skip in due if skip is not None),
+                is_exact=self._level.is_exact,
+            )
+
+        await self._proposer.decide(save, actor, request_id)
+
+    async def delete(self, name: str, *, actor: str, request_id: str) -> None:
+        """Delete a business calendar.
+
+        Raises:
+            Refused: the calendar does not exist, or jobs observe it.
+        """
+        await self._proposer.propose(DeleteCalendar(name=name), actor, request_id)

@@ -1,0 +1,169 @@
+"""Canary routes: test a new job version on a share of runs, then promote or roll back."""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.stats.canary import Interval, VersionStatistics, compare
+from app.api.body import body_of, read_object
+from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
+from app.api.envelope import Envelope, documents, json_body, optional_body
+from app.api.merge import merged
+from app.api.problems import Refusal, answer, fetched
+from app.api.routing import ApiRouter, needs
+from app.features.canaries.queries import canary_version_runs
+from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest
+from app.features.jobs.schemas import Job
+from app.features.jobs.versions_api import catch_up
+from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.canary_document import COMMENT_BYTES_MAX, parse_canary
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document
+from engine.model.validation.reader import Reader
+
+router = ApiRouter(
+    prefix="/api/v1/jobs/{ref:jobref}/canary",
+    needs="job:read",
+    tags=["versions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(201, Envelope[Job], 400, 404, 409, 503),
+    openapi_extra=json_body(CanaryRequest),
+)
+@needs("job:update")
+async def start_canary(request: Request, ref: str, key: Key) -> Response:
+    """Start a canary: run a new version of a job for a share of its fire times.
+
+    The current version handles the rest.
+    """
+    services = services_of(request)
+    options, job = parse_canary(await read_object(request)), find_job(services, ref)
+    changed = await services.gate.jobs.update(
+        job.id,
+        merged(job_document(job), options.changes),
+        actor=actor_of(request),
+        request_id=key,
+        if_version=job.version,
+        comment=options.comment,
+        said=options.changes,
+        canary=options.rule,
+    )
+    return answer(job_response(services, changed), 201)
+
+
+@router.get("", responses=documents(200, Envelope[Canary], 404, 409))
+@needs("execution:read")
+async def read_canary(request: Request, ref: str) -> Response:
+    """Compare a job's canary with its previous version, using the runs since it started."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    canary = services.view.canary(job.id)
+    if canary is None:
+        hint = f"start one with POST /api/v1/jobs/{ref}/canary"
+        reason = f"{job.name} has no canary in progress"
+        raise Refusal("CONFLICT", reason, [Problem("canary", reason, hint)])
+    await catch_up(request)
+    runs = await run_in_threadpool(canary_version_runs, services.history, job.id, canary)
+    comparison = await run_in_threadpool(compare, canary, runs)
+    rule = canary.rule
+    return fetched(
+        request,
+        {
+            "job_id": job.id,
+            "percent": canary.percent,
+            "steps": list(rule.steps),
+            "step": len(canary.begun_us),
+            "started_at": rfc3339(canary.begun_us[0]),
+            "after_runs": rule.good_runs,
+            "after": format_duration(rule.after_us) if rule.after_us else "",
+            "roll_back": rule.rolls_back,
+            "may_take": rule.may_take,
+            "before": _version_document(canary.base, comparison.before),
+            "new": _version_document(canary.version, comparison.new),
+            "is_worse": bool(comparison.worse),
+            "words": comparison.words,
+        },
+    )
+
+
+@router.post(
+    "/next",
+    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    openapi_extra=optional_body(CanaryMove),
+)
+@needs("job:update")
+async def raise_canary(request: Request, ref: str, key: Key) -> Response:
+    """Advance a canary to its next share of runs now, without waiting for its rule."""
+    services = services_of(request)
+    reason, job = await _read_reason(request), find_job(services, ref)
+    raised = await services.gate.canaries.go_on(
+        job.id, reason=reason, actor=actor_of(request), request_id=key
+    )
+    return answer(job_response(services, raised))
+
+
+@router.post(
+    "/promote",
+    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    openapi_extra=optional_body(CanaryMove),
+)
+@needs("job:update")
+async def promote_canary(request: Request, ref: str, key: Key) -> Response:
+    """Promote a canary, so that the new version of the job handles all runs."""
+    return await _end_canary(request, ref, key, is_promoted=True)
+
+
+@router.post(
+    "/rollback",
+    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    openapi_extra=optional_body(CanaryMove),
+)
+@needs("job:update")
+async def roll_back_canary(request: Request, ref: str, key: Key) -> Response:
+    """Roll back a canary. The previous version becomes the newest and handles all runs."""
+    return await _end_canary(request, ref, key, is_promoted=False)
+
+
+async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Response:
+    services = services_of(request)
+    reason, job = await _read_reason(request), find_job(services, ref)
+    ended = await services.gate.canaries.end(
+        job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
+    )
+    return answer(job_response(services, ended))
+
+
+async def _read_reason(request: Request) -> str:
+    """Read the optional `reason` from a request body."""
+    problems: list[Problem] = []
+    body = await read_object(request) if await body_of(request) else {}
+    reader = Reader(body, "", problems)
+    reason = reader.text("reason", most=COMMENT_BYTES_MAX)
+    reader.close()
+    if problems:
+        raise InvalidDocument(problems)
+    return reason
+
+
+def _version_document(version: int, side: VersionStatistics) -> Document:
+    return {
+        "version": version,
+        "runs": side.runs,
+        "failed": side.failed,
+        "success_rate": _interval_document(side.success),
+        "median_ms": _interval_document(side.median_ms),
+    }
+
+
+def _interval_document(interval: Interval | None) -> Document | None:
+    return interval._asdict() if interval else None

@@ -1,0 +1,65 @@
+"""Advances, promotes and rolls back canary rollouts of new job versions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from app.writes.proposer import Proposer
+from app.writes.refused import Refused, known_job
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import Job
+from engine.state.messages.canaries import EndCanary, RaiseCanary
+from engine.state.view import View
+
+
+class Canaries:
+    """Write operations on canary rollouts. A rollout starts with a job edit in `Jobs`."""
+
+    def __init__(self, proposer: Proposer, view: View):
+        self._proposer = proposer
+        self._view = view
+
+    async def end(
+        self, ref: str, *, is_promoted: bool, reason: str, actor: str, request_id: str
+    ) -> Job:
+        """End a canary rollout by promoting the new version or rolling back to the previous one.
+
+        Raises:
+            Refused: the job does not exist, or has no canary rollout.
+        """
+
+        def end(job: Job, canary: Canary) -> EndCanary:
+            return EndCanary(
+                job_id=job.id, version=canary.version, is_promoted=is_promoted, reason=reason
+            )
+
+        return await self._propose(ref, end, actor, request_id)
+
+    async def go_on(self, ref: str, *, reason: str, actor: str, request_id: str) -> Job:
+        """Advance a canary rollout, giving the new version its next share of the runs.
+
+        Raises:
+            Refused: the job does not exist or has no canary rollout, or the next step would be all
+                runs.
+        """
+
+        def go_on(job: Job, canary: Canary) -> RaiseCanary:
+            step = len(canary.begun_us)
+            return RaiseCanary(job_id=job.id, version=canary.version, step=step, reason=reason)
+
+        return await self._propose(ref, go_on, actor, request_id)
+
+    async def _propose(
+        self,
+        ref: str,
+        command: Callable[[Job, Canary], EndCanary | RaiseCanary],
+        actor: str,
+        request_id: str,
+    ) -> Job:
+        job = known_job(self._view, ref)
+        if self._proposer.accepted(request_id) is None:
+            canary = self._view.canary(job.id)
+            if canary is None:
+                raise Refused("CONFLICT", f"{job.name} has no canary rollout in progress")
+            await self._proposer.propose(command(job, canary), actor, request_id)
+        return self._view.job(job.id) or job

@@ -1,0 +1,113 @@
+"""The `chronosctl experiment` commands, which run chaos experiments."""
+
+from __future__ import annotations
+
+import time
+from typing import Annotated, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, fields, rows, show
+from app.cli.resources import add_status, commands_of
+from app.cli.session import REFUSED, connected, refuse
+from app.client.client import Client
+from app.client.errors import ApiError, Unreachable
+from app.client.transport import Json
+
+app = commands_of(
+    "experiment",
+    "experiments",
+    ("fault", "duration", "schedule", "enabled"),
+    "Manage chaos experiments, which inject faults to check that jobs still succeed.",
+)
+COLUMNS: Final = ("experiment", "state", "begun_at", "ended_at")
+POLL_S: Final = 1.0
+OUTAGE_S: Final = 3_900.0
+"""Seconds for which `--wait` tolerates an unavailable node: longer than any fault lasts."""
+Name = Annotated[str, typer.Argument(help="Name of the chaos experiment.")]
+
+
+def _lines(status: Json) -> list[str]:
+    """Format the status of one chaos experiment for display."""
+    summary = {
+        **{column: status[column] for column in (*COLUMNS[:3], "ends_at", *COLUMNS[3:])},
+        "before": _format_counts(status["before"]),
+        "during": _format_counts(status["during"]),
+    }
+    return [*fields(summary), "", *rows(status["notes"], ("at", "text"))]
+
+
+add_status(app, "experiment", COLUMNS, "Show the status and results of chaos experiments.", _lines)
+
+
+@app.command()
+def run(
+    context: typer.Context,
+    name: Name,
+    wait: Annotated[
+        bool,
+        typer.Option(
+            "--wait",
+            help=("Wait for the result, and exit with code 1 unless it is `held` (passed)."),
+        ),
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Start a chaos experiment."""
+    if not wait:
+        with connected(context) as client:
+            response = client.run_experiment(name)
+        show(response, output, [f"{name} is starting; to end it, run: chronosctl experiment stop"])
+        return
+    # Use linearizable reads, because a node that the experiment isolates or restarts may still have
+    # an earlier result.
+    with connected(context, confirmed=True) as client:
+        previous = client.experiment_status(name)["begun_at"]
+        client.run_experiment(name)
+        result = _wait_for_result(client, name)
+    if result["begun_at"] == previous:
+        refuse(f"{name} did not start: it was stopped first")
+    show(result, output, _lines(result))
+    if result["state"] != "held":
+        raise typer.Exit(REFUSED)
+
+
+def _wait_for_result(client: Client, name: str) -> Json:
+    """Poll until an experiment ends, tolerating faults that affect the polled node."""
+    last_response = time.monotonic()
+    while True:
+        try:
+            status = client.experiment_status(name)
+        except (Unreachable, ApiError) as error:
+            is_refused = isinstance(error, ApiError) and error.status < 500
+            if is_refused or time.monotonic() - last_response > OUTAGE_S:
+                raise
+        else:
+            if status["state"] not in ("begins", "running"):
+                return status
+            last_response = time.monotonic()
+        time.sleep(POLL_S)
+
+
+@app.command()
+def stop(
+    context: typer.Context,
+    name: Annotated[
+        str, typer.Argument(help=("Name of the experiment to stop. By default, all are stopped."))
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Stop one chaos experiment, or all of them, immediately."""
+    with connected(context) as client:
+        response = client.stop_experiment(name)
+    show(response, output, [f"{name or 'every experiment'} ends"])
+
+
+def _format_counts(counts: dict[str, float]) -> str:
+    """Summarize a period's run counts in one line. Earlier releases omit some counts."""
+    names = ("skipped", "unrecorded", "open", "excluded")
+    extra = "".join(f"{counts[name]} {name}, " for name in names if counts.get(name))
+    return (
+        f"{counts['runs']} runs, {counts['failed']} failed, {counts['retried']} tried again, "
+        f"{counts['missed']} missed, {extra}99 % within {counts['late_ms']:.0f} ms"
+    )

@@ -1,0 +1,13 @@
+"""Chaos fault that puts a node's machine under CPU load."""
+
+from __future__ import annotations
+
+import os
+
+from app.features.chaos.faults import FaultHooks, FaultOrder, fault_handler
+
+
+@fault_handler("cpu")
+def use_up(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
+    """Keep one process per CPU busy for the order's percentage of the time."""
+    node.burden.give("cpu", order.percent, os.cpu_count() or 1, lasts_us)

@@ -1,0 +1,11 @@
+"""Chaos fault that puts a node's machine under memory pressure."""
+
+from __future__ import annotations
+
+from app.features.chaos.faults import FaultHooks, FaultOrder, fault_handler
+
+
+@fault_handler("memory")
+def use_up(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
+    """Allocate the order's percentage of free memory, but never what other processes need."""
+    node.burden.give("memory", order.percent, 1, lasts_us)

@@ -1,0 +1,15 @@
+"""Chaos fault that cuts a node off from some or all other nodes."""
+
+from __future__ import annotations
+
+from app.features.chaos.faults import FaultHooks, FaultOrder, fault_handler
+from engine.raft.pysync.links import LinkFault
+
+
+@fault_handler("partition")
+def cut(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
+    """Cut the Raft connections to the order's peers.
+
+    The REST API stays reachable, because orders arrive through it.
+    """
+    node.links.give(LinkFault(frozenset(order.peers)), lasts_us)

@@ -1,0 +1,13 @@
+"""Chaos fault that makes a node unresponsive, as if it hung or lost its network."""
+
+from __future__ import annotations
+
+from app.features.chaos.faults import FaultHooks, FaultOrder, fault_handler
+from engine.raft.pysync.links import LinkFault
+
+
+@fault_handler("silence")
+def be_silent(node: FaultHooks, order: FaultOrder, lasts_us: int) -> None:
+    """Stop responding to other nodes and to API callers, whose requests wait until the end."""
+    node.links.give(LinkFault(frozenset(order.peers)), lasts_us)
+    node.silence.give(True, lasts_us)

@@ -1,0 +1,13 @@
+"""The `help` chat command."""
+
+from __future__ import annotations
+
+from app.features.chatops.registry import COMMANDS, Asked, command
+from app.features.chatops.replies import ChatReply, chat_reply
+
+
+@command("help")
+async def tell(_asked: Asked, *_about: str) -> ChatReply:
+    """List the available commands."""
+    commands = map(COMMANDS.get, COMMANDS.names())
+    return chat_reply(*(f"{entry.usage}: {entry.about}" for entry in commands))

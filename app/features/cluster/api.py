@@ -1,0 +1,123 @@
+"""Cluster routes: node status, leadership transfer, clock reset and standby release."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.current_runs import count_open, upcoming_runs
+from app.api.deps import Key, actor_of, node_services, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer, fetched, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.cluster.schemas import (
+    ClusterStatus,
+    Release,
+    Released,
+    SetBack,
+    Transfer,
+    Transferred,
+)
+from app.writes.refused import Refused
+from engine.core.ids import sub_request_id
+from engine.guard.caller import access_of
+
+router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["cluster"])
+
+NEXT_RUNS_MAX: Final = 10
+
+
+@router.get("/status", responses=documents(200, Envelope[ClusterStatus]))
+@needs("")
+async def cluster_status(request: Request) -> Response:
+    """Show the status of this node, its peers and the Raft log, and the next runs."""
+    services = services_of(request)
+    view = services.view
+    running, pending = count_open(view)
+    runs = await run_in_threadpool(upcoming_runs, view, NEXT_RUNS_MAX)
+    status: dict[str, Any] = {
+        "jobs_total": view.count_jobs()[0],
+        "running": running,
+        "pending": pending,
+        "next_runs": [{"job_id": run["job_id"], "next_run": run["next_run"]} for run in runs],
+    }
+    status |= services.node.status(access_of(actor_of(request)).where("job:read"))
+    if view is not node_services(request).view:
+        errors = status["planning_faults"]
+        status["planning_faults"] = [error for error in errors if view.job(error["job_id"])]
+        # the other entries name namespaces and jobs
+        retention = status["history"].get("retention", [])[-1:]
+        status["history"] = status["history"] | {"retention": retention}
+    return fetched(request, status)
+
+
+@router.post("/set-time-back", responses=documents(200, Envelope[SetBack], 409, 503))
+async def set_time_back(request: Request, key: Key) -> Response:
+    """Reset schedules to the cluster's current time after a wrong clock moved them ahead."""
+    services = services_of(request)
+    if services.node.status().get("held"):  # a standby would not reschedule its jobs
+        raise Refused("CONFLICT", "this node is held in standby: release it first")
+    clock = services.gate.log_clock
+    return answer({"seconds": await clock.set_back(actor=actor_of(request), request_id=key)})
+
+
+@router.post(
+    "/transfer",
+    responses=documents(200, Envelope[Transferred], 400, 409, 503),
+    openapi_extra=json_body(Transfer),
+)
+async def transfer_leadership(request: Request) -> Response:
+    """Transfer leadership to the named node, or to the most up-to-date one.
+
+    This is best effort: nothing happens while the successor lacks the newest log entry. Check
+    `leader` in the response, and repeat if necessary.
+    """
+    services = services_of(request)
+    document = await read_object(request)
+    for name in document:
+        if name != "to":
+            raise invalid(name, "is not a known field", 'send {"to": "chronos-2"} or {"to": null}')
+    to = document.get("to")
+    if to is not None:
+        nodes = [str(node["node_id"]) for node in services.node.status()["nodes"]]
+        if not isinstance(to, str) or to not in nodes:
+            reason = f"{str(to)[:60]!r} is not a node of this cluster"
+            raise invalid("to", reason, f"one of {', '.join(nodes)}, or null")
+    await services.node.transfer(to)
+    return answer({"requested": to, "leader": services.node.leader()})
+
+
+@router.post(
+    "/release",
+    responses=documents(200, Envelope[Released], 400, 409, 503),
+    openapi_extra=json_body(Release),
+)
+async def release_node(request: Request, key: Key) -> Response:
+    """Release a standby node, started with `--held`, so that it begins to run jobs.
+
+    By default it catches up on missed runs. With `from_now`, it skips them and cancels open runs.
+    """
+    services, actor = services_of(request), actor_of(request)
+    document = await read_object(request)
+    for name in document:
+        if name != "from_now":
+            raise invalid(name, "is not a known field", 'send {} or {"from_now": true}')
+    from_now = document.get("from_now", False)
+    if not isinstance(from_now, bool):
+        raise invalid("from_now", "is not a boolean", "true or false")
+    if not services.node.status().get("held"):
+        raise Refused("CONFLICT", "this node is not held in standby")
+    cancelled = services.view.open_executions() if from_now else []
+    if from_now:
+        note = "held, and released from now on"
+        await services.gate.pauses.pass_over(note=note, actor=actor, request_id=key)
+    for execution in cancelled:
+        await services.gate.executions.cancel(
+            execution.id, actor=actor, request_id=sub_request_id(key, execution.id)
+        )
+    services.node.release()
+    return answer({"held": False, "cancelled": len(cancelled)})

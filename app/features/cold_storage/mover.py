@@ -1,0 +1,142 @@
+"""Task on each node that maintains cold storage, periodically and after a change to it."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Final
+
+import duckdb
+import msgspec
+import structlog
+
+from app.features.backups.locations import LocationResolver
+from app.features.backups.storage import Storage
+from app.features.cold_storage.depot import Depot
+from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import describe_error, report_item_failure, report_item_success
+from engine.core.durations import parse_duration
+from engine.core.errors import ChronosError, NotReady
+from engine.dispatch.egress import Egress
+from engine.history.retention.policy import DAY_US, ClockStability
+from engine.history.store import History
+from engine.model.kinds.depot import DepotSpec
+from engine.model.resource import CONNECTION, DEPOT, Resource
+from engine.state.view import View
+
+log = structlog.get_logger(__name__)
+
+POLL_INTERVAL_S: Final = 5.0
+MAINTENANCE_INTERVAL_US: Final = 300 * SECOND_US
+
+
+class ColdStorageManager:
+    """Moves old history to every cold storage location, and maintains the data there.
+
+    Args:
+        node: this node's ID.
+        leads: returns whether this node is the leader.
+        clock: the cluster's clock.
+        egress: opens the connections that `depot` resources refer to.
+        folder: where this node stores files in transit.
+        allowed: the only local folders in which cold storage may be located.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        view: View,
+        history: History,
+        *,
+        leads: Callable[[], bool],
+        clock: Clock,
+        egress: Egress,
+        folder: Path,
+        allowed: Sequence[Path],
+    ):
+        self._view = view
+        self._history = history
+        self._leads = leads
+        self._clock = clock
+        self._places = LocationResolver(node, egress, allowed)
+        self._folder = folder
+        self._settled = ClockStability(history.data_dir / "depots.json")
+        self._depots: dict[str, Depot] = {}
+        self._ended = threading.Event()
+        history.elsewhere.fetch = self._fetch
+
+    async def run(self) -> None:
+        """Maintain the cold storage locations until the task is cancelled."""
+        last_config: tuple[object, ...] = ()
+        looked_us = 0
+        self._ended.clear()
+        try:
+            while True:
+                resources = self._view.resources(DEPOT)
+                config = (
+                    self._leads(),
+                    *((resource, self._connection(resource)) for resource in resources),
+                )
+                now = self._clock.monotonic_us()
+                if config != last_config or (
+                    resources and now - looked_us >= MAINTENANCE_INTERVAL_US
+                ):
+                    last_config, looked_us = config, now
+                    await self.look()
+                await asyncio.sleep(POLL_INTERVAL_S)
+        finally:
+            self._ended.set()
+
+    def _connection(self, resource: Resource) -> Resource | None:
+        return self._view.resource(f"{CONNECTION}/{resource.body.get('connection', '')}")
+
+    async def look(self) -> None:
+        """Move the history that is due to each cold storage location, and record any errors."""
+        resources, errors = self._view.resources(DEPOT), self._history.elsewhere.faults
+        for name in self._depots.keys() - {resource.name for resource in resources}:
+            del self._depots[name]
+            errors.pop(name, None)
+        for resource in resources:
+            try:
+                await self._maintain(resource)
+                errors.pop(resource.name, None)
+                report_item_success("cold storage", resource.name)
+            except (ChronosError, OSError, duckdb.Error, msgspec.MsgspecError) as error:
+                log.warning(
+                    "moving attempts to cold storage failed", depot=resource.name, error=str(error)
+                )
+                errors[resource.name] = str(error) or type(error).__name__
+            except Exception as error:
+                report_item_failure("cold storage", resource.name, error)
+                errors[resource.name] = describe_error(error)
+
+    async def _maintain(self, resource: Resource) -> None:
+        spec = DepotSpec.model_construct(None, **resource.body)
+        location = await self._places.find(spec)
+        self._folder.mkdir(parents=True, exist_ok=True)
+        storage = await asyncio.to_thread(Storage, location, self._folder)
+        depot = self._depots.get(resource.name) or Depot(
+            resource.name,
+            self._history,
+            leads=self._leads,
+            clock=self._clock,
+            settled=self._settled,
+            ended=self._ended,
+        )
+        depot.storage = storage
+        self._depots[resource.name] = depot
+        await asyncio.to_thread(depot.learn, {entry.name for entry in self._view.resources(DEPOT)})
+        if spec.enabled:
+            now = self._clock.now_us()
+            await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
+            await asyncio.to_thread(depot.erase, self._view.erased())
+            await asyncio.to_thread(depot.apply_retention)
+            await asyncio.to_thread(depot.delete_orphans)
+
+    def _fetch(self, depot: str, name: str, path: Path) -> None:
+        """Download a file from a cold storage location. Safe to call from any thread."""
+        if (storage := self._depots.get(depot)) is None:
+            raise NotReady(f"{name} is in the cold storage {depot}, which this node cannot reach")
+        storage.fetch(name, path)

@@ -1,0 +1,46 @@
+"""API models for comments on jobs, runs and anomalies."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class NewComment(Shape):
+    """A comment to add to a job, run or anomaly."""
+
+    about: str = Field(description="job/ID, run/ID or finding/ID.")
+    text: str = Field(
+        description=(
+            "The comment, as plain text. @NAME notifies the channel or on-call schedule with "
+            "that name."
+        )
+    )
+
+
+class Comment(Shape):
+    """A comment on a job, run or anomaly."""
+
+    id: str
+    by: str
+    at: str
+    text: str
+
+
+class Comments(Shape):
+    """The comments on one job, run or anomaly, oldest first."""
+
+    about: str
+    comments: list[Comment]
+    total: int
+
+
+class Said(Comments):
+    """The comments on a job, run or anomaly after a new one was added."""
+
+    not_reached: list[str] = Field(
+        description=(
+            "Mentioned names that were not notified because they have no notification channel."
+        )
+    )

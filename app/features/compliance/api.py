@@ -1,0 +1,71 @@
+"""Compliance routes, which evaluate framework controls against the cluster's state."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, node_services
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.compliance.schemas import FrameworkReport, Frameworks
+from app.features.reports.api import report_file
+from engine.model.jobs.job import Document
+
+router = ApiRouter(
+    prefix="/api/v1/compliance",
+    needs="admin:audit",
+    tags=["compliance"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("", responses=documents(200, Envelope[Frameworks]))
+@needs("admin:audit", everywhere=True)
+async def list_frameworks(request: Request) -> Response:
+    """List the compliance frameworks, with the number of controls in each status."""
+    return fetched(request, {"frameworks": await run_in_threadpool(_summaries, request)})
+
+
+@router.get("/{framework}", responses=documents(200, Envelope[FrameworkReport], 400, 404))
+@needs("admin:audit", everywhere=True)
+async def read_framework(
+    request: Request,
+    framework: str,
+    format: Annotated[
+        str, Query(description="Output format: json, html, pdf, xlsx or csv.")
+    ] = "json",
+) -> Response:
+    """Evaluate the controls of a compliance framework, and return them with their evidence."""
+    return await run_in_threadpool(_report, request, framework, format)
+
+
+def _summaries(request: Request) -> list[Document]:
+    from app.features.compliance.frameworks import Evaluation, frameworks  # not needed at startup
+
+    results = map(Evaluation(node_services(request)).result, frameworks())
+    return [
+        {key: value for key, value in result.items() if key != "controls"} for result in results
+    ]
+
+
+def _report(request: Request, framework: str, form: str) -> Response:
+    from app.features.compliance.frameworks import Evaluation, frameworks  # not needed at startup
+    from app.features.compliance.report import FORMS, report_of
+
+    if framework not in frameworks():
+        raise not_found("framework", framework, "one of " + ", ".join(frameworks()))
+    if form not in FORMS:
+        raise invalid("format", f"{form[:60]!r} is not a format", "one of " + ", ".join(FORMS))
+    services = node_services(request)
+    result = Evaluation(services).result(framework)
+    if form == "json":
+        return fetched(request, result)
+    now = services.clock.now_us()
+    report = report_of(result, services.config.cluster.node_id, now)
+    return report_file(services.reporter.draw(report, form), framework, now)

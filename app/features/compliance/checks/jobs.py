@@ -1,0 +1,109 @@
+"""Compliance checks of job definitions: embedded credentials and policy coverage."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+
+from app.features.compliance.findings import Findings
+from app.features.compliance.inventory import full_name, job_versions, jobs_and_steps
+from app.govern.checks import check
+from app.node.services import Services
+from engine.core.ids import Instant
+from engine.guard.policy.analysis import always_holds
+from engine.guard.policy.cache import PolicyCache
+from engine.guard.policy.rules import Policies, Policy, Subject, job_subject, step_subjects
+from engine.model.credentials.references import replace_spec_secrets
+from engine.model.jobs.job import COMMAND_PROTOCOLS, JobSpec
+from engine.model.kinds.policy import Action
+from engine.model.runs.inputs import MARK
+from engine.model.runs.public_request import redacted_options
+from engine.model.workflows.workflow_document import secret_fields
+
+
+@check(
+    "Run chronosctl secret move. In workflows and in the options of other protocols, replace the "
+    "value with ${secret:NAME}."
+)
+def secrets_apart(services: Services, findings: Findings) -> None:
+    """Check that no job, workflow or step contains a credential."""
+    if not services.view.jobs():
+        findings.unknown("There are no jobs to check")
+    for job in jobs_and_steps(services.view):
+        with findings.checking(name := full_name(job)):
+            if _has_credential(job.spec):
+                findings.failed("Jobs and steps that contain a credential", name)
+            elif job.spec.protocol in COMMAND_PROTOCOLS:
+                findings.manual("Chronos cannot recognize credentials in command lines", name)
+            else:
+                findings.passed("No credential was found in these jobs and steps", name)
+
+
+def _has_credential(spec: JobSpec) -> bool:
+    """Return whether a job's request has a literal value in a field that the API redacts."""
+    values: list[object] = []
+
+    def collect(_field: str, value: str) -> str:
+        values.append(value)
+        return value
+
+    replace_spec_secrets(spec, collect)
+    options = spec.target.options if spec.target else {}
+    if spec.is_workflow:
+        inputs = options.get("inputs", {})
+        values += [
+            value for name, value in redacted_options(inputs).items() if value != inputs[name]
+        ]
+    elif options and spec.protocol not in COMMAND_PROTOCOLS:
+        # The URL of a server can have a user name, but validation rejects a password in it.
+        values += [options[field] for field in secret_fields(spec) if field not in ("url", "body")]
+    return any(MARK not in str(value) for value in values)
+
+
+@check(
+    "Install a policy that covers these jobs (chronosctl policy install), and correct the jobs "
+    "that violate one."
+)
+def policies_hold(services: Services, findings: Findings) -> None:
+    """Check that a deny policy covers every job and step, and that no violator can run."""
+    view, now = services.view, services.clock.now_us()
+    policies = PolicyCache(view.resources, lambda: 0).policies
+    can_deny = cache(_can_deny)
+    if not view.jobs():
+        findings.unknown("There are no jobs to check against policies")
+    for job in job_versions(view):
+        with findings.checking(full_name(job)):
+            steps = step_subjects(job.spec, job.enabled).values()
+            for subject in (job_subject(job.spec, job.enabled), *steps):
+                _check_subject(findings, policies, can_deny, subject, now)
+
+
+def _check_subject(
+    findings: Findings,
+    policies: Policies,
+    can_deny: Callable[[Policy], bool],
+    subject: Subject,
+    now: Instant,
+) -> None:
+    name = f"{subject.namespace}/{subject.name}"
+    if not any(map(can_deny, policies.covering(subject))):
+        findings.failed("Jobs and steps that no policy with action deny covers at all times", name)
+        return
+    findings.passed("Policies are enforced for these jobs and steps", name)
+    for policy, violation in policies.broken(subject):
+        if not can_deny(policy):
+            continue
+        if violation.excepted_until > now:
+            findings.manual("Exceptions to policies that need a justification", name)
+        elif not policy.spec.stops_runs:
+            findings.failed("Jobs and steps that violate a policy and can still run", name)
+
+
+def _can_deny(policy: Policy) -> bool:
+    """Return whether a policy is active at all times and can refuse at least some changes."""
+    conditions = (rule.condition for rule in policy.spec.rules)
+    return (
+        policy.spec.action is Action.DENY
+        and policy.times.is_always
+        and any(condition is None or not always_holds(condition) for condition in conditions)
+    )

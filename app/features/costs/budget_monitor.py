@@ -1,0 +1,93 @@
+"""Leader task that raises alerts for cost budgets that are, or will be, nearly spent."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+import duckdb
+import structlog
+
+from app.features.costs.breakdown import node_cost_source
+from app.features.costs.budgets import BudgetEvaluator, BudgetStatus
+from app.features.notifications.alerts import COST_KEY_PREFIX, Alert, open_alerts
+from app.features.notifications.rules import rules_of
+from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained
+from engine.core.errors import ChronosError
+from engine.core.ids import Instant
+from engine.history.readable import Readable
+from engine.model.incident import AlertKind
+from engine.state.view import View
+
+FIRST_AFTER_S: Final = 10.0
+EVALUATION_INTERVAL_S: Final = 300.0
+IDLE_FACTOR: Final = 50
+"""The monitor sleeps at least this many times as long as an evaluation took."""
+log = structlog.get_logger(__name__)
+
+
+class BudgetMonitor:
+    """Periodically evaluates the cost budgets, and keeps their current alerts.
+
+    Args:
+        view: the cluster state, with alert rules, prices and budgets.
+        history: this node's history.
+        clock: the cluster clock.
+
+    Attributes:
+        alerts: the alerts for budgets that need attention; None before the first evaluation.
+    """
+
+    def __init__(self, view: View, history: Readable, clock: Clock):
+        self._view = view
+        self._history = history
+        self._clock = clock
+        self.alerts: Sequence[Alert] | None = None
+
+    async def run(self) -> None:
+        """Evaluate the budgets until cancelled, keeping the previous alerts after an error."""
+        self.alerts = None
+        await asyncio.sleep(FIRST_AFTER_S)
+        while True:
+            begun = self._clock.monotonic_us()
+            try:
+                self.alerts = await asyncio.to_thread(self.look)
+            except (ChronosError, duckdb.Error) as error:
+                log.warning("budget evaluation failed", error=str(error))
+            took_s = (self._clock.monotonic_us() - begun) / SECOND_US
+            await asyncio.sleep(max(EVALUATION_INTERVAL_S, IDLE_FACTOR * took_s))
+
+    def look(self) -> list[Alert]:
+        """Return the current alerts for all cost budgets."""
+        return [*self._alerts(self._clock.now_us())]
+
+    def _alerts(self, now: Instant) -> Iterator[Alert]:
+        rules = [
+            rule
+            for rule in rules_of(self._view)
+            if AlertKind.BUDGET in rule.spec.on and not (rule.spec.jobs or rule.spec.tags)
+        ]
+        cost_data = node_cost_source(self._view, self._history)
+        budgets = self._view.resources("budget")
+        if not (rules and budgets and cost_data.rates):
+            return
+        evaluator = BudgetEvaluator(cost_data, now)
+        for budget in budgets:
+            keys = [f"budget:{rule.key}:{COST_KEY_PREFIX}{budget.name}" for rule in rules]
+            with contained("budget", budget.name) as outcome:
+                yield from _budget_alerts(evaluator.evaluate(budget), keys, now)
+            if outcome.error is not None:  # its state is unknown, so its incidents stay open
+                alerts = open_alerts(self._view, now, AlertKind.BUDGET)
+                yield from (alert for alert in alerts if alert.key in keys)
+
+
+def _budget_alerts(standing: BudgetStatus, keys: Sequence[str], now: Instant) -> list[Alert]:
+    """Return one alert per key for a cost budget, unless it is within its limit."""
+    if standing.state == "kept":
+        return []
+    verb = "" if standing.state.startswith("will") else "is "
+    title = f"The budget {standing.name} {verb}{standing.state}"
+    since = standing.period.since
+    return [Alert(AlertKind.BUDGET, key, since, now, title, standing.words) for key in keys]

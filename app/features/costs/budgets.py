@@ -1,0 +1,206 @@
+"""Budget status: how much has been spent, and when each budget will be exceeded."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from analytics.charts.units import dollars
+from analytics.cost.ledger import Ledger, total_of
+from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
+from analytics.cost.outlook import Outlook, average_costs, forecast_costs, outlook
+from analytics.cost.periods import Period, format_day, period_of
+from app.features.costs.breakdown import (
+    CURRENCY,
+    CostSource,
+    costs_between,
+    teams_of,
+    workflow_step_costs,
+)
+from app.features.notifications.alerts import COST_KEY_PREFIX
+from engine.core.clock import rfc3339
+from engine.core.ids import Instant
+from engine.model.jobs.job import Document
+from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
+from engine.model.resource import Resource
+from engine.timing.local_days import DAY_US
+
+COST_LOOKBACK_US: Final = 28 * DAY_US
+"""How much recent history is used to estimate the cost of future runs."""
+
+
+class BudgetStatus(NamedTuple):
+    """The status of a budget in its current period."""
+
+    name: str
+    spec: BudgetSpec
+    period: Period
+    outlook: Outlook
+
+    @property
+    def amount(self) -> int:
+        """The budget's spending limit, in units of 10^-15 dollars."""
+        return int(exact_decimal(self.spec.amount) * DOLLAR)
+
+    @property
+    def percent(self) -> float:
+        """The percentage of the budget that has been spent."""
+        return round(100 * self.outlook.spent / self.amount, 1)
+
+    @property
+    def exceeded_on(self) -> str | None:
+        """The date on which the budget was or will be exceeded, if any."""
+        day = self.outlook.exceeded_on
+        return None if day is None else format_day(day)
+
+    @property
+    def state(self) -> str:
+        """The budget's state: "exceeded", "will be exceeded", "nearly spent" or "kept"."""
+        if self.outlook.spent > self.amount:
+            return "exceeded"
+        if self.outlook.exceeded_on is not None:
+            return "will be exceeded"
+        return "nearly spent" if self.percent >= self.spec.alert_at else "kept"
+
+    @property
+    def words(self) -> str:
+        """A one-sentence summary of the budget's status, without a full stop."""
+        used = in_dollars([self.outlook.spent], rounding_unit(self.outlook.spent))[0]
+        text = f"{dollars(used)} of {dollars(self.spec.amount)} are spent in {self.period.name}"
+        if self.state == "exceeded":
+            return f"{text}: the budget is exceeded"
+        if self.exceeded_on:
+            return f"{text}, and it will be exceeded on {self.exceeded_on}"
+        return text
+
+
+class BudgetEvaluator:
+    """Evaluates budgets at one instant, reading the costs of each period only once."""
+
+    def __init__(self, source: CostSource, now: Instant):
+        self._seen = source
+        self._now = now
+        self._past = costs_between(source, now - COST_LOOKBACK_US, now, "UTC")
+        self._ledgers: dict[Period, Ledger] = {}
+
+    def evaluate(self, budget: Resource) -> BudgetStatus:
+        """Return a budget's current spending and its forecast for the period."""
+        # Earlier releases accepted and stored smaller amounts.
+        amount = max(budget.body["amount"], AMOUNT_MIN)
+        spec = BudgetSpec.model_validate(budget.body | {"amount": amount})
+        period = period_of(spec.period, spec.timezone, self._now)
+        if period not in self._ledgers:
+            self._ledgers[period] = costs_between(
+                self._seen, period.since, self._now, spec.timezone
+            )
+        forecast = _forecast_spending(self._seen, spec, period, self._ledgers[period], self._past)
+        return BudgetStatus(budget.name, spec, period, forecast)
+
+
+def budget_statuses(source: CostSource, now: Instant) -> Iterator[BudgetStatus]:
+    """Yield the status of every budget. `source` must cover all runs, whoever the caller is."""
+    budgets = source.view.resources("budget")
+    if budgets and source.rates:
+        yield from map(BudgetEvaluator(source, now).evaluate, budgets)
+
+
+def _forecast_spending(
+    source: CostSource, spec: BudgetSpec, period: Period, now: Ledger, past: Ledger
+) -> Outlook:
+    view, teams = source.view, teams_of(source.view)
+    jobs = [
+        job
+        for job in view.jobs()
+        if spec.covers(
+            job.id, f"{job.namespace}/{job.name}", job.spec.tags, teams.get(job.namespace, "")
+        )
+    ]
+    usual = average_costs(past, with_machines=not spec.is_about_all)
+    coming = defaultdict(
+        int, forecast_costs(jobs, usual, view.fires, now.until, period.until, spec.timezone)
+    )
+    amount = int(exact_decimal(spec.amount) * DOLLAR)
+    if spec.is_about_all:
+        machines = _daily_machine_cost(source)
+        for day, begin, end in period.days(now.until):
+            coming[day] += machines * (end - begin) // DAY_US
+        return outlook(amount, now.days, coming)
+    selected = {
+        key: sums
+        for key, sums in now.jobs.items()
+        if spec.covers(
+            now.ran[key].job_id,
+            f"{now.ran[key].namespace}/{now.ran[key].name}",
+            now.ran[key].tags,
+            teams.get(now.ran[key].namespace, ""),
+        )
+    }
+    # A job that the budget selects directly is counted once, with all of its runs.
+    total = total_of((workflow_step_costs(source, jobs, now).jobs | selected).values()).total
+    return outlook(amount, {period.day_of(now.until): total}, coming)
+
+
+def _daily_machine_cost(source: CostSource) -> int:
+    """Return the cost of running the machines of all prices for 24 hours."""
+    hours = (
+        exact_decimal(rate.spec.machine_hour) * rate.spec.machines
+        for rate in source.rates
+        if rate.spec.machine_hour is not None
+    )
+    return int(sum(hours) * 24 * DOLLAR)
+
+
+def budget_document(status: BudgetStatus) -> Document:
+    """Return a budget's status in the format of API responses."""
+    spec, unit = status.spec, rounding_unit(status.amount)
+    used, expected = (in_dollars([cost], unit)[0] for cost in status.outlook[:2])
+    return {
+        "id": status.name,
+        "name": status.name,
+        "amount": spec.amount,
+        "currency": CURRENCY,
+        "period": spec.period,
+        "start_date": rfc3339(status.period.since),
+        "end_date": rfc3339(status.period.until),
+        "current_spend": used,
+        "percent_used": status.percent,
+        "forecast_spend": expected,
+        "exceeded_on": status.exceeded_on,
+        "state": status.state,
+        "words": status.words,
+        "filters": {
+            "job_ids": [*spec.jobs],
+            "namespaces": [*spec.namespaces],
+            "teams": [*spec.teams],
+            "labels": [*spec.tags],
+        },
+    }
+
+
+def budget_alerts(source: CostSource, now: Instant) -> list[Document]:
+    """Return the open budget alerts, newest first, with each budget's current spending."""
+    statuses = {status.name: status for status in budget_statuses(source, now)}
+    alerts: dict[str, Document] = {}
+    for incident in source.view.incidents():
+        name = incident.key.rpartition(f":{COST_KEY_PREFIX}")[2]
+        if (
+            not incident.is_open
+            or f":{COST_KEY_PREFIX}" not in incident.key
+            or name not in statuses
+        ):
+            continue
+        about = budget_document(statuses[name])
+        alerts[name] = {  # each alert rule opens its own incident
+            "id": incident.id,
+            "budget_id": name,
+            "budget_name": name,
+            "threshold_percent": float(statuses[name].spec.alert_at),
+            "current_spend": about["current_spend"],
+            "budget_amount": about["amount"],
+            "percent_used": about["percent_used"],
+            "message": incident.cause,
+            "triggered_at": rfc3339(incident.opened_us),
+            "acknowledged": bool(incident.acknowledged_us),
+        }
+    return sorted(alerts.values(), key=lambda alert: str(alert["triggered_at"]), reverse=True)

@@ -1,0 +1,211 @@
+"""The `chronosctl cost` commands, which show what runs cost and why that changed."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from analytics.charts.units import dollars
+from analytics.reports.wording import count_with_noun
+from app.cli.files import encoding, opened
+from app.cli.output import Output, OutputOption, columns_of, rows, show, write
+from app.cli.session import connected
+from app.formats.cloud_bills import read_bill
+
+app = typer.Typer(help="Show what runs cost, and why the cost changed.", no_args_is_help=True)
+
+PERIOD: Final = (
+    "The current day, week, month, quarter or year, or a specific period such as 2026-11 or 2026."
+)
+Period = Annotated[str, typer.Option("--period", "-p", help=PERIOD)]
+Zone = Annotated[str, typer.Option("--timezone", help="Time zone in which days start and end.")]
+
+
+@app.command("show")
+def show_cost(
+    context: typer.Context,
+    period: Period = "month",
+    timezone: Zone = "UTC",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show the total cost of a period and its breakdown."""
+    with connected(context) as client:
+        summary = client.cost_summary(period=period, timezone=timezone)
+    trend, runs = summary["trend"], count_with_noun(summary["execution_count"], "run")
+    lines = [
+        (
+            f"{summary['period']}: {dollars(summary['total_cost'])} for {runs}, "
+            f"{dollars(trend['change'], signed=True)} compared with the same part of "
+            f"{trend['previous_period']}"
+        ),
+        *columns_of([[name, dollars(cost)] for name, cost in summary["breakdown"].items() if cost]),
+    ]
+    if summary["unpriced_jobs"]:
+        lines.append(
+            f"{count_with_noun(summary['unpriced_jobs'], 'job')} without a price, because no rate "
+            "applies; see: chronosctl explain rate"
+        )
+    show(summary, output, lines)
+
+
+@app.command("why")
+def why(
+    context: typer.Context,
+    period: Period = "month",
+    timezone: Zone = "UTC",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Explain why a period cost more or less than the same part of the previous period."""
+    with connected(context) as client:
+        result = client.cost_reasons(period=period, timezone=timezone)
+    first = (
+        f"{result['period']} costs {dollars(result['total_cost'])}; the same part of "
+        f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
+    )
+    table = [
+        [dollars(reason["change"], signed=True), job_label(reason), reason["words"]]
+        for reason in result["reasons"]
+    ]
+    if result["others"]["count"]:
+        others = result["others"]
+        table.append([dollars(others["change"], signed=True), f"{others['count']:,} others", ""])
+    show(result, output, [first, *columns_of([["CHANGE", "JOB", "WHY"], *table])])
+
+
+@app.command("by")
+def by_group(
+    context: typer.Context,
+    group: Annotated[
+        str,
+        typer.Argument(help=("What to group by: job, team, namespace, target, rate or tag:KEY.")),
+    ],
+    period: Period = "month",
+    timezone: Zone = "UTC",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Break down a period's total cost by group of jobs."""
+    with connected(context) as client:
+        report = client.chargeback(group, period=period, timezone=timezone)
+    table = [
+        [
+            dollars(entry["cost"]),
+            f"{entry['percentage']:.1f} %",
+            f"{entry['execution_count']:,}",
+            entry["name"],
+        ]
+        for entry in report["entries"]
+    ]
+    total = [dollars(report["total_cost"]), "", "", "together"]
+    show(report, output, columns_of([["COST", "SHARE", "RUNS", group.upper()], *table, total]))
+
+
+@app.command("budgets")
+def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """Show each budget's spending, and the day on which it will be exceeded."""
+    with connected(context) as client:
+        states = client.budget_states()
+    columns = ("name", "state", "amount", "current_spend", "forecast_spend", "exceeded_on")
+    show(states, output, rows(states, columns))
+
+
+@app.command("savings")
+def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List recommendations and how much they would have saved in the last 28 days."""
+    with connected(context) as client:
+        suggestions = client.savings()
+    table = [
+        [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
+        for saving in suggestions
+    ]
+    lines = columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
+    show(
+        suggestions,
+        output,
+        lines if suggestions else [("(no saving was confirmed by a backtest on later runs)")],
+    )
+
+
+@app.command("run")
+def run(
+    context: typer.Context,
+    execution: Annotated[str, typer.Argument(help="ID of a finished run.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show the cost of one run and its breakdown."""
+    with connected(context) as client:
+        result = client.execution_cost(execution)
+    parts = [[name, dollars(cost)] for name, cost in result["breakdown"].items() if cost]
+    show(result, output, columns_of([["total", dollars(result["total_cost"])], *parts]))
+
+
+@app.command("export")
+def export(
+    context: typer.Context,
+    period: Period = "month",
+    timezone: Zone = "UTC",
+    file: Annotated[
+        Path | None,
+        typer.Option("--output", "-o", help=("File to write. Defaults to standard output.")),
+    ] = None,
+) -> None:
+    """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
+    with connected(context) as client:
+        content = client.export_costs(period=period, timezone=timezone)
+    if file is None:
+        sys.stdout.write(content.decode())
+    else:
+        file.write_bytes(content)
+
+
+@app.command("calibrate")
+def calibrate(
+    context: typer.Context,
+    rate: Annotated[
+        str, typer.Argument(help=("Name of the price (`rate`) whose runs the bill covers."))
+    ],
+    file: Annotated[
+        Path, typer.Argument(help=("The bill, in FOCUS format or as an AWS Cost and Usage Report."))
+    ],
+    where: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="COLUMN=TEXT",
+            help=("Use only the bill's rows that match. Can be repeated, and * is a wildcard."),
+        ),
+    ] = None,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
+) -> None:
+    """Compare a cloud bill with the computed costs, and adjust the price's discount to match."""
+    with connected(context) as client:
+        with opened(file) as stream:
+            charge = read_bill(stream, file.name, where or (), encoding())
+        calibration = client.calibration(rate, charge)
+        days = f"{charge.since:%Y-%m-%d %H:%M} to {charge.until:%Y-%m-%d %H:%M} UTC"
+        write(f"{days}: {calibration['words']}.")
+        discount = calibration["suggested_discount"]
+        if discount is None:
+            return
+        if not yes:
+            typer.confirm(
+                f"Change the discount from {calibration['discount']} to {discount}?", abort=True
+            )
+        client.patch_resource("rates", rate, {"discount": discount})
+        write(f"{rate} has a discount of {discount} percent")
+
+
+@app.command("prices")
+def prices(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List the cloud services whose published prices a `rate` can use."""
+    with connected(context) as client:
+        services = client.prices()
+    show(services, output, rows(services, ("name", "title", "since")))
+
+
+def job_label(reason: Mapping[str, Any]) -> str:
+    """Return the display name of the job in a cost entry."""
+    namespace = reason["namespace"]
+    return f"{namespace}/{reason['job_name']}" if namespace else str(reason["job_name"])

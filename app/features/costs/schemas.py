@@ -1,0 +1,300 @@
+"""API models for the costs of runs, budgets and savings."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class CostSpan(Shape):
+    """The period that a cost report covers. A current period covers only its elapsed part."""
+
+    period: str
+    timezone: str
+    start_date: str
+    end_date: str
+    currency: str
+
+
+class CostBreakdown(Shape):
+    """The components of a cost, which add up to its total."""
+
+    compute: float = Field(0, description="Compute cost of each run's final attempt.")
+    invocations: float = 0
+    egress: float = 0
+    retries: float = Field(
+        0, description=("Total cost of the attempts before each run's final attempt.")
+    )
+    waiting: float = Field(
+        0, description=("Cost of the time that runs spent queued or waiting for a retry.")
+    )
+    idle: float = Field(0, description="Cost of machines that were paid for but had no work.")
+
+
+class CostOfDay(Shape):
+    """The total cost of one day."""
+
+    date: str
+    cost: float
+
+
+class CostTrend(Shape):
+    """A period's cost compared with an equally long part of the previous period."""
+
+    previous_period: str
+    previous_cost: float
+    change: float
+    change_percent: float | None
+    days: list[CostOfDay]
+
+
+class CostSummary(CostSpan):
+    """The total cost of a period.
+
+    Amounts are rounded to the cent, or to a millionth of a dollar if they are below one dollar.
+    """
+
+    total_cost: float
+    compute_cost: float
+    storage_cost: float
+    network_cost: float
+    execution_count: int
+    avg_cost_per_execution: float
+    breakdown: CostBreakdown
+    trend: CostTrend
+    unpriced_jobs: int = Field(
+        description=("Number of jobs that ran but have no price (`rate`) defined.")
+    )
+    unpriced_executions: int = Field(
+        description=("Number of runs of jobs that have no price (`rate`) defined.")
+    )
+
+
+class ExecutionCost(Shape):
+    """The cost of one run.
+
+    Its share of machine costs is calculated as if it were the only run on that day.
+    """
+
+    execution_id: str
+    job_id: str
+    job_name: str
+    currency: str
+    total_cost: float | None = Field(
+        description=("Total cost of the run. Null if no price (`rate`) applies to its job.")
+    )
+    rate: str
+    breakdown: CostBreakdown
+
+
+class JobCost(CostSpan):
+    """The cost of one job in a period."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    total_cost: float
+    execution_count: int
+    avg_cost_per_execution: float
+    breakdown: CostBreakdown
+
+
+class CostCause(Shape):
+    """One cause of a change in a job's cost."""
+
+    kind: str = Field(
+        description=("Type of cause: runs, duration, retries, waiting, price, new, gone or idle.")
+    )
+    change: float
+    words: str
+
+
+class CostReason(Shape):
+    """One job's contribution to a change in total cost, broken down into causes."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    previous_cost: float
+    cost: float
+    change: float
+    words: str
+    causes: list[CostCause]
+
+
+class OtherReasons(Shape):
+    """The number and combined cost change of the jobs that are not listed individually."""
+
+    count: int
+    change: float
+
+
+class CostReasons(CostSpan):
+    """Why a period cost more or less than an equally long part of the previous period."""
+
+    previous_period: str
+    previous_cost: float
+    total_cost: float
+    change: float
+    reasons: list[CostReason]
+    others: OtherReasons
+
+
+class ChargebackEntry(Shape):
+    """The cost of one group of jobs in a chargeback report."""
+
+    name: str
+    cost: float
+    percentage: float
+    execution_count: int
+    breakdown: CostBreakdown
+
+
+class ChargebackReport(CostSpan):
+    """A period's cost broken down by group of jobs. The entries add up to the total."""
+
+    group_by: str
+    total_cost: float
+    entries: list[ChargebackEntry]
+
+
+class PublishedPrice(Shape):
+    """A cloud provider's published price for one unit, in US dollars."""
+
+    usd: float
+    source: str
+    read: str = Field(description="The date on which the price was read from its source.")
+
+
+class PricedService(Shape):
+    """A cloud service in the built-in price list, which `rate` resources can refer to."""
+
+    name: str
+    title: str
+    since: str
+    prices: dict[str, PublishedPrice] = Field(
+        description=(
+            "Prices for call, cpu_second, gib_second and gb_out, where the service charges "
+            "for them."
+        )
+    )
+
+
+class PriceBooks(Shape):
+    """All cloud services in the built-in price list."""
+
+    services: list[PricedService]
+    total: int
+
+
+class AttributionFilters(Shape):
+    """Filters that select the jobs of a budget. Without filters, all jobs count."""
+
+    job_ids: list[str]
+    namespaces: list[str]
+    teams: list[str]
+    labels: list[str]
+
+
+class BudgetState(Shape):
+    """The state of a budget in its current period."""
+
+    id: str
+    name: str
+    amount: float
+    currency: str
+    period: str
+    start_date: str
+    end_date: str
+    current_spend: float
+    percent_used: float
+    forecast_spend: float = Field(description="Predicted spending at the end of the period.")
+    exceeded_on: str | None = Field(
+        description=("The day on which the budget was, or is predicted to be, exceeded.")
+    )
+    state: str = Field(
+        description=("One of kept (within budget), nearly spent, will be exceeded or exceeded.")
+    )
+    words: str
+    filters: AttributionFilters
+
+
+class BudgetStates(Shape):
+    """The state of all budgets."""
+
+    budgets: list[BudgetState]
+    total: int
+
+
+class Saving(Shape):
+    """A recommendation for reducing a job's cost."""
+
+    kind: str = Field(description="Type of saving: retries, slot, size or needless.")
+    job_id: str
+    job_name: str
+    namespace: str
+    saves: float = Field(
+        description=("The amount that the recommendation would have saved in the analyzed days.")
+    )
+    words: str
+    tested: str = Field(
+        description=(
+            "How the recommendation performed on past runs that were not used to derive it."
+        )
+    )
+
+
+class Savings(Shape):
+    """Cost-saving recommendations, sorted by the amount saved."""
+
+    currency: str
+    days: int
+    savings: list[Saving]
+    total: int
+
+
+class AttributionAlert(Shape):
+    """An alert about a budget. `id` is the ID of the corresponding incident."""
+
+    id: str
+    budget_id: str
+    budget_name: str
+    threshold_percent: float
+    current_spend: float
+    budget_amount: float
+    percent_used: float
+    message: str
+    triggered_at: str
+    acknowledged: bool
+
+
+class CostAlerts(Shape):
+    """The active budget alerts, newest first."""
+
+    alerts: list[AttributionAlert]
+    total: int
+
+
+class Calibration(Shape):
+    """A comparison of an actual bill with the cost that Chronos computed from a price."""
+
+    rate: str
+    start_date: str
+    end_date: str
+    currency: str
+    billed_cost: float
+    computed_cost: float = Field(
+        description=("The cost that Chronos computed, excluding the cost of waiting.")
+    )
+    execution_count: int
+    discount: float = Field(
+        description=("The discount currently set on the price (`rate`), in percent.")
+    )
+    suggested_discount: float | None = Field(
+        description=(
+            "The discount that would make the computed cost match the bill. Null if they "
+            "already match or no discount would be enough."
+        )
+    )
+    words: str

@@ -1,0 +1,219 @@
+"""Routes that list dead letters (permanently failed runs) and redrive them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, Limit, actor_of, confirm_read, instant, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.dead_letters.schemas import DeadLetters, RedriveRequest, Redrives
+from app.features.dead_letters.schemas import Redrive as RedriveShape
+from app.features.dead_letters.selection import (
+    DeadLetterEntry,
+    default_to_last_week,
+    find_dead_letters,
+)
+from app.features.executions.api import catch_up
+from app.node.services import Services
+from app.writes.refused import values_not_stored
+from engine.core.clock import rfc3339
+from engine.core.errors import Problem
+from engine.core.ids import redrive_id
+from engine.model.jobs.job import Document
+from engine.model.runs.inputs import lacks_values
+from engine.model.runs.redrive import Redrive
+from engine.model.runs.redrive_document import (
+    MINUTE_US,
+    DeadLetterSelection,
+    parse_redrive,
+    redrive_document,
+)
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["executions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("/dead-letters", responses=documents(200, Envelope[DeadLetters], 400))
+async def list_dead_letters(
+    request: Request,
+    target: Annotated[
+        str, Query(description=("Only runs with this target: a host and port, or a connection."))
+    ] = "",
+    namespace: str = "",
+    job: Annotated[
+        str, Query(description="Only runs of this job, given by ID or namespace/name.")
+    ] = "",
+    since: Annotated[
+        str,
+        Query(
+            description=("Only runs that ended since this time (RFC 3339). Default: a week ago.")
+        ),
+    ] = "",
+    until: Annotated[
+        str, Query(description="Only runs that ended before this time (RFC 3339).")
+    ] = "",
+    recovered: Annotated[
+        bool | None,
+        Query(
+            description=(
+                "If true, only runs whose job has succeeded since. If false, only the others."
+            )
+        ),
+    ] = None,
+    limit: Limit = 100,
+) -> Response:
+    """List permanently failed runs that were not rerun, newest first, with totals by target."""
+    services = services_of(request)
+    selection = DeadLetterSelection(
+        since_us=instant(since, "since") if since else None,
+        until_us=instant(until, "until") if until else None,
+        target=target,
+        namespace=namespace,
+        job=job,
+        recovered=recovered,
+    )
+    chosen = default_to_last_week(selection, services.clock.now_us())
+    letters, has_more = await _find_dead_letters(services, chosen)
+    result = {
+        "targets": _summarize_by_target(letters),
+        "dead_letters": [_dead_letter_document(letter) for letter in letters[:limit]],
+        "total": len(letters),
+        "more": has_more,
+        "since": rfc3339(chosen.since_us),
+    }
+    return fetched(request, result)
+
+
+@router.post(
+    "/redrives",
+    status_code=202,
+    responses=documents(202, Envelope[RedriveShape], 400, 404, 409, 503)
+    | documents(200, Envelope[RedriveShape]),
+    openapi_extra=json_body(RedriveRequest),
+)
+@needs("execution:replay")
+async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Start a redrive, which reruns dead letters at a limited rate per minute.
+
+    With `dry_run`, only report how many runs there are and how long they would take.
+    """
+    services, actor = services_of(request), actor_of(request)
+    options = parse_redrive(await read_object(request))
+    identity = redrive_id(key)
+    existing = [candidate for candidate in services.view.redrives() if candidate.id == identity]
+    if existing and not dry_run:  # a repeated request
+        return answer(redrive_document(existing[0]), 202)
+    letters, _ = await _find_dead_letters(
+        services, default_to_last_week(options.chosen, services.clock.now_us())
+    )
+    if not letters:
+        reason = "no dead letters match the selection"
+        raise Refusal(
+            "NOT_FOUND", reason, [Problem("executions", reason, "GET /api/v1/dead-letters")]
+        )
+    matching = letters
+    letters = [
+        letter for letter in matching if not lacks_values(letter.job.spec, letter.run.trigger)
+    ]
+    if not letters:
+        raise values_not_stored(matching[0].job)
+    left_out = len(matching) - len(letters)
+    warning = f"{left_out:,} left out, because they need inputs or an event" if left_out else ""
+    redrive = Redrive(
+        id="" if dry_run else identity,
+        # Oldest first, in their original order.
+        runs=tuple((letter.run.id, letter.job.id) for letter in reversed(letters)),
+        namespaces=tuple(sorted({letter.job.namespace for letter in letters})),
+        total=len(letters),
+        every_us=MINUTE_US // options.per_minute,
+        note="; ".join(filter(None, (options.note, warning))),
+        by=actor,
+    )
+    if dry_run:
+        return answer(redrive_document(redrive))
+    await services.gate.redrives.start(redrive, actor=actor, request_id=key)
+    return answer(redrive_document(_find_redrive(services, identity)), 202)
+
+
+@router.get("/redrives", responses=documents(200, Envelope[Redrives]))
+async def list_redrives(request: Request) -> Response:
+    """List redrives, newest first."""
+    redrives = [
+        redrive_document(redrive) for redrive in reversed(services_of(request).view.redrives())
+    ]
+    return fetched(request, {"redrives": redrives, "total": len(redrives)})
+
+
+@router.delete("/redrives/{identity}", responses=documents(200, Envelope[RedriveShape], 404, 503))
+@needs("execution:replay")
+async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
+    """Cancel a redrive. No more runs are started, and runs in progress continue."""
+    services = services_of(request)
+    _find_redrive(services, identity)
+    await services.gate.redrives.cancel(identity, actor=actor_of(request), request_id=key)
+    return answer(redrive_document(_find_redrive(services, identity)))
+
+
+async def _find_dead_letters(
+    services: Services, chosen: DeadLetterSelection
+) -> tuple[list[DeadLetterEntry], bool]:
+    """Find the matching dead letters, including runs that ended a moment ago."""
+    await catch_up(services)
+    return await run_in_threadpool(find_dead_letters, services.history, services.view, chosen)
+
+
+def _find_redrive(services: Services, identity: str) -> Redrive:
+    for redrive in services.view.redrives():
+        if redrive.id == identity:
+            return redrive
+    raise not_found("redrive", identity, "use an id listed by GET /api/v1/redrives")
+
+
+def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[Document]:
+    """Summarize dead letters by target, starting with the target that has the most."""
+    groups: defaultdict[str, list[DeadLetterEntry]] = defaultdict(list)
+    for letter in letters:
+        groups[letter.target].append(letter)
+    return [
+        {
+            "target": target,
+            "runs": len(group),
+            "jobs": len({letter.job.id for letter in group}),
+            "first": rfc3339(group[-1].run.completed_us),
+            "last": rfc3339(group[0].run.completed_us),
+            "error": group[0].run.error,
+        }
+        for target, group in sorted(groups.items(), key=lambda item: -len(item[1]))
+    ]
+
+
+def _dead_letter_document(letter: DeadLetterEntry) -> Document:
+    run, job = letter.run, letter.job
+    return {
+        "execution_id": run.id,
+        "job_id": job.id,
+        "job_name": job.name,
+        "namespace": job.namespace,
+        "target": letter.target,
+        "status": run.status,
+        "error": run.error,
+        "status_code": run.status_code,
+        "attempts": run.attempts,
+        "trigger": run.trigger,
+        "scheduled_time": rfc3339(run.scheduled_us),
+        "completed_at": rfc3339(run.completed_us),
+        "recovered": letter.is_recovered,
+    }

@@ -1,0 +1,140 @@
+"""The `chronosctl dead-letter` commands, which list and rerun permanently failed runs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected
+from app.cli.times import TIME
+
+app = typer.Typer(
+    help="List dead letters (permanently failed runs) and run them again.", no_args_is_help=True
+)
+
+TARGETS: Final = ("target", "runs", "jobs", "first", "last", "error")
+RUNS: Final = (
+    *("execution_id", "namespace", "job_name", "target", "completed_at"),
+    *("attempts", "recovered", "error"),
+)
+REDRIVES: Final = ("id", "state", "total", "begun", "left", "per_minute", "lasts", "by", "note")
+
+Target = Annotated[
+    str,
+    typer.Option(help=("Only runs for this target, given as host and port or as a connection.")),
+]
+Namespace = Annotated[str, typer.Option("--namespace", "-n")]
+JobOption = Annotated[
+    str, typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name."))
+]
+Since = Annotated[
+    str,
+    typer.Option(help=("Only runs that ended after this time. Defaults to one week ago."), **TIME),
+]
+Until = Annotated[str, typer.Option(help="Only runs that ended before this time.", **TIME)]
+Recovered = Annotated[
+    bool | None,
+    typer.Option(help="Only runs whose job has, or has not, been succeeding since."),
+]
+
+
+@app.command("list")
+def list_dead_letters(
+    context: typer.Context,
+    target: Target = "",
+    namespace: Namespace = "",
+    job: JobOption = "",
+    since: Since = "",
+    until: Until = "",
+    recovered: Recovered = None,
+    by_target: Annotated[
+        bool, typer.Option("--by-target", help=("Only show the number of dead letters per target."))
+    ] = False,
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List runs that failed permanently and were not run again, newest first."""
+    with connected(context) as client:
+        data = client.dead_letters(
+            target=target,
+            namespace=namespace,
+            job=job,
+            since=since,
+            until=until,
+            recovered=recovered,
+            limit=limit,
+        )
+    if by_target:
+        show(data["targets"], output, rows(data["targets"], TARGETS))
+    else:
+        show(data["dead_letters"], output, rows(data["dead_letters"], RUNS))
+
+
+@app.command()
+def redrive(
+    context: typer.Context,
+    executions: Annotated[
+        list[str] | None,
+        typer.Argument(
+            help=("IDs of the runs to redrive. Alternatively, select them with the options.")
+        ),
+    ] = None,
+    target: Target = "",
+    namespace: Namespace = "",
+    job: JobOption = "",
+    since: Since = "",
+    until: Until = "",
+    recovered: Recovered = None,
+    per_minute: Annotated[
+        int, typer.Option(help="Maximum number of runs to start per minute.")
+    ] = 60,
+    note: str = "",
+    dry_run: Annotated[
+        bool,
+        typer.Option(
+            "--dry-run", help=("Show how many runs would be sent and how long it would take.")
+        ),
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Run dead letters again, oldest first, using each job's current version."""
+    filters: dict[str, Any] = {
+        "executions": executions or None,
+        "target": target,
+        "namespace": namespace,
+        "job": job,
+        "since": since,
+        "until": until,
+        "recovered": recovered,
+        "note": note,
+    }
+    request = {name: value for name, value in filters.items() if value not in (None, "")}
+    with connected(context) as client:
+        data = client.start_redrive(request | {"per_minute": per_minute}, dry_run=dry_run)
+    if dry_run:
+        runs = "1 run" if data["total"] == 1 else f"{data['total']:,} runs"
+        show(data, output, [f"{runs}, in {data['lasts']}"])
+    else:
+        show(data, output, rows([data], REDRIVES))
+
+
+@app.command()
+def redrives(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List redrives of dead letters and their progress, newest first."""
+    with connected(context) as client:
+        data = client.redrives()
+    show(data["redrives"], output, rows(data["redrives"], REDRIVES))
+
+
+@app.command()
+def cancel(
+    context: typer.Context,
+    identity: Annotated[str, typer.Argument(metavar="REDRIVE", help="ID of the redrive.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Cancel a redrive. Runs that have already started continue."""
+    with connected(context) as client:
+        data = client.cancel_redrive(identity)
+    show(data, output, rows([data], REDRIVES))

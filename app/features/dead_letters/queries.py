@@ -1,0 +1,50 @@
+"""Queries dead letters: runs that failed permanently and have not been run again."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+
+
+class DeadLetter(NamedTuple):
+    """A run that failed permanently and was not run again. Times are microseconds UTC."""
+
+    id: ExecutionId
+    job_id: JobId
+    status: str
+    error: str
+    status_code: int
+    attempts: int
+    trigger: str
+    scheduled_us: Instant
+    completed_us: Instant
+
+
+def dead_letters(
+    history: Readable,
+    since_us: Instant,
+    until_us: Instant,
+    most: int,
+    *,
+    job_id: JobId | None = None,
+    namespace: str | None = None,
+    ids: Sequence[ExecutionId] | None = None,
+) -> list[DeadLetter]:
+    """Return the dead letters that finished in [since, until), newest first.
+
+    They can be filtered by job, namespace or run ids.
+    """
+    parameters = {
+        "since": since_us,
+        "until": until_us,
+        "most": most,
+        "job_id": job_id,
+        "namespace": namespace,
+        "ids": None if ids is None else list(ids),
+    }
+    with history.cursor() as db:
+        return [DeadLetter(*row) for row in db.execute(sql("dead_letters"), parameters).fetchall()]

@@ -1,0 +1,107 @@
+"""API models for dead letters (permanently failed runs) and redrives that rerun them."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class DeadLetter(Shape):
+    """A run that failed permanently and has not been run again.
+
+    `recovered` is true if its job has been succeeding since then.
+    """
+
+    execution_id: str
+    job_id: str
+    job_name: str
+    namespace: str
+    target: str
+    status: Literal["failed", "unknown"]
+    error: str
+    status_code: int
+    attempts: int
+    trigger: str
+    scheduled_time: str
+    completed_at: str
+    recovered: bool
+
+
+class DeadTarget(Shape):
+    """A summary of one target's dead letters. `error` comes from the most recent one."""
+
+    target: str
+    runs: int
+    jobs: int
+    first: str
+    last: str
+    error: str
+
+
+class DeadLetters(Shape):
+    """Dead letters since a given time, listed individually and grouped by target.
+
+    Targets with the most dead letters come first. `more` is true if there are further dead letters
+    that could not be examined.
+    """
+
+    targets: list[DeadTarget]
+    dead_letters: list[DeadLetter]
+    total: int
+    more: bool
+    since: str | None
+
+
+class RedriveRequest(Shape):
+    """The dead letters to run again: those in `executions`, or all that match the filters."""
+
+    executions: list[str] | None = None
+    target: str = ""
+    namespace: str = ""
+    job: str = Field(
+        "", description=("Only dead letters of this job, given by ID or as namespace/name.")
+    )
+    since: str | None = Field(
+        None, description=("Start of the period (RFC 3339). Defaults to one week ago.")
+    )
+    until: str | None = None
+    recovered: bool | None = Field(
+        None,
+        description=(
+            "Filter by whether the dead letter's job has been succeeding since it failed."
+        ),
+    )
+    per_minute: int = Field(
+        60, description=("Maximum number of dead letters to run again per minute.")
+    )
+    note: str = ""
+
+
+class Redrive(Shape):
+    """A redrive, which runs dead letters again at a limited rate.
+
+    `left` counts the runs that are still to be sent, and `lasts` is how long that will take.
+    """
+
+    id: str
+    total: int
+    begun: int
+    left: int
+    per_minute: int
+    lasts: str
+    state: Literal["running", "done", "cancelled"]
+    namespaces: list[str]
+    note: str
+    by: str
+    started_at: str | None
+    ended_at: str | None
+
+
+class Redrives(Shape):
+    """A list of redrives of dead letters, newest first."""
+
+    redrives: list[Redrive]
+    total: int

@@ -1,0 +1,578 @@
+"""Routes for runs. Open runs come from the replicated state, finished ones from history."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_fields
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    find_job,
+    instant,
+    services_of,
+    timeout_us,
+)
+from app.api.envelope import Envelope, documents, optional_body
+from app.api.paging import decode_cursor, encode_cursor
+from app.api.problems import Refusal, answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.executions.progress import progress_of
+from app.features.executions.schemas import (
+    CancelledExecution,
+    ExecutionDetail,
+    Executions,
+    Output,
+    RunInputs,
+)
+from app.features.executions.schemas import Execution as ExecutionShape
+from app.features.tracing.sampling import TraceLinks
+from app.writes.refused import Refused
+from engine.core.clock import SECOND_US, rfc3339
+from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument, NotReady, Problem
+from engine.core.ids import Instant
+from engine.history.queries.job_patterns import usual_duration_ms
+from engine.history.queries.workflow_steps import run_of
+from engine.model.jobs.document import execution_document
+from engine.model.jobs.job import Document
+from engine.model.runs.change import differences
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.trace_context import TRACEPARENT
+
+if TYPE_CHECKING:
+    from app.node.services import Services
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["executions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+STOP_WAIT_US: Final = 6 * SECOND_US
+POLL_S: Final = 0.02
+OUTPUT_POLL_S: Final = 0.1
+HISTORY_WAIT_S: Final = 5.0
+_OPEN: Final = "open"
+REPLAYS_MAX: Final = 50
+
+
+@router.get("/executions", responses=documents(200, Envelope[Executions], 400))
+async def list_executions(
+    request: Request,
+    status: Annotated[
+        list[str] | None,
+        Query(
+            description=(
+                "Only runs with these statuses. Repeat the parameter or separate statuses with "
+                "commas."
+            )
+        ),
+    ] = None,
+    job_id: Annotated[
+        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+    ] = None,
+    namespace: str | None = None,
+    since: Annotated[
+        str | None,
+        Query(description=("Only runs that ended or were due since this time (RFC 3339).")),
+    ] = None,
+    until: Annotated[
+        str | None,
+        Query(description=("Only runs that ended or were due before this time (RFC 3339).")),
+    ] = None,
+    q: Annotated[
+        str | None,
+        Query(description=("Only runs with these words in the job name, reason, error or ID.")),
+    ] = None,
+    limit: Limit = 20,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List runs, newest first. Open runs come before finished ones."""
+    services = services_of(request)
+    job = services.view.job(job_id) if job_id else None
+    page = await _page(
+        services,
+        job_id=job.id if job else job_id,
+        statuses=_parse_statuses(status),
+        namespace=namespace,
+        since_us=instant(since, "since") if since else None,
+        until_us=instant(until, "until") if until else None,
+        words=(q or "").casefold().split(),
+        limit=limit,
+        cursor=cursor,
+        offset=offset,
+    )
+    return fetched(request, page)
+
+
+@router.get(
+    "/jobs/{ref:jobref}/executions", responses=documents(200, Envelope[Executions], 400, 404)
+)
+async def list_job_executions(
+    request: Request,
+    ref: str,
+    status: Annotated[list[str] | None, Query()] = None,
+    limit: Limit = 20,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List a job's runs, newest first."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    return fetched(request, await page_of_job(services, job.id, status, limit, cursor, offset))
+
+
+async def page_of_job(
+    services: Services,
+    job_id: str,
+    status: list[str] | None,
+    limit: int,
+    cursor: str | None,
+    offset: int,
+) -> Document:
+    """Return one page of a job's runs."""
+    return await _page(
+        services,
+        job_id=job_id,
+        statuses=_parse_statuses(status),
+        namespace=None,
+        since_us=None,
+        until_us=None,
+        limit=limit,
+        cursor=cursor,
+        offset=offset,
+    )
+
+
+def _parse_statuses(values: list[str] | None) -> list[str] | None:
+    if not values:
+        return None
+    names = [name.strip() for text in values for name in text.split(",") if name.strip()]
+    valid = [status.value for status in Status]
+    problems = [
+        Problem("status", f"{name[:60]!r} is not a status", "one of " + ", ".join(valid))
+        for name in names
+        if name not in valid
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return names or None
+
+
+async def _page(
+    services: Services,
+    *,
+    job_id: str | None,
+    statuses: list[str] | None,
+    namespace: str | None,
+    since_us: Instant | None,
+    until_us: Instant | None,
+    limit: int,
+    cursor: str | None,
+    offset: int = 0,
+    words: Sequence[str] = (),
+) -> Document:
+    """Return one page of runs: open runs first, then finished runs from the history."""
+    view = services.view
+    position: tuple[int, str] | None = None
+    in_history = cursor is not None and not cursor.startswith(_OPEN)
+    if cursor is not None and not in_history:
+        since, identity = decode_cursor(cursor[len(_OPEN) :], (int, str))
+        position = (since, identity)
+    rows = []
+    for execution in view.open_executions(job_id):
+        if statuses is not None and execution.status.value not in statuses:
+            continue
+        if since_us is not None and execution.scheduled_us < since_us:
+            continue
+        if until_us is not None and execution.scheduled_us >= until_us:
+            continue
+        job = view.job(execution.job_id)
+        if namespace is not None and (job is None or job.namespace != namespace):
+            continue
+        name = f"{job.name if job else ''} {execution.id}".casefold()
+        if not all(term in name for term in words):
+            continue
+        rows.append((execution.scheduled_us, execution.id, execution, view.sent_by(execution)))
+    rows.sort(key=lambda row: row[:2], reverse=True)
+    total_open = len(rows)
+    documents_shown: list[Document] = []
+    if not in_history:
+        ahead = [row for row in rows if position is None or row[:2] < position][offset:]
+        documents_shown = [execution_document(row[2], row[3]) for row in ahead[:limit]]
+        if len(ahead) >= limit:
+            last = ahead[limit - 1]
+            _, _, total = await run_in_threadpool(
+                services.queries.executions,
+                job_id=job_id,
+                status=statuses,
+                namespace=namespace,
+                since_us=since_us,
+                until_us=until_us,
+                words=words,
+                limit=1,
+            )
+            has_more = len(ahead) > limit or total > 0
+            following = _OPEN + encode_cursor(last[0], last[1]) if has_more else None
+            return {
+                "executions": documents_shown,
+                "total": total_open + total,
+                "next_cursor": following,
+            }
+    finished, following, total = await run_in_threadpool(
+        services.queries.executions,
+        job_id=job_id,
+        status=statuses,
+        namespace=namespace,
+        since_us=since_us,
+        until_us=until_us,
+        words=words,
+        limit=limit - len(documents_shown),
+        cursor=cursor if in_history else None,
+        offset=max(0, offset - total_open),
+    )
+    # A run may finish between the two queries. Show it once, in its finished state.
+    ended = {document["id"] for document in finished}
+    executions = [
+        document for document in documents_shown if document["id"] not in ended
+    ] + finished
+    return {"executions": executions, "total": total_open + total, "next_cursor": following}
+
+
+@router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionDetail], 404))
+async def read_execution(request: Request, execution_id: str) -> Response:
+    """Show a run with its attempts and their recorded steps."""
+    services = services_of(request)
+    execution = await find_execution(services, execution_id)
+    return fetched(request, await _with_related_runs(services, execution))
+
+
+@router.get(
+    "/executions/{execution_id}/output", responses=documents(200, Envelope[Output], 400, 404)
+)
+async def read_output(
+    request: Request,
+    execution_id: str,
+    after: Annotated[str, Query(description="The `next` value from the previous response.")] = "",
+    wait: Annotated[
+        str, Query(description="How long to wait for more output, at most 10m.")
+    ] = "0s",
+) -> Response:
+    """Show a command's live output, while it runs and for a short time afterwards.
+
+    Only the node that runs the command has this output. The part that is stored permanently is in
+    the run's `response`.
+    """
+    services = services_of(request)
+    until_us = services.clock.monotonic_us() + timeout_us(wait)
+    while True:
+        execution = services.view.execution(execution_id)
+        try:
+            piece = services.outputs.after(execution_id, after)
+        except ValueError:
+            raise invalid(
+                "after",
+                f"{after[:60]!r} is not an output position",
+                "use `next` from the previous response",
+            ) from None
+        if execution is None or piece.text or services.clock.monotonic_us() >= until_us:
+            break
+        await asyncio.sleep(OUTPUT_POLL_S)
+    if execution is not None:
+        status, node = execution.status.value, execution.node
+    else:
+        ended = await find_execution(services, execution_id)
+        status, node = ended["status"], ended["node_id"]
+    return answer(
+        {
+            "attempt": piece.attempt,
+            "text": piece.text,
+            "next": piece.place,
+            "missed": piece.missed,
+            "status": status,
+            "node_id": node,
+        }
+    )
+
+
+@router.get(
+    "/jobs/{ref:jobref}/executions/{execution_id}",
+    responses=documents(200, Envelope[ExecutionDetail], 404),
+)
+async def read_job_execution(request: Request, ref: str, execution_id: str) -> Response:
+    """Show one of a job's runs with its attempts and their recorded steps."""
+    services = services_of(request)
+    execution = await find_job_execution(services, ref, execution_id)
+    return fetched(request, await _with_related_runs(services, execution))
+
+
+async def find_job_execution(services: Services, ref: str, execution_id: str) -> Document:
+    """Return an open or finished run of a given job.
+
+    Raises:
+        Refusal: NOT_FOUND if the run does not exist or belongs to another job.
+    """
+    job = services.view.job(ref)
+    execution = await find_execution(services, execution_id)
+    # The runs of a deleted job can still be found by its former ID.
+    if execution["job_id"] != (job.id if job else ref):
+        raise _execution_not_found(execution_id)
+    return execution
+
+
+async def find_execution(services: Services, execution_id: str) -> Document:
+    """Return an open or finished run with its attempts.
+
+    Raises:
+        Refusal: NOT_FOUND if the run does not exist.
+    """
+    execution = await _load_execution(services, execution_id)
+    if execution is None:
+        # The run may have just finished and not be in the history yet.
+        await catch_up(services)
+        execution = await _load_execution(services, execution_id)
+    if execution is None:
+        raise _execution_not_found(execution_id)
+    return execution
+
+
+async def _with_related_runs(services: Services, execution: Document) -> Document:
+    """Add a run's replays, differences from its original, trace link, workflow and progress."""
+    identity, change = execution["id"], execution["change"]
+    replays = await run_in_threadpool(services.queries.replays_of, identity, REPLAYS_MAX)
+    ended = {replay["id"] for replay in replays}
+    replays += [
+        {
+            "id": replay.id,
+            "status": replay.status.value,
+            "scheduled_time": rfc3339(replay.scheduled_us),
+        }
+        for replay in services.view.open_executions(execution["job_id"])
+        if replay.replay_of == identity and replay.id not in ended
+    ]
+    request_changes: list[Document] = []
+    if change is not None:
+        original = await _load_execution(services, execution["replay_of"])
+        request_changes = request_differences(services, execution, original)
+    step_of = await _step_of(services, execution)
+    root = await _root_run(services, step_of["run_id"]) if step_of else ""
+    trace = TraceLinks(services.config.traces).shown(execution, root)
+    return execution | {
+        "replays": replays[:REPLAYS_MAX],
+        "differences": request_changes,
+        "trace_url": trace,
+        "step_of": step_of,
+        "progress": await _progress(services, identity),
+    }
+
+
+async def _progress(services: Services, identity: str) -> Document | None:
+    """Return the progress of an open run, or None if it reports none."""
+    execution = services.view.execution(identity)
+    if execution is None or not execution.said:
+        return None
+    usual = await run_in_threadpool(usual_duration_ms, services.history, execution.job_id)
+    return progress_of(execution, usual, services.clock.now_us())
+
+
+async def _root_run(services: Services, run: str) -> str:
+    """Return the ID of the outermost workflow run that contains a run, or its own ID."""
+    while (open_run := services.view.execution(run)) is None:
+        parent = await run_in_threadpool(run_of, services.history, run)
+        if parent is None:
+            return run
+        run = parent[0]
+    return open_run.root or run
+
+
+async def _step_of(services: Services, execution: Document) -> Document | None:
+    """Return the workflow run and step that a run belongs to, if any."""
+    if execution["trigger"] != Trigger.WORKFLOW:
+        return None
+    open_one = services.view.execution(execution["id"])
+    if open_one is not None and open_one.part is not None:
+        run, step = open_one.part.run, open_one.part.node
+    else:
+        parent = await run_in_threadpool(run_of, services.history, execution["id"])
+        if parent is None:
+            return None
+        run, step = parent
+    return {"run_id": run, "step": step}
+
+
+def request_differences(
+    services: Services, execution: Document, original: Document | None
+) -> list[Document]:
+    """Return how a modified replay's request differs from the original, without secrets."""
+    before, after = ((run or {}).get("request") or {} for run in (original, execution))
+    timeout = (execution["change"] or {}).get("timeout")
+    if timeout is not None:
+        job = services.view.job(execution["job_id"])
+        original_timeout = ((original or {}).get("change") or {}).get("timeout")
+        usual = format_duration(job.spec.timeout_us) if job else ""
+        before, after = (
+            before | {"timeout": original_timeout or usual},
+            after | {"timeout": timeout},
+        )
+    return [difference.document() for difference in differences(before, after)]
+
+
+async def _load_execution(services: Services, execution_id: str) -> Document | None:
+    open_one = services.view.execution(execution_id)
+    if open_one is None:
+        return await run_in_threadpool(services.queries.execution, execution_id)
+    document = execution_document(open_one, services.view.sent_by(open_one))
+    document["attempts_detail"] = await run_in_threadpool(services.queries.attempts, execution_id)
+    return document
+
+
+async def catch_up(services: Services) -> None:
+    """Wait briefly until the history has all entries that this node has applied."""
+    index = services.view.applied_index
+    if services.history.watermark < index:
+        await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
+
+
+def _execution_not_found(execution_id: str) -> Exception:
+    return not_found("execution", execution_id, "use an id listed by GET /api/v1/executions")
+
+
+@router.post(
+    "/jobs/{ref:jobref}/trigger",
+    status_code=202,
+    responses=documents(202, Envelope[ExecutionShape], 400, 404, 409, 503)
+    | documents(200, Envelope[ExecutionDetail]),
+    openapi_extra=optional_body(RunInputs),
+)
+@needs("job:trigger")
+async def trigger_job(
+    request: Request,
+    ref: str,
+    key: Key,
+    wait: Annotated[
+        str | None,
+        Query(
+            description=(
+                "How long to wait for the run to finish, at most 10m. If it does, the status is "
+                "200."
+            )
+        ),
+    ] = None,
+    version: Annotated[
+        int,
+        Query(
+            ge=0,
+            description=("The job version to run during a canary. 0 means the previous version."),
+        ),
+    ] = 0,
+) -> Response:
+    """Run a job now.
+
+    With `wait`, respond with 200 once the run has finished, or with 202 if it has not finished in
+    time. The job's request or workflow steps can use `inputs` as `${{ inputs.NAME }}`.
+    """
+    services = services_of(request)
+    patience_us = timeout_us(wait) if wait is not None else 0
+    job = find_job(services, ref)
+    execution = await services.gate.executions.trigger(
+        job.id,
+        actor=actor_of(request),
+        request_id=key,
+        inputs=await read_inputs(request),
+        version=version,
+        traceparent=request.headers.get(TRACEPARENT),
+    )
+    if patience_us:
+        ended = await wait_for_end(services, execution, patience_us)
+        if ended is not None:
+            return answer(ended)
+        execution = services.view.execution(execution.id) or execution
+    headers = {"Location": f"/api/v1/executions/{execution.id}"}
+    return answer(execution_document(execution, job), 202, headers)
+
+
+async def read_inputs(request: Request) -> Document:
+    """Read a run's inputs from the optional request body.
+
+    Raises:
+        InvalidDocument: the body has fields other than `inputs`.
+    """
+    return inputs_of(await read_fields(request, ("inputs",)))
+
+
+def inputs_of(body: Document) -> Document:
+    """Return a run's inputs from a parsed request body."""
+    inputs = body.get("inputs") or {}
+    if not isinstance(inputs, dict):
+        raise invalid("inputs", "is not an object", 'send {"inputs": {"day": "2027-01-31"}}')
+    return inputs
+
+
+async def wait_for_end(
+    services: Services, execution: Execution, patience_us: int
+) -> Document | None:
+    """Wait for a run to finish and return it, or return None after `patience_us`."""
+    clock = services.clock
+    begun = clock.monotonic_us()
+    while services.view.execution(execution.id) is not None:
+        waited_us = clock.monotonic_us() - begun
+        if waited_us >= patience_us:
+            return None
+        # Poll less often as the wait grows, which delays the result by at most 2%.
+        await asyncio.sleep(max(POLL_S, min(waited_us / 50 / SECOND_US, 1.0)))
+    await catch_up(services)
+    return await run_in_threadpool(services.queries.execution, execution.id)
+
+
+@router.post(
+    "/executions/{execution_id}/cancel",
+    responses=documents(200, Envelope[CancelledExecution], 404, 409, 503),
+)
+@needs("execution:cancel")
+async def cancel_execution(request: Request, execution_id: str, key: Key) -> Response:
+    """Cancel an open run.
+
+    A running command is terminated first. If its node or worker does not confirm that within a few
+    seconds, the run is returned as still running, and is cancelled shortly afterwards.
+    """
+    services = services_of(request)
+    open_one = services.view.execution(execution_id)
+    before = execution_document(open_one, services.view.sent_by(open_one)) if open_one else None
+    try:
+        await services.gate.executions.cancel(execution_id, actor=actor_of(request), request_id=key)
+    except Refused as refused:
+        if refused.code != "CONFLICT":
+            raise
+        ended_as = (await find_execution(services, execution_id))["status"]
+        problem = Problem("execution", f"ended as {ended_as}", "use replay to run it again")
+        raise Refusal(
+            "CONFLICT", f"execution {execution_id} has already finished", [problem]
+        ) from refused
+    if (stopping := services.view.execution(execution_id)) and stopping.stop_reason:
+        await wait_for_end(services, stopping, STOP_WAIT_US)
+        if before is not None and services.view.execution(execution_id):
+            return answer(before)
+    await catch_up(services)
+    ended = await run_in_threadpool(services.queries.execution, execution_id)
+    if ended is None and before is not None:
+        # The history is behind or its disk has failed, but the run is cancelled regardless.
+        ended = before | {"status": Status.CANCELLED.value}
+    if ended is None:
+        raise NotReady(
+            f"execution {execution_id} is cancelled, but its record has not been written yet"
+        )
+    return answer(ended)

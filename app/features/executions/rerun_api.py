@@ -1,0 +1,114 @@
+"""REST routes that replay a finished run, either unchanged or with a modified request."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of, read_object
+from app.api.deps import Key, actor_of, find_job, services_of
+from app.api.envelope import Envelope, documents, optional_body
+from app.api.problems import answer
+from app.api.routing import ApiRouter
+from app.features.executions.api import find_execution, find_job_execution, request_differences
+from app.features.executions.rerun_schemas import ReplayRequest
+from app.features.executions.schemas import Replayed
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job import Document
+from engine.model.runs.change import change_document, job_with_change
+from engine.model.runs.change_document import parse_change
+from engine.model.runs.public_request import public_request
+
+router = ApiRouter(prefix="/api/v1", needs="execution:replay", tags=["executions"])
+
+_BODY: Final = optional_body(ReplayRequest)
+
+
+@router.post(
+    "/jobs/{ref:jobref}/executions/{execution_id}/replay",
+    responses=documents(200, Envelope[Replayed], 400, 404, 409, 503),
+    openapi_extra=_BODY,
+)
+async def replay_job_execution(
+    request: Request, ref: str, execution_id: str, key: Key, dry_run: bool = False
+) -> Response:
+    """Run the job of a finished run again, either unchanged or with a modified request.
+
+    With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+    differs from the original.
+    """
+    services = services_of(request)
+    original = await find_job_execution(services, ref, execution_id)
+    return await _replay(request, original, key, dry_run=dry_run)
+
+
+@router.post(
+    "/executions/{execution_id}/replay",
+    responses=documents(200, Envelope[Replayed], 400, 404, 409, 503),
+    openapi_extra=_BODY,
+)
+async def replay_execution(
+    request: Request, execution_id: str, key: Key, dry_run: bool = False
+) -> Response:
+    """Run the job of a finished run again, either unchanged or with a modified request.
+
+    With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+    differs from the original.
+    """
+    original = await find_execution(services_of(request), execution_id)
+    return await _replay(request, original, key, dry_run=dry_run)
+
+
+async def _replay(request: Request, original: Document, key: str, *, dry_run: bool) -> Response:
+    services = services_of(request)
+    change = await _read_change(request)
+    if dry_run:
+        return answer(_preview(request, original, change))
+    identity = original["id"]
+    replay = await services.gate.executions.replay(
+        identity, actor=actor_of(request), request_id=key, change=change
+    )
+    data: dict[str, Any] = {
+        "replay_execution_id": replay.id,
+        "original_execution_id": identity,
+        "message": f"execution {identity} runs again as {replay.id}"
+        + (" with a change" if replay.change else ""),
+    }
+    return answer(data)
+
+
+async def _read_change(request: Request) -> Any:
+    """Return the `change` field of the request body, or None if there is none."""
+    if not await body_of(request):
+        return None
+    body = await read_object(request)
+    problems = [
+        Problem(name[:60], "is not a known field", 'send {"change": {"body": "..."}}')
+        for name in body
+        if name != "change"
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return body.get("change")
+
+
+def _preview(request: Request, original: Document, requested_change: Any) -> Document:
+    services = services_of(request)
+    job = services.view.asked(find_job(services, original["job_id"]), original["job_version"])
+    change = None if requested_change is None else parse_change(requested_change, job)
+    spec = job_with_change(job, change).spec
+    sent = public_request(spec)
+    preview = {
+        "job_id": job.id,
+        "request": sent,
+        "change": change_document(change),
+    }
+    return {
+        "replay_execution_id": "",
+        "original_execution_id": original["id"],
+        "message": "dry run: nothing was run, and this is the request that would be sent",
+        "request": sent,
+        "differences": request_differences(services, preview, original),
+    }

@@ -1,0 +1,65 @@
+"""Fleet routes: the status of other clusters and the order in which to upgrade them."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched, invalid
+from app.api.routing import ApiRouter
+from app.features.fleet.health import parse_version
+from app.features.fleet.schemas import Fleet, UpgradeOrder
+from app.features.fleet.status import fleet_status
+from engine.core.version import VERSION
+from engine.model.jobs.job import Document
+
+router = ApiRouter(
+    prefix="/api/v1/fleet",
+    needs="cluster:read",
+    tags=["fleet"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("", responses=documents(200, Envelope[Fleet], 503))
+async def show_fleet(request: Request) -> Response:
+    """Show the status of each cluster in the fleet, starting with those that have problems."""
+    clusters = await _clusters(request)
+    return fetched(request, {"clusters": clusters, "total": len(clusters)})
+
+
+@router.get("/order", responses=documents(200, Envelope[UpgradeOrder], 400, 503))
+async def upgrade_order(
+    request: Request,
+    version: Annotated[
+        str | None, Query(description="The target version. Defaults to this node's version.")
+    ] = None,
+) -> Response:
+    """Show which clusters can be upgraded now, and what the others are waiting for."""
+    from app.features.fleet.order import DONE, NEXT, plan_upgrade_order  # not needed at startup
+
+    version = version or VERSION
+    if (target := parse_version(version)) is None:
+        raise invalid("version", "is not a version number", f"such as {VERSION}")
+    clusters = plan_upgrade_order(
+        await _clusters(request), target, services_of(request).clock.now_us()
+    )
+    return fetched(
+        request,
+        {
+            "version": version,
+            "next": [entry["cluster"] for entry in clusters if entry["state"] == NEXT],
+            "done": all(entry["state"] == DONE for entry in clusters),
+            "clusters": clusters,
+        },
+    )
+
+
+async def _clusters(request: Request) -> list[Document]:
+    states = await node_services(request).node.fleet_states()
+    return fleet_status(services_of(request).view, states)

@@ -1,0 +1,90 @@
+"""The `chronosctl baseline` commands, which manage configuration shared across a fleet."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import commands_of
+from app.cli.session import connected, refuse
+
+app = commands_of(
+    "baseline",
+    "baselines",
+    ("clusters", "drift", "updated_by"),
+    "Manage baselines: configuration shared by the clusters of a fleet.",
+)
+Name = Annotated[str, typer.Argument(help="Name of the baseline.")]
+PLAN_COLUMNS: Final = ("cluster", "result", "thing")
+STATUS_COLUMNS: Final = ("cluster", "state", "why", "drifted")
+
+
+@app.command()
+def plan(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
+    """Show what pushing a baseline would change on each cluster.
+
+    Exits with code 1 if any cluster would refuse it.
+    """
+    with connected(context) as client:
+        planned = client.baseline_plan(name)
+    show(planned, output, _table(planned))
+    if refusing := _refusing_clusters(planned):
+        refuse(f"{name} would be refused by {refusing}")
+
+
+@app.command()
+def push(
+    context: typer.Context,
+    name: Name,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
+    force: Annotated[
+        bool, typer.Option("--force", help="Push even if a cluster would refuse the baseline.")
+    ] = False,
+) -> None:
+    """Show a baseline's plan and, after confirmation, enforce it on the planned clusters."""
+    with connected(context) as client:
+        planned = client.baseline_plan(name)
+        for line in _table(planned):
+            write(line)
+        if (refusing := _refusing_clusters(planned)) and not force:
+            refuse(f"{name} was not pushed: {refusing} would refuse it. Fix that, or use --force")
+        if not yes:
+            typer.confirm(f"Push {name} to {len(planned['clusters'])} clusters?", abort=True)
+        client.push_baseline(name, planned["version"], plan_id=planned.get("plan_id"))
+    write(f"{name} pushed; check its progress with: chronosctl baseline status {name}")
+
+
+@app.command()
+def status(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
+    """Show whether each cluster matches the last push of a baseline."""
+    with connected(context) as client:
+        report = client.baseline_status(name)
+    lines = [cluster | {"drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]]
+    show(report, output, rows(lines, STATUS_COLUMNS, whole=["why", "drifted"]))
+
+
+def _refusing_clusters(planned: dict[str, Any]) -> str:
+    """Return the names of the clusters that would refuse a baseline's plan.
+
+    Nodes on older releases do not report refusals.
+    """
+    return ", ".join(
+        cluster["cluster"] for cluster in planned["clusters"] if cluster.get("refused")
+    )
+
+
+def _table(planned: dict[str, Any]) -> list[str]:
+    """Format a plan with one line per change, and one for each cluster without changes."""
+    lines = []
+    for cluster in planned["clusters"]:
+        if cluster["fault"]:
+            result = "refused" if cluster.get("refused") else "unknown"
+            lines.append(
+                {"cluster": cluster["cluster"], "result": result, "thing": cluster["fault"]}
+            )
+        elif not cluster["changes"]:
+            lines.append({"cluster": cluster["cluster"], "result": "unchanged"})
+        lines += [{"cluster": cluster["cluster"], **change} for change in cluster["changes"]]
+    return rows(lines, PLAN_COLUMNS, whole=["thing"])

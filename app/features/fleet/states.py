@@ -1,0 +1,152 @@
+"""In-memory state, metrics and alarms of the fleet's clusters, on the node that polls them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import msgspec
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from app.features.fleet.health import ClusterHealth
+from engine.core.clock import SECOND_US, Clock, rfc3339
+from engine.core.ids import Instant
+
+GRACE_US: Final = 60 * SECOND_US
+"""How long a cluster may be unreachable before an alarm is raised."""
+HEALTHY: Final = "healthy"
+AILING: Final = "ailing"
+UNREACHABLE: Final = "unreachable"
+NEW: Final = "new"
+
+
+@dataclass
+class Check:
+    """The result of comparing a member cluster with a baseline push.
+
+    Attributes:
+        push: the ID of the push.
+        at_us: when the check ended.
+        drifted: the keys of the documents that differ on the member.
+        fault: why the check failed.
+        is_conclusive: false if the check failed for any reason other than a rejection by the
+            member.
+    """
+
+    push: str
+    at_us: Instant
+    drifted: list[str] = field(default_factory=list)
+    fault: str = ""
+    is_conclusive: bool = True
+
+
+@dataclass
+class ClusterState:
+    """The observed state of one fleet cluster.
+
+    Attributes:
+        seen_us: when the cluster last responded, or 0 if it never has.
+        well_us: since when it has been healthy on its current version, or 0 while it is not.
+        state: healthy, ailing, unreachable, or new if it has not been polled yet.
+        since_us: when that state began.
+        fault: why the cluster is unreachable.
+        look: the health that it last reported.
+        baselines: the last check of each baseline since the cluster was last unreachable.
+    """
+
+    seen_us: Instant
+    well_us: Instant
+    state: str = NEW
+    since_us: Instant = 0
+    fault: str = ""
+    look: ClusterHealth | None = None
+    baselines: dict[str, Check] = field(default_factory=dict)
+
+
+@dataclass(eq=False)
+class FleetStates(Collector):
+    """The observed state of every fleet cluster by name, exposed as metrics and alarms.
+
+    Attributes:
+        clock: the clock of this cluster.
+    """
+
+    clock: Clock
+    known: dict[str, ClusterState] = field(default_factory=dict)
+
+    def answered(self, name: str, health: ClusterHealth) -> None:
+        """Record the health that a fleet cluster reported."""
+        now, cluster = self.clock.now_us(), self.known[name]
+        if health.troubles:
+            cluster.well_us = 0
+        elif cluster.look is None and cluster.well_us:
+            # Keep an earlier leader's value, but not from before the nodes last started.
+            cluster.well_us = max(cluster.well_us, now - int(health.uptime_s * SECOND_US))
+        elif not cluster.well_us or cluster.look is None or cluster.look.version != health.version:
+            cluster.well_us = now
+        self._turn(cluster, AILING if health.troubles else HEALTHY, now)
+        cluster.seen_us, cluster.fault, cluster.look = now, "", health
+
+    def failed(self, name: str, fault: str) -> None:
+        """Record that a fleet cluster did not respond or rejected the request, and why."""
+        cluster = self.known[name]
+        cluster.well_us, cluster.fault = 0, fault
+        cluster.baselines.clear()
+        self._turn(cluster, UNREACHABLE, cluster.seen_us or self.clock.now_us())
+
+    def _turn(self, cluster: ClusterState, state: str, since_us: Instant) -> None:
+        if cluster.state != state:
+            cluster.state, cluster.since_us = state, since_us
+
+    def keep(self, names: Collection[str]) -> None:
+        """Drop the state of all clusters except the named ones, as they have left the fleet."""
+        for name in self.known.keys() - names:
+            del self.known[name]
+
+    def forget(self) -> None:
+        """Drop the state of all clusters, because another node now polls them."""
+        self.known.clear()
+
+    def told(self) -> dict[str, dict[str, Any]]:
+        """Return the state of each fleet cluster as a plain document, by name."""
+        return {
+            name: {
+                "state": cluster.state,
+                "since": rfc3339(cluster.since_us or None),
+                "seen_at": rfc3339(cluster.seen_us or None),
+                "well_since": rfc3339(cluster.well_us or None),
+                "fault": cluster.fault,
+                "look": msgspec.to_builtins(cluster.look),
+                "baselines": msgspec.to_builtins(cluster.baselines.copy()),
+            }
+            for name, cluster in self.known.copy().items()
+        }
+
+    def alarms(self) -> Iterator[str]:
+        """Yield an alarm for each cluster that has been unreachable beyond the grace period."""
+        now = self.clock.now_us()
+        for name, cluster in sorted(self.known.copy().items()):
+            if cluster.state == UNREACHABLE and now - cluster.since_us >= GRACE_US:
+                yield f"the cluster {name} cannot be reached: {cluster.fault}"
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the Prometheus gauges for each fleet cluster's reachability and health."""
+        reached = GaugeMetricFamily(
+            "chronos_fleet_up", "1 if the fleet cluster responds, otherwise 0.", labels=("cluster",)
+        )
+        healthy = GaugeMetricFamily(
+            "chronos_fleet_healthy",
+            "1 if the fleet cluster responds and reports no problems, otherwise 0.",
+            labels=("cluster",),
+        )
+        for name, cluster in self.known.copy().items():
+            if cluster.state != NEW:
+                reached.add_metric((name,), float(cluster.state != UNREACHABLE))
+                healthy.add_metric((name,), float(cluster.state == HEALTHY))
+        yield from (reached, healthy)
+
+    def describe(self) -> Iterator[Metric]:
+        """Describe no metrics, so that registration does not query the node before it runs."""
+        return iter(())

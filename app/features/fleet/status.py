@@ -1,0 +1,108 @@
+"""Builds the API documents for the status of the fleet's clusters and baselines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from app.features.fleet.pushes import PUSHED, Push, delivery_of, last_push, next_push
+from app.features.fleet.states import AILING, HEALTHY, NEW, UNREACHABLE
+from engine.core.clock import rfc3339
+from engine.model.jobs.job import Document
+from engine.model.kinds.cluster import ClusterSpec
+from engine.model.resource import CLUSTER, Resource
+from engine.state.view import View
+
+ORDER: Final = (UNREACHABLE, AILING, NEW, HEALTHY)
+_UNKNOWN: Final[dict[str, Any]] = {
+    "state": NEW,
+    "fault": "",
+    **dict.fromkeys(("since", "seen_at", "well_since", "look")),
+}
+_NO_HEALTH_DATA: Final[dict[str, Any]] = {
+    **dict.fromkeys(("version", "nodes", "nodes_up", "jobs", "running", "failed", "success_rate")),
+    "failing": [],
+    "troubles": [],
+}
+
+
+def fleet_status(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Document]:
+    """Return each fleet cluster with its known state, unhealthy clusters first."""
+    clusters = list(_clusters(view, states))
+    return sorted(
+        clusters, key=lambda cluster: (ORDER.index(cluster["state"]), -(cluster["failed"] or 0))
+    )
+
+
+def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[Document]:
+    for cluster in view.resources(CLUSTER):
+        spec = ClusterSpec.model_construct(None, **cluster.body)
+        state = states.get(cluster.name, _UNKNOWN)
+        health = state["look"] or _NO_HEALTH_DATA
+        yield {
+            "cluster": cluster.name,
+            "state": state["state"],
+            "why": [state["fault"]] if state["fault"] else health["troubles"],
+            "since": state["since"],
+            "seen_at": state["seen_at"],
+            "well_since": state["well_since"],
+            "labels": spec.labels,
+            "wave": spec.wave,
+            "proof": spec.proof,
+            "console": spec.console,
+            **{name: health[name] for name in _NO_HEALTH_DATA if name != "troubles"},
+        }
+
+
+def baseline_status_of(
+    view: View,
+    baseline: Resource,
+    clusters: Iterable[Resource],
+    states: Mapping[str, Mapping[str, Any]],
+) -> Document:
+    """Return a baseline's status on those of `clusters` that its last or next push includes."""
+    last, upcoming = last_push(view, baseline), next_push(view, baseline)
+    rows = []
+    for cluster in clusters:
+        if cluster.name not in upcoming.members and not (last and cluster.name in last.members):
+            continue
+        if last is None:
+            lost = "an earlier release did not store the pushed documents; push again"
+            row = _row("unpushed", lost if PUSHED in baseline.own else "")
+        elif reason := last.exclusion(view, cluster):
+            row = _row("unpushed", f"not enforced: {reason}")
+        else:
+            row = _observed(cluster, last, states.get(cluster.name, _UNKNOWN))
+            if row["state"] == "synced" and last.settings != upcoming.settings:
+                explanation = (
+                    f"it matches the pushed version {last.version}; later edits are not pushed"
+                )
+                row |= {"state": "unpushed", "why": explanation}
+        rows.append({"cluster": cluster.name} | row)
+    return {
+        "baseline": baseline.name,
+        "is_pushed": last is not None and last.plan_id == upcoming.plan_id,
+        "pushed_version": last.version if last else None,
+        "clusters": rows,
+    }
+
+
+def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> Document:
+    """Return a member's sync status, from what the current leader has seen since a push."""
+    if state["state"] == UNREACHABLE:
+        return _row("unknown", f"it is unreachable: {state['fault']}")
+    check = state.get("baselines", {}).get(push.baseline, {})
+    if check.get("push") != push.id:
+        if delivery_of(cluster, push).is_of(push):
+            return _row("unknown", "the current leader has not checked it yet")
+        return _row("waiting", "it has not received the last push yet")
+    if check["fault"]:
+        name = "failing" if check["is_conclusive"] else "unknown"
+    else:
+        name = "drifted" if check["drifted"] else "synced"
+    observed = {"drifted": check["drifted"], "checked_at": rfc3339(check["at_us"])}
+    return _row(name, check["fault"]) | observed
+
+
+def _row(state: str, reason: str) -> Document:
+    return {"state": state, "why": reason, "drifted": [], "checked_at": None}

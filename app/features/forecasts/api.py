@@ -1,0 +1,253 @@
+"""Forecast routes: cluster and job load, run durations, and the risk of upcoming runs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Final
+
+import pyarrow.compute as pc
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.models.forecast.load import HOUR_US, HOURS_MAX
+from analytics.models.predictions import PointForecast, Risk, duration_at, risk_of_next
+from analytics.models.predictions import forecast_load as load_ahead
+from analytics.models.runs import Runs
+from app.api.deps import Cursor, Limit, Offset, confirm_read, find_job, services_of
+from app.api.envelope import Envelope, documents
+from app.api.paging import page_of
+from app.api.problems import fetched, invalid
+from app.api.routing import ApiRouter
+from app.features.forecasts.models_api import card_document, job_identity
+from app.features.forecasts.schemas import JobForecast, JobRisks, LoadForecast, Risks
+from app.node.services import Services
+from app.node.worker_tasks import established_before_us
+from engine.core.clock import rfc3339
+from engine.core.durations import parse_duration
+from engine.core.ids import Instant
+from engine.model.jobs.job import Document, Job
+from engine.model.model_card import ModelCard, ModelKind, Verdict
+
+reads = [Depends(confirm_read)]
+router = ApiRouter(prefix="/api/v1", needs="execution:read", tags=["forecasts"], dependencies=reads)
+job_router = ApiRouter(
+    prefix="/api/v1", needs="execution:read", tags=["forecasts"], dependencies=reads
+)
+
+HISTORY_SHOWN_US: Final = 7 * 24 * HOUR_US
+RUNS_SHOWN_MAX: Final = 200
+RISK_FEATURE_RUNS: Final = 300
+"""Number of recent runs needed to compute a risk model's features."""
+RUNS_DRAWN_FROM: Final = 500
+LAST_FIRES_US: Final = 600_000_000
+SPAN_US_MAX: Final = 7 * 24 * HOUR_US
+UNITS: Final = {ModelKind.LOAD_RUNS: "runs an hour", ModelKind.LOAD_BUSY: "busy seconds an hour"}
+RISKS: Final = (ModelKind.FAILS, ModelKind.SLOW)
+UNTRAINED: Final = "no model was trained yet: the first training starts a minute after startup"
+
+Horizon = Annotated[
+    str,
+    Query(
+        description=("How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.")
+    ),
+]
+
+
+@router.get("/forecasts/load", responses=documents(200, Envelope[LoadForecast], 400))
+async def forecast_load(request: Request, horizon: Horizon = "48h") -> Response:
+    """Forecast the cluster's hourly load, and show the last seven days for comparison."""
+    services = services_of(request)
+    ahead_us = _horizon_us(horizon, "14d")
+    data = await run_in_threadpool(_cluster_load, services, ahead_us)
+    return fetched(request, {"horizon": horizon, **data})
+
+
+def _cluster_load(services: Services, ahead_us: int) -> Document:
+    now_us = services.clock.now_us()
+    since_us, known_by = now_us - HOURS_MAX * HOUR_US, established_before_us(now_us)
+    rows = services.queries.load_hours(None, since_us, now_us, known_by)
+    alive = services.view.jobs()
+    jobs = max((row[4] for row in rows), default=0)
+    measures = [
+        _load_document(services, kind, "", rows, now_us, ahead_us)
+        for kind in (ModelKind.LOAD_RUNS, ModelKind.LOAD_BUSY)
+    ]
+    return {"jobs": jobs, "young": max(0, len(alive) - jobs), "measures": measures}
+
+
+def _load_document(
+    services: Services,
+    kind: ModelKind,
+    job_id: str,
+    rows: Sequence[tuple[int, int, float, int, int]],
+    now_us: Instant,
+    ahead_us: int,
+) -> Document:
+    """Combine the hourly load history with the forecast from the stored model."""
+    card = services.view.model(kind.value, job_id)
+    column = 1 if kind is ModelKind.LOAD_RUNS else 2
+    values = {row[0]: row[column] for row in rows if row[0] < now_us // HOUR_US}
+    since, until = (now_us - HISTORY_SHOWN_US) // HOUR_US, now_us // HOUR_US
+    first = max(since, min(values, default=until))  # a new job's history starts at its first run
+    points = load_ahead(card, now_us - HISTORY_SHOWN_US, now_us + ahead_us) if card else []
+    return {
+        "kind": kind.value,
+        "unit": UNITS[kind],
+        "card": card_document(card, services.view) if card else None,
+        "history": [
+            {"at": rfc3339(hour * HOUR_US), "value": round(values.get(hour, 0), 3)}
+            for hour in range(first, until)
+        ],
+        "points": [_point_document(point) for point in points],
+    }
+
+
+def _point_document(point: PointForecast) -> Document:
+    return {"at": rfc3339(point.at_us), "mean": point.mean, "low": point.low, "high": point.high}
+
+
+@job_router.get(
+    "/jobs/{ref:jobref}/forecast", responses=documents(200, Envelope[JobForecast], 400, 404)
+)
+async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> Response:
+    """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    ahead_us = _horizon_us(horizon, "7d")
+    data = await run_in_threadpool(_job_forecast, services, job, ahead_us)
+    return fetched(request, {"horizon": horizon, **data})
+
+
+def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
+    now_us = services.clock.now_us()
+    rows = services.queries.load_hours(job.id, now_us - HISTORY_SHOWN_US - HOUR_US, now_us, now_us)
+    card = services.view.model(ModelKind.DURATION.value, job.id)
+    fires = []
+    if card:
+        coming = services.view.fires(job).between(now_us, now_us + ahead_us, RUNS_SHOWN_MAX)
+        fires = [fire for fire in coming if services.view.held_at(job, fire) is None]
+    expected = [duration_at(card, fire) for fire in fires] if card else []
+    return {
+        **job_identity(job.id, job),
+        "enabled": job.enabled,
+        "timezone": job.spec.timezone,
+        "load": _load_document(services, ModelKind.LOAD_BUSY, job.id, rows, now_us, ahead_us),
+        "duration_card": card_document(card, services.view) if card else None,
+        "runs": [_point_document(point) for point in expected if point],
+    }
+
+
+@job_router.get("/jobs/{ref:jobref}/risk", responses=documents(200, Envelope[JobRisks], 404))
+async def job_risk(request: Request, ref: str) -> Response:
+    """Show the probability that a job's next run fails or is slow or late, with the reasons."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    risks = await run_in_threadpool(_risks_of, services, [job], RISKS)
+    return fetched(request, {"job_id": job.id, "risks": risks})
+
+
+@router.get("/risks", responses=documents(200, Envelope[Risks], 400))
+async def list_risks(
+    request: Request,
+    outcome: Annotated[
+        str | None, Query(description=("The risk to rank by: fails or slow. Defaults to both."))
+    ] = None,
+    enabled: Annotated[
+        bool | None,
+        Query(description=("If true, only enabled jobs. If false, only disabled jobs.")),
+    ] = None,
+    namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
+    limit: Limit = 100,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """Rank the next runs of all jobs by risk. Disabled jobs are treated as if enabled."""
+    services = services_of(request)
+    kinds = [kind for kind in RISKS if outcome in (None, kind.value)]
+    if not kinds:
+        raise invalid("outcome", f"{outcome!r} is not a known outcome", "fails or slow")
+    jobs = [
+        job
+        for job in services.view.jobs()
+        if enabled in (None, job.enabled) and namespace in (None, job.namespace)
+    ]
+    risks = await run_in_threadpool(_risks_of, services, jobs, kinds)
+    predicted = [risk for risk in risks if risk["probability"] is not None]
+    silent = sum(risk["card"] is not None for risk in risks) - len(predicted)
+    page, following = page_of(predicted, _by_risk, limit, cursor, offset)
+    data = {"risks": page, "total": len(predicted), "next_cursor": following, "silent": silent}
+    return fetched(request, data)
+
+
+def _by_risk(risk: Document) -> tuple[float, str, str, str]:
+    return -risk["probability"], risk["job_name"], risk["outcome"], risk["job_id"]
+
+
+def _risks_of(
+    services: Services, jobs: Sequence[Job], kinds: Sequence[ModelKind]
+) -> list[Document]:
+    """Predict the risks of each job's next run, loading runs only for usable models."""
+    view, now_us = services.view, services.clock.now_us()
+    cards = {(job.id, kind): view.model(kind.value, job.id) for job in jobs for kind in kinds}
+    speaking = sorted(
+        {job_id for (job_id, _), card in cards.items() if card and card.verdict is Verdict.SHOWN}
+    )
+    runs = latest_runs_by_job(
+        services, [job for job in jobs if job.id in speaking], RISK_FEATURE_RUNS
+    )
+    results = []
+    for job in jobs:
+        next_us = view.next_run(job) if job.enabled else view.fires(job).next_after(now_us)
+        for kind in kinds:
+            card = cards[job.id, kind]
+            risk = None
+            if card is not None and next_us is not None and job.id in runs:
+                risk = risk_of_next(card, runs[job.id], next_us)
+            results.append(_risk_document(services, job, kind, next_us, card, risk))
+    return results
+
+
+def _risk_document(
+    services: Services,
+    job: Job,
+    kind: ModelKind,
+    next_us: Instant | None,
+    card: ModelCard | None,
+    risk: Risk | None,
+) -> Document:
+    return {
+        "outcome": kind.value,
+        **job_identity(job.id, job),
+        "enabled": job.enabled,
+        "timezone": job.spec.timezone,
+        "next_run": rfc3339(next_us),
+        "probability": round(risk.probability, 4) if risk else None,
+        "base_rate": risk.base_rate if risk else None,
+        "reasons": [{"text": factor.text, "weight": factor.weight} for factor in risk.reasons]
+        if risk
+        else [],
+        "why": card.why if card else UNTRAINED,
+        "card": card_document(card, services.view) if card else None,
+    }
+
+
+def latest_runs_by_job(services: Services, jobs: Sequence[Job], most: int) -> dict[str, Runs]:
+    """Return the latest runs of each job that has any, by job ID."""
+    if not jobs:
+        return {}
+    table = services.queries.runs_of_jobs([job.id for job in jobs], most)
+    by_job = {}
+    for job in jobs:
+        rows = table.filter(pc.equal(table.column("job_id"), job.id))
+        if rows.num_rows:
+            by_job[job.id] = Runs.of_table(rows, job.spec.timezone)
+    return by_job
+
+
+def _horizon_us(text: str, high: str) -> int:
+    value = parse_duration(text, "horizon")
+    if not HOUR_US <= value <= parse_duration(high):
+        raise invalid("horizon", f"{text!r} is out of range", f"from 1h to {high}")
+    return value

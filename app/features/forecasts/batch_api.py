@@ -1,0 +1,251 @@
+"""Forecasts when a batch of jobs will finish, selected by time window, tag or name."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from datetime import datetime, time, timedelta
+from typing import Annotated, Final
+from zlib import crc32
+from zoneinfo import ZoneInfo
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.models.batch_finish import JOBS_MAX, BatchFinish, BatchJob, JobEnd, batch_finish
+from analytics.models.batch_fires import HOUR_US, batch_fire_times, runs_all_day
+from app.api.deps import confirm_read, find_job, instant, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched, invalid
+from app.api.routing import ApiRouter
+from app.features.forecasts.api import latest_runs_by_job
+from app.features.forecasts.batches import waits_for
+from app.features.forecasts.models_api import job_identity
+from app.features.forecasts.schemas import BatchForecast
+from app.node.services import Services
+from engine.core.clock import from_datetime, rfc3339, to_datetime
+from engine.core.ids import Instant
+from engine.model.jobs.job import Concurrency, Document, Job
+from engine.model.jobs.tags import split_tag
+from engine.timing.zones import find_zone
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["forecasts"],
+    dependencies=[Depends(confirm_read)],
+)
+
+SAMPLED_RUNS: Final = 500
+SPAN_US_MAX: Final = 7 * 24 * HOUR_US
+SPAN_US: Final = 12 * HOUR_US
+_HOURS: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)-([01]?\d|2[0-3]):([0-5]\d)\Z")
+
+
+@router.get("/forecasts/batch", responses=documents(200, Envelope[BatchForecast], 400, 404))
+async def forecast_batch(
+    request: Request,
+    tag: Annotated[
+        list[str] | None,
+        Query(
+            description=("Only jobs with this tag, as key:value. Repeat to require several tags.")
+        ),
+    ] = None,
+    namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
+    job: Annotated[
+        list[str] | None, Query(description=("Only this job. Repeat to select several jobs."))
+    ] = None,
+    hours: Annotated[
+        str | None,
+        Query(
+            description=(
+                "Daily time window, such as 20:00-06:00. Its current or next occurrence is used."
+            )
+        ),
+    ] = None,
+    timezone: Annotated[str, Query(description="IANA time zone of `hours`.")] = "UTC",
+    since: Annotated[
+        str | None, Query(description=("Start of the window (RFC 3339). Defaults to now."))
+    ] = None,
+    until: Annotated[
+        str | None,
+        Query(description=("End of the window (RFC 3339). Defaults to 12 hours after `since`.")),
+    ] = None,
+    by: Annotated[str | None, Query(description="A deadline, RFC 3339.")] = None,
+    disabled: Annotated[
+        bool, Query(description="Include disabled jobs, as if they were enabled.")
+    ] = False,
+    all_day: Annotated[
+        bool,
+        Query(
+            description=(
+                "Include jobs that run all day. Jobs selected by name are always included."
+            )
+        ),
+    ] = False,
+) -> Response:
+    """Forecast when the jobs that fire in a time window finish, and which finishes last."""
+    services = services_of(request)
+    if hours and (since or until):
+        raise invalid("hours", "cannot be combined with since or until", "give either")
+    now_us = services.clock.now_us()
+    if hours:
+        since_us, until_us = current_or_next_window(hours, timezone, now_us)
+    else:
+        since_us = instant(since, "since") if since else now_us
+        until_us = instant(until, "until") if until else since_us + SPAN_US
+    by_us = instant(by, "by") if by else None
+    if not since_us < until_us <= since_us + SPAN_US_MAX:
+        raise invalid("until", "must be within a week after since", "at most 7d later")
+    chosen = _select_jobs(services, tag or (), namespace, job or ())
+    on = [candidate for candidate in chosen if candidate.enabled or disabled]
+    steady = (
+        [] if all_day or job else await run_in_threadpool(_all_day_jobs, services, on, since_us)
+    )
+    # If every job runs all day, the caller meant those jobs, so keep them.
+    left_out = steady if len(steady) < len(on) else []
+    included = [candidate for candidate in on if candidate not in left_out]
+    if len(included) > JOBS_MAX:
+        reason = f"{len(included)} jobs are too many to simulate"
+        raise invalid("tag", reason, f"choose a tag or namespace with at most {JOBS_MAX} jobs")
+    finish, fresh = await run_in_threadpool(
+        _forecast_finish, services, included, since_us, until_us, by_us
+    )
+    data = {
+        "since": rfc3339(since_us),
+        "until": rfc3339(until_us),
+        "by": rfc3339(by_us),
+        "switched_off": sum(not candidate.enabled for candidate in chosen),
+        "all_day": [job_identity(excluded.id, excluded) for excluded in left_out],
+        **_document(services, finish, fresh),
+    }
+    return fetched(request, data)
+
+
+def current_or_next_window(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Instant]:
+    """Return the current or next occurrence of a daily window, which may span midnight.
+
+    Raises:
+        InvalidDocument: the window is not valid, or the time zone does not exist.
+    """
+    match = _HOURS.match(hours)
+    if match is None or match.groups()[:2] == match.groups()[2:]:
+        raise invalid("hours", f"{hours[:60]!r} is not a daily time window", "such as 20:00-06:00")
+    find_zone(timezone)
+    zone = ZoneInfo(timezone)
+    begin, end = (time(int(match[group]), int(match[group + 1])) for group in (1, 3))
+    today = to_datetime(now_us).astimezone(zone).date()
+    for ahead in (-1, 0, 1):
+        day = today + timedelta(days=ahead)
+        last = day if end > begin else day + timedelta(days=1)
+        since_us = from_datetime(datetime.combine(day, begin, zone))
+        until_us = from_datetime(datetime.combine(last, end, zone))
+        if until_us > now_us and since_us < until_us:
+            return since_us, until_us
+    raise invalid("hours", f"{hours} does not occur today or tomorrow", "choose other hours")
+
+
+def _select_jobs(
+    services: Services, tags: Sequence[str], namespace: str | None, refs: Sequence[str]
+) -> list[Job]:
+    required_tags = dict(_parse_tag(text) for text in tags)
+    named_jobs = {find_job(services, ref).id for ref in refs}
+    return [
+        job
+        for job in services.view.jobs()
+        if namespace in (None, job.namespace)
+        and (not refs or job.id in named_jobs)
+        and all(job.spec.tags.get(key) == value for key, value in required_tags.items())
+    ]
+
+
+def _parse_tag(text: str) -> tuple[str, str]:
+    key, value = split_tag(text)
+    if value is None or not key:
+        raise invalid("tag", f"{text[:60]!r} is not a tag", "key:value, such as team:data")
+    return key, value
+
+
+def _all_day_jobs(services: Services, jobs: Sequence[Job], since_us: Instant) -> list[Job]:
+    return [job for job in jobs if runs_all_day(services.view.fires(job), since_us)]
+
+
+def _forecast_finish(
+    services: Services,
+    jobs: Sequence[Job],
+    since_us: Instant,
+    until_us: Instant,
+    by_us: Instant | None,
+) -> tuple[BatchFinish | None, list[Job]]:
+    """Return a batch's forecast finish, and its due jobs that have never run."""
+    schedules = {job.id: services.view.fires(job) for job in jobs}
+    due = {
+        job_id: fires
+        for job_id, schedule in schedules.items()
+        if (fires := batch_fire_times(schedule, since_us - 1, until_us - 1))
+    }
+    runs = latest_runs_by_job(services, [job for job in jobs if job.id in due], SAMPLED_RUNS)
+    drawn = [
+        BatchJob(
+            job_id=job.id,
+            fires=due[job.id],
+            count=schedules[job.id].count(since_us - 1, until_us - 1),
+            runs=runs[job.id],
+            forbids_overlap=job.spec.concurrency is not Concurrency.ALLOW,
+            after=waits_for(services.view, job),
+        )
+        for job in jobs
+        if job.id in runs
+    ]
+    fresh = [job for job in jobs if job.id in due and job.id not in runs]
+    seed = crc32(str(since_us // HOUR_US).encode())
+    return batch_finish(drawn, seed=seed, by_us=by_us), fresh
+
+
+def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job]) -> Document:
+    never_ran = [job_identity(job.id, job) for job in fresh]
+    if found is None:
+        return {
+            "p50": None,
+            "p90": None,
+            "by_share": None,
+            "jobs": 0,
+            "fires": 0,
+            "deciders": [],
+            "unknown": never_ran,
+            "ends": [],
+            "why": (
+                "not enough data: none of the selected jobs both fires in the window and has "
+                "at least ten runs"
+            ),
+        }
+    view = services.view
+    return {
+        "p50": rfc3339(found.p50),
+        "p90": rfc3339(found.p90),
+        "by_share": found.by_share,
+        "jobs": found.jobs,
+        "fires": found.fires,
+        "deciders": [
+            {**job_identity(decider.job_id, view.job(decider.job_id)), "share": decider.share}
+            for decider in found.deciders
+        ],
+        "unknown": [job_identity(job_id, view.job(job_id)) for job_id in found.unknown] + never_ran,
+        "ends": [_job_end_document(job_end, view.job(job_end.job_id)) for job_end in found.ends],
+        "why": (
+            "simulated from each job's earlier runs at the same hour, taking dependencies "
+            "between jobs into account"
+        ),
+    }
+
+
+def _job_end_document(job_end: JobEnd, job: Job | None) -> Document:
+    return {
+        **job_identity(job_end.job_id, job),
+        "begins": rfc3339(job_end.begins),
+        "p50": rfc3339(job_end.p50),
+        "p90": rfc3339(job_end.p90),
+        "fires": job_end.fires,
+    }

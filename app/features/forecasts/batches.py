@@ -1,0 +1,155 @@
+"""Finds the batches that alert rules watch, and turns their forecasts into alerts.
+
+A rule's daily batch consists of the runs that its jobs have between two deadlines. It is tracked
+from its first fire time until its last run has ended, even if that is after the deadline. Jobs that
+run all day have no end, and are left out.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from analytics.models.batch_fires import batch_fire_times, runs_all_day
+from app.features.notifications.alerts import Alert, name_of, open_alerts
+from app.features.notifications.rules import Rule, deadlines
+from app.node.worker_tasks import BatchEnd, BatchForecastRequest, BatchPart
+from engine.core.clock import to_datetime
+from engine.core.containment import contained
+from engine.core.ids import Instant, JobId
+from engine.model.incident import AlertKind
+from engine.model.jobs.dependencies import Condition
+from engine.model.jobs.job import Concurrency, Job
+from engine.model.runs.execution import Execution, Status
+from engine.state.view import View
+from engine.timing.local_days import wall_at
+from engine.timing.zones import find_zone
+
+JOBS_MAX: Final = 1_000
+RESOLVE_FACTOR: Final = 0.5
+"""A forecast alert resolves at this fraction of the rule's probability, to avoid flapping."""
+
+
+class WatchedBatch(NamedTuple):
+    """A batch of runs, and the alert rule that watches it."""
+
+    rule: Rule
+    batch: BatchForecastRequest
+
+
+def active_batches(
+    view: View, rules: Sequence[Rule], now: Instant
+) -> tuple[list[WatchedBatch], list[Alert]]:
+    """Return the batches in progress, and alerts for the rules that cannot be forecast."""
+    batches, refused = [], []
+    opened: dict[JobId, list[Execution]] = defaultdict(list)
+    rules = [rule for rule in rules if AlertKind.FORECAST in rule.spec.on]
+    for execution in view.open_executions() if rules else ():
+        opened[execution.job_id].append(execution)
+    for rule in rules:
+        with contained("alert rule", rule.key) as outcome:
+            jobs = [job for job in view.jobs() if job.enabled and rule.spec.covers(job)]
+            if len(jobs) > JOBS_MAX:
+                refused.append(_too_many(rule, len(jobs), now))
+                continue
+            before, last, following = deadlines(rule.spec, now)
+            jobs = [job for job in jobs if not runs_all_day(view.fires(job), last)]
+            for since, until in ((before, last), (last, following)):
+                if parts := list(_parts(view, jobs, opened, since, until, now)):
+                    day, _ = _local_day_and_time(rule, until)
+                    key = f"{AlertKind.FORECAST}:{rule.key}:{day}"
+                    batches.append(WatchedBatch(rule, BatchForecastRequest(key, now, until, parts)))
+        if outcome.error is not None:  # its state is unknown, so its incidents stay open
+            refused += open_alerts(view, now, AlertKind.FORECAST, f":{rule.key}:")
+    return batches, refused
+
+
+def _parts(
+    view: View,
+    jobs: Sequence[Job],
+    opened: dict[JobId, list[Execution]],
+    since: Instant,
+    until: Instant,
+    now: Instant,
+) -> Iterator[BatchPart]:
+    """Yield each job's remaining work between `since` and `until`, once the batch started."""
+    schedules = {job.id: view.fires(job) for job in jobs}
+    firsts = (fires.next_after(since - 1) for fires in schedules.values())
+    if not any(first is not None and first < min(until, now) for first in firsts):
+        return
+    for job in jobs:
+        fires = batch_fire_times(schedules[job.id], now, until - 1) if now < until else []
+        fires = [fire for fire in fires if view.held_at(job, fire) is None]
+        runs = [run for run in opened[job.id] if since <= run.scheduled_us < until]
+        fires = sorted(run.scheduled_us for run in runs if run.after) + fires
+        begun = [
+            run.started_us if run.status is Status.RUNNING else max(now, run.due_us)
+            for run in runs
+            if not run.after
+        ]
+        if fires or begun:
+            forbids = job.spec.concurrency is not Concurrency.ALLOW
+            begun_us = max(begun, default=None)
+            yield BatchPart(job.id, fires, begun_us, forbids, waits_for(view, job))
+
+
+def waits_for(view: View, job: Job) -> list[JobId]:
+    """Return the jobs that must all finish before a job can start."""
+    dependencies = job.spec.dependencies
+    if dependencies is None or dependencies.condition in (
+        Condition.ANY_SUCCESS,
+        Condition.ANY_COMPLETE,
+    ):
+        return []
+    return [upstream.id for name in dependencies.depends_on if (upstream := view.job(name))]
+
+
+def forecast_alert(view: View, watched_batch: WatchedBatch, end: BatchEnd) -> Alert | None:
+    """Return an alert if a batch is late or likely enough to be late, otherwise None."""
+    rule, batch = watched_batch
+    is_open = any(incident.key == batch.key and incident.is_open for incident in view.incidents())
+    if 100 * end.late < rule.spec.probability * (RESOLVE_FACTOR if is_open else 1):
+        return None
+    due, _ = _local_day_and_time(rule, batch.by_us)
+
+    def at(instant: Instant) -> str:
+        day, time = _local_day_and_time(rule, instant)
+        return time if day == due else f"{day} {time}"
+
+    is_past = batch.now_us >= batch.by_us
+    verdict = "was not done" if is_past else "will probably not be done"
+    job = view.job(end.last)
+    share = "" if is_past else f"; {100 * end.late:.0f}% chance of being late"
+    last = f"; {name_of(job)} makes it late" if job else ""
+    return Alert(
+        kind=AlertKind.FORECAST,
+        key=batch.key,
+        at=batch.now_us,
+        seen=batch.now_us,
+        title=f"The batch of {_name(rule)} {verdict} by {rule.spec.done_by}",
+        cause=(
+            f"it is expected to end at {at(end.p50)}, between {at(end.p10)} and {at(end.p90)} "
+            f"({rule.spec.timezone}){share}{last}"
+        ),
+        job_id=end.last,
+    )
+
+
+def _too_many(rule: Rule, count: int, now: Instant) -> Alert:
+    title = f"There is no forecast for {_name(rule)}"
+    cause = (
+        f"the rule covers {count:,} jobs, but at most {JOBS_MAX:,} can be forecast: narrow it "
+        "with tags"
+    )
+    return Alert(AlertKind.FORECAST, f"{AlertKind.FORECAST}:{rule.key}:", now, now, title, cause)
+
+
+def _name(rule: Rule) -> str:
+    return rule.key.rpartition("/")[2]
+
+
+def _local_day_and_time(rule: Rule, instant: Instant) -> tuple[str, str]:
+    """Return the date and time of an instant in an alert rule's time zone."""
+    text = to_datetime(wall_at(find_zone(rule.spec.timezone), instant)).isoformat()
+    return text[:10], text[11:16]

@@ -1,0 +1,219 @@
+"""The `chronosctl forecast`, `risk`, `batch` and `model` commands."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.session import connected
+from app.cli.times import TIME
+
+models = typer.Typer(
+    help=("Inspect and train the models that produce forecasts and risk predictions."),
+    no_args_is_help=True,
+)
+
+COLUMNS: Final = ("id", "kind", "namespace", "job_name", "version", "verdict", "why")
+NAMED_MAX: Final = 5
+Job = Annotated[
+    str | None, typer.Argument(help=("The job, by ID or as namespace/name. Defaults to all jobs."))
+]
+
+
+def forecast(
+    context: typer.Context,
+    job: Job = None,
+    horizon: Annotated[
+        str, typer.Option(help="How far ahead to forecast, such as 24h or 7d.")
+    ] = "24h",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Forecast the load of the coming hours and, for a JOB, the duration of its next runs."""
+    with connected(context) as client:
+        if job is None:
+            result = client.load_forecast(horizon)
+            lines = [line for measure in result["measures"] for line in _load_lines(measure)]
+        else:
+            result = client.job_forecast(job, horizon)
+            lines = _load_lines(result["load"]) + _duration_lines(result)
+    show(result, output, lines)
+
+
+def _load_lines(measure: Mapping[str, Any]) -> list[str]:
+    card = measure["card"]
+    reason = card["why"] if card else "no model was trained yet"
+    return [f"{measure['unit']}: {reason}", *_points(measure["points"][-48:], 1.0), ""]
+
+
+def _duration_lines(result: Mapping[str, Any]) -> list[str]:
+    card = result["duration_card"]
+    reason = card["why"] if card else "no model was trained yet"
+    return [f"seconds per run: {reason}", *_points(result["runs"], 1000.0)]
+
+
+def _points(points: Sequence[Mapping[str, Any]], unit: float) -> list[str]:
+    if not points:
+        return []
+    names = ("mean", "low", "high")
+    lines = [[point["at"], *(f"{point[name] / unit:.1f}" for name in names)] for point in points]
+    return columns_of([["AT", "EXPECTED", "LOW", "HIGH"], *lines])
+
+
+def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.TABLE) -> None:
+    """Rank upcoming runs by risk, or explain a JOB's risks of failing and of being slow."""
+    with connected(context) as client:
+        result = client.risks() if job is None else client.job_risk(job)
+    lines = columns_of(
+        [["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, result["risks"])]
+    )
+    if job is None and not result["risks"]:
+        lines = [f"(none: no model beats its base rate; {result['silent']} make no prediction)"]
+    show(result, output, lines)
+
+
+def _risk_row(prediction: Mapping[str, Any]) -> list[str]:
+    has_prediction = prediction["probability"] is not None
+    explanation = (
+        "; ".join(reason["text"] for reason in prediction["reasons"])
+        if has_prediction
+        else prediction["why"]
+    )
+    shares = [
+        f"{prediction[name]:.1%}" if has_prediction else "-"
+        for name in ("probability", "base_rate")
+    ]
+    name = f"{prediction['namespace']}/{prediction['job_name']}" + (
+        "" if prediction["enabled"] else " (off)"
+    )
+    return [*shares, prediction["outcome"], name, prediction["next_run"] or "-", explanation]
+
+
+def batch(
+    context: typer.Context,
+    tag: Annotated[
+        list[str] | None,
+        typer.Option(
+            help=("Only jobs with this tag, given as key:value. If repeated, all tags must match.")
+        ),
+    ] = None,
+    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    job: Annotated[list[str] | None, typer.Option(help="Only this job. Can be repeated.")] = None,
+    hours: Annotated[
+        str | None,
+        typer.Option(
+            help=(
+                "Hours of the batch, such as 20:00-06:00. The current or next such period is used."
+            )
+        ),
+    ] = None,
+    timezone: Annotated[
+        str | None, typer.Option(help="Time zone of --hours. Defaults to UTC.")
+    ] = None,
+    since: Annotated[
+        str | None, typer.Option(help="Start of the period. Defaults to now.", **TIME)
+    ] = None,
+    until: Annotated[
+        str | None,
+        typer.Option(help=("End of the period. Defaults to 12 hours after its start."), **TIME),
+    ] = None,
+    by: Annotated[str | None, typer.Option(help="A deadline.", **TIME)] = None,
+    disabled: Annotated[
+        bool, typer.Option("--disabled", help="Include disabled jobs as if they were enabled.")
+    ] = False,
+    all_day: Annotated[
+        bool, typer.Option("--all-day", help="Include jobs that run throughout the day.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Forecast when the jobs that fire in a period will finish, and which finishes last."""
+    with connected(context) as client:
+        result = client.batch_forecast(
+            tag=tag,
+            namespace=namespace,
+            job=job,
+            hours=hours,
+            timezone=timezone,
+            since=since,
+            until=until,
+            by=by,
+            disabled=disabled,
+            all_day=all_day,
+        )
+    lines = [f"{result['jobs']} jobs, {result['fires']} fires: {result['why']}"]
+    if result["p50"]:
+        lines += [f"done by {result['p50']} in 50% of simulations, and by {result['p90']} in 90%"]
+    if result["by_share"] is not None:
+        lines += [f"done by {result['by']} in {result['by_share']:.0%} of them"]
+    lines += [
+        f"{entry['job_name']} ends last in {entry['share']:.0%}" for entry in result["deciders"]
+    ]
+    lines += [f"{entry['job_name']} has too few runs for a forecast" for entry in result["unknown"]]
+    if left_out := result.get("all_day"):
+        lines += [f"left out, as they run all day long: {_names(left_out)} (--all-day)"]
+    if ends := result.get("ends"):
+        table = [["JOB", "BEGINS", "OVER (HALF)", "OVER (9 OF 10)"], *map(_end_row, ends)]
+        lines += ["", *columns_of(table)]
+    show(result, output, lines)
+
+
+def _names(jobs: Sequence[Mapping[str, Any]]) -> str:
+    suffix = f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
+    return ", ".join(job["job_name"] for job in jobs[:NAMED_MAX]) + suffix
+
+
+def _end_row(job: Mapping[str, Any]) -> list[str]:
+    times = [job[name][:19] + "Z" for name in ("begins", "p50", "p90")]
+    return [f"{job['namespace']}/{job['job_name']}", *times]
+
+
+@models.command("list")
+def list_models(
+    context: typer.Context,
+    kind: Annotated[
+        str | None,
+        typer.Option(
+            help=(
+                "Only models of these kinds, separated by commas: load_runs, load_busy, "
+                "duration, fails, slow."
+            )
+        ),
+    ] = None,
+    verdict: Annotated[
+        str | None, typer.Option(help="shown, baseline, not_shown, not_enough_data.")
+    ] = None,
+    job: Annotated[
+        str | None,
+        typer.Option("--job", help=("Only models of this job, given by ID or as namespace/name.")),
+    ] = None,
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 200,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the latest forecast model of each kind and job."""
+    with connected(context) as client:
+        page = client.models(kind=kind, verdict=verdict, job=job, limit=limit)
+    show(page["models"], output, rows(page["models"], COLUMNS))
+
+
+@models.command("show")
+def show_model(
+    context: typer.Context,
+    identity: Annotated[str, typer.Argument(help="ID of the forecast model.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show a forecast model's card: how it was tested, and its earlier versions."""
+    with connected(context) as client:
+        card = client.model(identity)
+    short = {name: value for name, value in card.items() if name not in ("numbers", "versions")}
+    lines = [*fields(short), "", *rows(card["versions"], ("version", "trained_at", "why"))]
+    show(card, output, lines)
+
+
+@models.command()
+def train(context: typer.Context, job: Job = None) -> None:
+    """Ask the leader to train the forecast models of a JOB, or all models, now."""
+    with connected(context) as client:
+        request = client.train_models(job)
+    write(f"training requested at {request['requested_at']}; see chronosctl model list")

@@ -1,0 +1,53 @@
+"""The subprocess that forecasts when batches end. It reads only exported history segments."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+from zlib import crc32
+
+import pyarrow as pa
+
+from analytics.models.batch_finish import BatchJob, batch_finish
+from analytics.models.runs import Runs
+from app.node.worker_tasks import BatchEnd, BatchForecastRequest
+from engine.core.ids import JobId
+from engine.history.export.reader import SegmentReader
+
+SAMPLE_RUNS: Final = 500
+
+
+def foresee(export_dir: Path, batch: BatchForecastRequest) -> Iterator[BatchEnd]:
+    """Yield the forecast end of a batch, or nothing if none of its jobs has run ten times."""
+    table = SegmentReader(export_dir).runs([part.job_id for part in batch.parts], SAMPLE_RUNS)
+    runs = _by_job(table)
+    drawn = [
+        BatchJob(
+            job_id=part.job_id,
+            fires=part.fires,
+            count=len(part.fires),
+            runs=Runs.of_table(runs[part.job_id], "UTC"),
+            forbids_overlap=part.forbids_overlap,
+            open_us=part.open_us,
+            after=part.after,
+        )
+        for part in batch.parts
+        if part.job_id in runs
+    ]
+    # A fixed seed, so that a forecast changes only when the data does.
+    seed = crc32(batch.key.encode())
+    finish = batch_finish(drawn, seed=seed, by_us=batch.by_us, now_us=batch.now_us)
+    if finish is not None:
+        late = 1 - (finish.by_share or 0.0)
+        last = finish.deciders[0].job_id
+        yield BatchEnd(batch.key, late, finish.p10, finish.p50, finish.p90, last)
+
+
+def _by_job(table: pa.Table) -> dict[JobId, pa.Table]:
+    """Split a table of runs by job. Each job's rows must be contiguous."""
+    tables, first = {}, 0
+    for group in table.column("job_id").value_counts().to_pylist():
+        tables[group["values"]] = table.slice(first, group["counts"])
+        first += group["counts"]
+    return tables

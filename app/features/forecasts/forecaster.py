@@ -1,0 +1,81 @@
+"""Leader task that periodically forecasts whether watched batches will miss their deadline.
+
+The subprocess that simulates them exists only while an alert rule watches a batch in progress.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+import msgspec
+import structlog
+
+from app.features.forecasts.batches import active_batches, forecast_alert
+from app.features.notifications.alerts import Alert, open_alerts
+from app.features.notifications.rules import rules_of
+from app.node.worker_process import WorkerProcess
+from app.node.worker_tasks import BatchEnd
+from engine.core.clock import Clock
+from engine.core.containment import contained
+from engine.core.errors import ChronosError
+from engine.model.incident import AlertKind
+from engine.raft.store import Store
+
+WORKER_FUNCTION: Final = "app.features.forecasts.forecast_worker:foresee"
+FIRST_AFTER_S: Final = 5.0
+FORECAST_INTERVAL_S: Final = 180.0
+TIMEOUT_S: Final = 120.0
+log = structlog.get_logger(__name__)
+
+
+class Forecaster:
+    """Keeps the current alerts for batches that are forecast to be late.
+
+    Args:
+        store: the cluster state, with alert rules, jobs and open runs.
+        clock: the cluster clock.
+        export_dir: the directory of the history's exported segments.
+
+    Attributes:
+        foreseen: alerts for batches that are late or probably will be; None before the first
+            forecast.
+    """
+
+    def __init__(self, store: Store, clock: Clock, *, export_dir: Path):
+        self._store = store
+        self._clock = clock
+        self._export_dir = export_dir
+        self.foreseen: Sequence[Alert] | None = None
+
+    async def run(self) -> None:
+        """Update the forecasts until cancelled, keeping the previous ones after an error."""
+        self.foreseen = None
+        await asyncio.sleep(FIRST_AFTER_S)
+        while True:
+            try:
+                async with asyncio.timeout(TIMEOUT_S):
+                    self.foreseen = await self.look()
+            except (ChronosError, OSError, ValueError, msgspec.MsgspecError) as error:
+                log.warning("batch forecast failed", error=str(error) or type(error).__name__)
+            await asyncio.sleep(FORECAST_INTERVAL_S)
+
+    async def look(self) -> list[Alert]:
+        """Forecast all watched batches, and return the alerts for the late ones."""
+        view, now = self._store.view, self._clock.now_us()
+        batches, alerts = await asyncio.to_thread(lambda: active_batches(view, rules_of(view), now))
+        while batches:  # an error may end the process, so the remaining batches get a new one
+            async with WorkerProcess(WORKER_FUNCTION, BatchEnd, self._export_dir) as worker:
+                while batches:
+                    item = batches.pop(0)
+                    with contained("forecast", item.batch.key) as outcome:
+                        async for ends in worker.ask(item.batch):
+                            alerts += [
+                                alert for end in ends if (alert := forecast_alert(view, item, end))
+                            ]
+                    if outcome.error is not None:
+                        alerts += open_alerts(view, now, AlertKind.FORECAST, item.batch.key)
+                        break
+        return alerts

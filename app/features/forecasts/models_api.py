@@ -1,0 +1,165 @@
+"""Routes that list forecast model cards and their test results, and request training."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    find_job,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.paging import page_of
+from app.api.problems import answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.forecasts.schemas import ModelDetail, Models, Training, TrainingAsked
+from engine.core.clock import rfc3339
+from engine.model.jobs.job import Document, Job
+from engine.model.model_card import ModelCard, ModelKind, Verdict
+from engine.state.view import View
+
+router = ApiRouter(prefix="/api/v1/models", needs="execution:read", tags=["models"])
+READS = [Depends(confirm_read)]
+
+
+@router.get("", responses=documents(200, Envelope[Models], 400, 404), dependencies=READS)
+async def list_models(
+    request: Request,
+    kind: Annotated[
+        str | None, Query(description=("Only models of these kinds, separated by commas."))
+    ] = None,
+    verdict: Annotated[
+        str | None,
+        Query(description=("Only models with these backtest verdicts, separated by commas.")),
+    ] = None,
+    job: Annotated[
+        str | None, Query(description=("Only models of this job, given by ID or namespace/name."))
+    ] = None,
+    limit: Limit = 200,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List the latest model card for each kind and job, most recently trained first."""
+    services = services_of(request)
+    kinds = _parse_choices("kind", kind, [member.value for member in ModelKind])
+    verdicts = _parse_choices("verdict", verdict, [member.value for member in Verdict])
+    job_id = find_job(services, job).id if job else None
+    cards = [
+        versions[0]
+        for versions in services.view.models()
+        if (not kinds or versions[0].kind.value in kinds)
+        and (not verdicts or versions[0].verdict.value in verdicts)
+        and (job_id is None or versions[0].job_id == job_id)
+    ]
+    page, following = page_of(
+        cards, lambda card: (-card.trained_at, card.id), limit, cursor, offset
+    )
+    training = [
+        {"job_id": job_id, "requested_at": rfc3339(requested_us)}
+        for job_id, requested_us in services.view.trainings().items()
+    ]
+    page_documents = [card_document(card, services.view) for card in page]
+    data = {
+        "models": page_documents,
+        "total": len(cards),
+        "next_cursor": following,
+        "training": training,
+    }
+    return fetched(request, data)
+
+
+def _parse_choices(field: str, text: str | None, valid: list[str]) -> set[str]:
+    names = {name.strip() for name in (text or "").split(",") if name.strip()}
+    for name in names:
+        if name not in valid:
+            raise invalid(
+                field, f"{name[:60]!r} is not a valid {field}", "one of " + ", ".join(valid)
+            )
+    return names
+
+
+@router.get("/{model_id}", responses=documents(200, Envelope[ModelDetail], 404), dependencies=READS)
+async def read_model(request: Request, model_id: str) -> Response:
+    """Show a model card with its parameters and the other versions of the model."""
+    view = services_of(request).view
+    for versions in view.models():
+        for card in versions:
+            if card.id == model_id:
+                version_documents = [card_document(version, view) for version in versions]
+                detail = card_document(card, view) | {
+                    "numbers": card.numbers,
+                    "versions": version_documents,
+                }
+                return fetched(request, detail)
+    raise not_found(
+        "model", model_id, "use an id listed by GET /api/v1/models; old models are deleted"
+    )
+
+
+@router.post(
+    "/train",
+    status_code=202,
+    responses=documents(202, Envelope[TrainingAsked], 400, 404, 409, 503),
+    openapi_extra=json_body(Training),
+)
+@needs("model:create")
+async def train_models(request: Request, key: Key) -> Response:
+    """Request immediate training of one job's models, or of all models.
+
+    The leader trains them in the background, and the results appear in the model cards.
+    """
+    services = services_of(request)
+    body = await read_object(request)
+    for name in body:
+        if name != "job":
+            raise invalid(name[:60], "is not a known field", 'send {"job": "namespace/name"} or {}')
+    ref = body.get("job")
+    if ref is not None and not isinstance(ref, str):
+        raise invalid(
+            "job", "is not a string", "use a job id, namespace/name, or null for all jobs"
+        )
+    job = find_job(services, ref) if ref else None
+    requested_us = await services.gate.models.train(job, actor=actor_of(request), request_id=key)
+    return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
+
+
+def card_document(card: ModelCard, view: View) -> Document:
+    """Return a model card's API representation, without its numeric parameters."""
+    job = view.job(card.job_id) if card.job_id else None
+    return {
+        "id": card.id,
+        "kind": card.kind.value,
+        **job_identity(card.job_id, job),
+        "version": card.version,
+        "trained_at": rfc3339(card.trained_at),
+        "data_since": rfc3339(card.since_us) if card.since_us else None,
+        "data_until": rfc3339(card.until_us) if card.until_us else None,
+        "rows": card.rows,
+        "algorithm": card.algorithm,
+        "verdict": card.verdict.value,
+        "why": card.why,
+        "metrics": card.metrics,
+    }
+
+
+def job_identity(job_id: str, job: Job | None) -> Document:
+    """Return a job's ID, name and namespace. The names are empty if there is no such job.
+
+    That is the case for a deleted job, and for a model of the whole cluster.
+    """
+    return {
+        "job_id": job_id,
+        "job_name": job.name if job else "",
+        "namespace": job.namespace if job else "",
+    }

@@ -1,0 +1,197 @@
+"""API models for forecasts of load, duration and risk, and for their model cards."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class ModelCard(Shape):
+    """A model card: one training of a forecast model, its test results and its verdict.
+
+    The verdict determines whether the model's forecasts are shown.
+    """
+
+    id: str
+    kind: Literal["load_runs", "load_busy", "duration", "fails", "slow"]
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    trained_at: str
+    data_since: str | None
+    data_until: str | None
+    rows: int
+    algorithm: str
+    verdict: Literal["shown", "baseline", "not_shown", "not_enough_data"]
+    why: str
+    metrics: dict[str, float]
+
+
+class ModelDetail(ModelCard):
+    """A model card with its detailed numbers and all versions of that model, newest first."""
+
+    numbers: dict[str, list[float]]
+    versions: list[ModelCard]
+
+
+class Models(Shape):
+    """The latest model cards, and the training requests that are waiting."""
+
+    models: list[ModelCard]
+    total: int
+    next_cursor: str | None
+    training: list[dict[str, Any]]
+
+
+class ForecastPoint(Shape):
+    """A forecast value at one point in time, with its 90% prediction interval."""
+
+    at: str
+    mean: float
+    low: float
+    high: float
+
+
+class Load(Shape):
+    """Past and forecast hourly load. `card` is null until the model is first trained."""
+
+    kind: str
+    unit: str
+    card: ModelCard | None
+    history: list[dict[str, Any]]
+    points: list[ForecastPoint]
+
+
+class LoadForecast(Shape):
+    """A load forecast for the jobs that have at least two weeks of history.
+
+    `young` counts the jobs that have less.
+    """
+
+    horizon: str
+    jobs: int
+    young: int
+    measures: list[Load]
+
+
+class JobForecast(Shape):
+    """The forecast load and run durations of one job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    enabled: bool
+    timezone: str
+    horizon: str
+    load: Load
+    duration_card: ModelCard | None
+    runs: list[ForecastPoint]
+
+
+class RiskReason(Shape):
+    """A factor in a risk prediction.
+
+    `weight` is in log-odds: positive values raise the risk and negative values lower it.
+    """
+
+    text: str
+    weight: float
+
+
+class JobRisk(Shape):
+    """The probability that a job's next run fails or is slow.
+
+    The probability is null if the model makes no prediction.
+    """
+
+    outcome: Literal["fails", "slow"]
+    job_id: str
+    job_name: str
+    namespace: str
+    enabled: bool
+    timezone: str
+    next_run: str | None
+    probability: float | None
+    base_rate: float | None
+    reasons: list[RiskReason]
+    why: str
+    card: ModelCard | None
+
+
+class JobRisks(Shape):
+    """The risks that a job's next run fails and that it is slow."""
+
+    job_id: str
+    risks: list[JobRisk]
+
+
+class Risks(Shape):
+    """The risks of upcoming runs, highest first.
+
+    `silent` counts the models that make no prediction.
+    """
+
+    risks: list[JobRisk]
+    total: int
+    next_cursor: str | None
+    silent: int
+
+
+class BatchJobEnd(Shape):
+    """The forecast end of one job in a batch of jobs.
+
+    The job finishes by `p50` on half of all nights, and by `p90` on nine nights out of ten.
+    """
+
+    job_id: str
+    job_name: str
+    namespace: str
+    begins: str
+    p50: str
+    p90: str
+    fires: int
+
+
+class BatchForecast(Shape):
+    """A forecast of when a batch of jobs will finish.
+
+    The times are null if no job in the batch has both upcoming fire times and past runs.
+    """
+
+    since: str
+    until: str
+    by: str | None
+    p50: str | None
+    p90: str | None
+    by_share: float | None
+    jobs: int
+    fires: int
+    switched_off: int
+    deciders: list[dict[str, Any]]
+    unknown: list[dict[str, Any]]
+    ends: list[BatchJobEnd] = Field(
+        description=("The forecast for each job in the batch, ordered by start time.")
+    )
+    all_day: list[dict[str, Any]] = Field(
+        description=("Jobs that are excluded from the batch because they run throughout the day.")
+    )
+    why: str
+
+
+class Training(Shape):
+    """A request to train the forecast models of one job or of all jobs."""
+
+    job: str | None = Field(
+        None, description=("The job, by ID or as namespace/name. Omit it to train all models.")
+    )
+
+
+class TrainingAsked(Shape):
+    """A request to train forecast models that is waiting for the leader to process it."""
+
+    job_id: str
+    requested_at: str

@@ -1,0 +1,233 @@
+"""REST routes for GitOps repositories: sync status, plans, promotion and push webhooks."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of, read_object
+from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.resources import find_resource
+from app.api.routing import ApiRouter
+from app.features.gitops.comment import describe_run_count_change, summary
+from app.features.gitops.drift import Drift
+from app.features.gitops.errors import describe_ignored
+from app.features.gitops.plan import drifted
+from app.features.gitops.preview import CREATED, REMOVED, UPDATED, Preview
+from app.features.gitops.schemas import (
+    Promote,
+    Promotion,
+    RepositoryPlan,
+    RepositoryStates,
+    RepositoryStatus,
+    Sync,
+)
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
+from engine.model.events.event import EVENT_BYTES_MAX
+from engine.model.events.hooks import SENDERS
+from engine.model.events.signatures import Hook
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.resource import REPOSITORY, Resource, key_of
+from engine.model.validation.reader import Reader
+
+router = ApiRouter(
+    prefix="/api/v1/repositories",
+    needs="admin:cluster",
+    tags=["repositories"],
+    dependencies=[Depends(confirm_read)],
+)
+hooks = ApiRouter(prefix="/hooks/-/repositories", needs="", tags=["repositories"])
+BRANCH: Final = r"[A-Za-z0-9_][A-Za-z0-9._/-]*"
+DRIFTED_SHOWN: Final = 100
+IGNORED_SHOWN: Final = 100
+CHANGES_SHOWN: Final = 1_000
+
+
+@router.get("/-/status", responses=documents(200, Envelope[RepositoryStates]))
+async def list_repository_states(request: Request) -> Response:
+    """Show the sync status of every Git repository."""
+    services = services_of(request)
+    states = await run_in_threadpool(
+        lambda: [
+            _status_document(services, repository)
+            for repository in services.view.resources(REPOSITORY)
+        ]
+    )
+    return fetched(request, {"repositories": states, "total": len(states)})
+
+
+@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[RepositoryStatus], 404))
+async def repository_status(request: Request, ref: str) -> Response:
+    """Show a Git repository's sync status and how the cluster has drifted from it."""
+    services = services_of(request)
+    repository = find_resource(services, KINDS[REPOSITORY], ref)
+    return fetched(request, await run_in_threadpool(_status_with_fields, services, repository))
+
+
+def _status_with_fields(services: Services, repository: Resource) -> Document:
+    """Return a repository's sync status, with the locally edited fields of drifted items."""
+    status, synced_items = (
+        _status_document(services, repository),
+        services.view.synced(repository.name).things,
+    )
+    drift = Drift(services.view, services.history)
+    for item in status["drifted"]:
+        synced_item = synced_items.get(item["thing"])
+        edits = drift.edits(item["thing"], synced_item) if synced_item else ()
+        item["fields"] = [edit._asdict() for edit in edits]
+    return status
+
+
+def _status_document(services: Services, repository: Resource) -> Document:
+    synced = services.view.synced(repository.name)
+    error = services.view.suspension(repository.key) or synced.fault
+    if not repository.body.get("enabled", True):
+        state = "off"
+    elif synced.removing:
+        state = "asking"
+    elif error:
+        state = "failing"
+    else:
+        state = "synced" if synced.commit else "new"
+    changed = drifted(services.view, synced.things)
+    drift = Drift(services.view, services.history)
+    return {
+        "repository": repository.name,
+        "state": state,
+        "commit": synced.commit,
+        "synced_at": rfc3339(synced.synced_us or None),
+        "tried": synced.tried,
+        "fault": error,
+        "things": len(synced.things),
+        "removing": list(synced.removing),
+        "ignored": describe_ignored(synced.ignored)[:IGNORED_SHOWN],
+        "drifted": [
+            {"thing": key, "by": drift.changed_by(key, synced.things[key])}
+            for key in changed[:DRIFTED_SHOWN]
+        ],
+    }
+
+
+@router.get("/{ref:jobref}/-/plan", responses=documents(200, Envelope[RepositoryPlan], 400, 404))
+async def plan_repository(
+    request: Request,
+    ref: str,
+    branch: Annotated[
+        str,
+        Query(
+            max_length=1_000,
+            pattern=rf"^({BRANCH})?$",
+            description="Branch to plan as if it were merged, or a ref such as refs/pull/7/head.",
+        ),
+    ] = "",
+) -> Response:
+    """Show what syncing a repository's latest commit would change, without applying it."""
+    repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
+    plan = await node_services(request).planner.plan(repository, branch)
+    return fetched(request, _plan_document(repository, plan))
+
+
+def _plan_document(repository: Resource, plan: Preview) -> Document:
+    before, after = plan.fires
+    return {
+        "repository": repository.name,
+        "commit": plan.commit,
+        "summary": summary(plan),
+        **{result: plan.count(result) for result in (CREATED, UPDATED, REMOVED)},
+        "fires_before": before,
+        "fires_after": after,
+        "asks": plan.asks,
+        "faults": plan.faults,
+        "warnings": plan.warnings,
+        "ignored": plan.ignored[:IGNORED_SHOWN],
+        "changes": [
+            {
+                "thing": change.thing,
+                "result": change.result,
+                "path": change.path,
+                "fields": change.fields,
+                "effect": describe_run_count_change(change),
+                "cost": change.cost,
+            }
+            for change in plan.changes[:CHANGES_SHOWN]
+        ],
+    }
+
+
+@router.post(
+    "/{ref:jobref}/-/promote",
+    responses=documents(200, Envelope[Promotion], 400, 404, 409),
+    openapi_extra=json_body(Promote),
+)
+async def promote_branch(request: Request, ref: str, key: Key) -> Response:
+    """Promote another branch into the repository's branch, by pull request or direct merge."""
+    services, actor = node_services(request), actor_of(request)
+    repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
+    branch, merge = _promotion(await read_object(request))
+    done = await services.promoter.promote(repository, branch, actor, merge=merge)
+    await services.gate.repositories.ask(repository.name, "", actor=actor, request_id=key)
+    body = {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
+    return answer(body)
+
+
+def _promotion(body: Document) -> tuple[str, bool]:
+    problems: list[Problem] = []
+    reader = Reader(body, "", problems)
+    branch, merge = reader.text("branch"), reader.flag("merge", default=False)
+    reader.close()
+    if not problems and not re.fullmatch(BRANCH, branch):
+        problems.append(
+            Problem("branch", "is not a valid branch name", "use a name such as staging")
+        )
+    if problems:
+        raise InvalidDocument(problems)
+    return branch, merge
+
+
+@router.post(
+    "/{ref:jobref}/-/sync",
+    status_code=202,
+    responses=documents(202, Envelope[RepositoryStatus], 400, 404, 409),
+    openapi_extra=json_body(Sync),
+)
+async def sync_repository(request: Request, ref: str, key: Key) -> Response:
+    """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
+    services = services_of(request)
+    repository = find_resource(services, KINDS[REPOSITORY], ref)
+    agreed = str((await read_object(request)).get("agreed") or "")
+    await node_services(request).gate.repositories.ask(
+        repository.name, agreed, actor=actor_of(request), request_id=key
+    )
+    return answer(await run_in_threadpool(_status_document, services, repository), 202)
+
+
+@hooks.post("/{name}", status_code=202, responses=documents(202, None, 401, 404, 413, 503))
+async def take_push(request: Request, name: str) -> Response:
+    """Receive a push webhook from GitHub, GitLab or another host, and sync the repository."""
+    services = node_services(request)
+    key = key_of(REPOSITORY, "", name)
+    repository = services.view.resource(key)
+    sender = repository.body.get("webhook") if repository else None
+    if repository is None or not sender:
+        raise not_found("repository", name, "use a repository that has a webhook configured")
+    hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
+    secret = services.keyring.open(repository.sealed["secret"], f"{key}.secret")
+    if not SENDERS[sender].is_signed(secret, hook, services.clock.now_us()):
+        reason = (
+            f"the request is too old, or does not have a valid {sender} signature made with "
+            "this repository's secret"
+        )
+        raise Refusal("UNAUTHENTICATED", reason)
+    await services.gate.repositories.ask(name, "", actor="", request_id=new_request_id())
+    return answer({}, 202)

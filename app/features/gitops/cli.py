@@ -1,0 +1,126 @@
+"""The `chronosctl repository` commands, which sync the cluster from Git (GitOps)."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, fields, rows, show
+from app.cli.resources import add_status, commands_of
+from app.cli.session import REFUSED, connected
+from app.client.transport import Json
+
+app = commands_of(
+    "repository",
+    "repositories",
+    ("url", "branch", "path", "enabled"),
+    "Manage Git repositories from which the cluster syncs jobs and resources.",
+)
+COLUMNS: Final = ("repository", "state", "commit", "synced_at", "things", "fault")
+EDITS: Final = ("thing", "field", "here", "git", "by")
+CHANGES: Final = ("result", "thing", "fields", "effect", "cost")
+Name = Annotated[str, typer.Argument(help="Name of the Git repository.")]
+
+
+def _lines(status: Json) -> list[str]:
+    """Format the sync status of one repository for display."""
+    edits = [
+        {"thing": item["thing"]} | edit
+        for item in status["drifted"]
+        for edit in item.get("fields") or [{"by": item["by"]}]
+    ]
+    plain = {title: value for title, value in status.items() if title not in ("drifted", "ignored")}
+    drift = (
+        ["", "Changed in the cluster and different from Git:", *rows(edits, EDITS)] if edits else []
+    )
+    return [*fields(plain), *drift, *_ignored_lines(status)]
+
+
+def _ignored_lines(result: Json) -> list[str]:
+    return [f"ignored: {line}" for line in result.get("ignored", ())]
+
+
+add_status(app, "repository", COLUMNS, "Show the sync status of Git repositories.", _lines)
+
+
+@app.command()
+def plan(
+    context: typer.Context,
+    name: Name,
+    ref: Annotated[
+        str,
+        typer.Option(
+            help=("Plan another branch, or a ref such as refs/pull/7/head, as if it were merged.")
+        ),
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show what syncing a repository's latest commit would change.
+
+    Exits with code 1 if the commit would be refused.
+    """
+    with connected(context) as client:
+        planned = client.plan_repository(name, ref)
+    show(planned, output, _plan_lines(planned))
+    if planned["faults"]:
+        raise typer.Exit(REFUSED)
+
+
+def _plan_lines(planned: dict[str, Any]) -> list[str]:
+    lines = [planned["summary"]]
+    if planned["changes"]:
+        changes = [
+            change | {"fields": ", ".join(change["fields"])} for change in planned["changes"]
+        ]
+        lines += ["", *rows(changes, CHANGES)]
+    notes = (("refused", planned["faults"]), ("warning", planned["warnings"]))
+    lines += [f"{title}: {text}" for title, texts in notes for text in texts]
+    return lines + _ignored_lines(planned)
+
+
+@app.command()
+def promote(
+    context: typer.Context,
+    name: Name,
+    branch: Annotated[str, typer.Option("--from", help="The branch to promote.")],
+    merge: Annotated[
+        bool, typer.Option("--merge", help="Merge immediately instead of opening a pull request.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Promote another branch into a repository's synced branch through a pull request."""
+    with connected(context) as client:
+        done = client.promote_branch(name, branch, merge=merge)
+    outcome = f"merged as {done['commit'][:COMMIT_CHARS_SHOWN]}" if merge else done["url"]
+    show(done, output, [*_plan_lines(done["plan"]), "", outcome])
+
+
+@app.command()
+def sync(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
+    """Sync a Git repository now."""
+    with connected(context) as client:
+        response = client.sync_repository(name)
+    show(response, output, [f"sync of {name} requested"])
+
+
+@app.command()
+def agree(
+    context: typer.Context,
+    name: Name,
+    commit: Annotated[str, typer.Argument(help="The commit whose deletions you confirm.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Confirm that a commit may delete the jobs and resources that it removes."""
+    with connected(context) as client:
+        latest = client.repository_status(name)["tried"]
+        full_commit = (
+            latest if latest.startswith(commit) and len(commit) >= COMMIT_PREFIX_MIN else commit
+        )
+        response = client.sync_repository(name, full_commit)
+    show(response, output, [f"{name} may remove {len(response['removing'])} things"])
+
+
+COMMIT_PREFIX_MIN: Final = 7
+COMMIT_CHARS_SHOWN: Final = 12
+"""Number of characters of a commit hash to display."""

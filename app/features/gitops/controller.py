@@ -1,0 +1,278 @@
+"""Leader task that keeps jobs and resources in sync with their Git repositories."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+import structlog
+from msgspec import structs
+
+from app.features.gitops.errors import describe_sync_error, with_source_file
+from app.features.gitops.fetcher import Fetcher
+from app.features.gitops.plan import (
+    CommitDocument,
+    Plan,
+    drifted,
+    known_files,
+    plan_sync,
+    version_of,
+)
+from app.features.gitops.removal import remove
+from app.writes.gate import Gate
+from app.writes.refused import Refused
+from engine.core.clock import Clock
+from engine.core.containment import report_item_failure
+from engine.core.durations import parse_duration
+from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown
+from engine.core.ids import Instant, new_request_id
+from engine.dispatch.egress import Egress
+from engine.guard.repository import repository_caller
+from engine.model.jobs.job_references import creation_order
+from engine.model.kinds import KINDS
+from engine.model.kinds.repository import RepositorySpec
+from engine.model.repository_sync import RepositorySyncState, SyncedResource
+from engine.model.resource import REPOSITORY, Resource
+from engine.raft.store import Store
+from engine.state.messages.repositories import NoteSync
+
+log = structlog.get_logger(__name__)
+
+POLL_INTERVAL_S: Final = 1.0
+MAX_CONCURRENT_UPDATES: Final = 50
+"""Maximum number of job updates that wait for the Raft log at the same time."""
+CREATE_BATCH_SIZE: Final = 5_000
+FROM_GIT: Final = "from Git"
+
+
+class GitOpsController:
+    """Polls Git repositories and applies the jobs and resources that they define.
+
+    Args:
+        node: this node's ID, recorded as the actor of sync status updates.
+        gate: the write service, which enforces each repository's namespaces and all policies.
+        epoch: returns the epoch of this node's leadership.
+        clock: the cluster clock.
+        egress: opens the connections that repositories refer to.
+        folder: the directory in which this node caches fetched repositories.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        store: Store,
+        gate: Gate,
+        *,
+        epoch: Callable[[], int],
+        clock: Clock,
+        egress: Egress,
+        folder: Path,
+    ):
+        self._node = node
+        self._store = store
+        self._gate = gate
+        self._epoch = epoch
+        self._clock = clock
+        self._fetcher = Fetcher(egress, folder)
+        self._last_checked: dict[str, tuple[Instant, int]] = {}
+        """Time of the last check and the resource version checked, by repository name."""
+
+    async def run(self) -> None:
+        """Sync every active repository whenever it is due, until cancelled."""
+        self._last_checked.clear()
+        while True:
+            for repository in self._store.view.resources(REPOSITORY):
+                try:
+                    if self._store.view.is_active(repository):
+                        await self._sync_if_due(repository)
+                except (NotReady, OutcomeUnknown) as error:
+                    log.warning(
+                        "sync status not recorded", repository=repository.name, error=str(error)
+                    )
+                except Exception as error:
+                    report_item_failure("repository", repository.name, error)
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def _sync_if_due(self, repository: Resource) -> None:
+        try:
+            reason = await self.is_due(repository)
+        except Exception as error:
+            await self._record_failure(repository, self._store.view.synced(repository.name), error)
+            return
+        if reason:
+            await self.look(repository, is_forced=reason != "time")
+
+    async def is_due(self, repository: Resource) -> str:
+        """Return the reason to sync a repository now, or "" if no sync is due."""
+        view, now = self._store.view, self._clock.now_us()
+        synced = view.synced(repository.name)
+        looked_us, edition = self._last_checked.get(repository.name, (0, 0))
+        if edition != repository.version:
+            return "edited"
+        if synced.asked_us > looked_us:
+            return "asked"
+        interval = parse_duration(repository.body.get("interval", "1m"))
+        if now - looked_us >= interval:
+            return "time"
+        heals = repository.body.get("drift", "heal") == "heal" and not (
+            synced.fault or synced.removing
+        )
+        if heals and await asyncio.to_thread(drifted, view, synced.things):
+            return "drift"
+        return ""
+
+    async def look(self, repository: Resource, *, is_forced: bool) -> None:
+        """Sync a repository, and record any error in its sync status."""
+        now, synced = self._clock.now_us(), self._store.view.synced(repository.name)
+        self._last_checked[repository.name] = now, repository.version
+        try:
+            await self.sync(repository, synced, is_forced=is_forced)
+        except Exception as error:
+            await self._record_failure(repository, synced, error)
+
+    async def _record_failure(
+        self, repository: Resource, synced: RepositorySyncState, error: Exception
+    ) -> None:
+        if not isinstance(error, ChronosError | OSError):
+            report_item_failure("repository", repository.name, error)
+        message = describe_sync_error(error)
+        log.warning("repository not synced", repository=repository.name, error=message)
+        if message != synced.fault:
+            await self._note(repository, synced.tried, fault=message)
+
+    async def sync(
+        self, repository: Resource, synced: RepositorySyncState, *, is_forced: bool
+    ) -> None:
+        """Apply the latest commit of a repository to the cluster.
+
+        Raises:
+            ChronosError: the repository cannot be read, or one of its definitions is refused.
+        """
+        spec = RepositorySpec.model_construct(None, **repository.body)
+        fetch_request = await self._fetcher.checkout(spec)
+        lost = drifted(self._store.view, synced.things) if spec.drift == "heal" else []
+        if not (is_forced or lost or synced.fault) and (
+            await self._fetcher.head(fetch_request) == synced.tried
+        ):
+            return
+        view, reverted = self._store.view, frozenset(lost)
+        digests = await asyncio.to_thread(known_files, view, synced, reverted)
+        commit, contents = await self._fetcher.read(structs.replace(fetch_request, digests=digests))
+        plan = await asyncio.to_thread(
+            plan_sync, view, repository.name, synced, commit, contents, reverted
+        )
+        if plan.needs_approval(synced, spec.removals) and synced.agreed != commit:
+            if synced.removing != plan.gone or synced.tried != commit:
+                await self._note(repository, commit, removing=plan.gone)
+            return
+        kept_now = dict(plan.moved)
+        try:
+            await self._apply(repository, spec, plan, kept_now)
+            await remove(
+                view, self._gate, plan.deleted, repository_caller(repository.name, spec), FROM_GIT
+            )
+        except (ChronosError, ExceptionGroup) as error:
+            message = describe_sync_error(error)
+            if (message, commit) != (synced.fault, synced.tried) or any(
+                synced.things.get(key) != entry for key, entry in kept_now.items()
+            ):
+                # The repository manages whatever was already written, even if its next commit
+                # differs.
+                await self._note(repository, commit, kept=kept_now, fault=message)
+            return
+        ignored = plan.ignored if view.level() >= 4 and plan.ignored != synced.ignored else None
+        is_changed = kept_now or plan.gone or ignored is not None or synced.commit != commit
+        if is_changed or synced.fault or synced.removing:
+            await self._note(repository, commit, kept=kept_now, gone=plan.gone, ignored=ignored)
+
+    # ---- writing ----------------------------------------------------------------------------
+
+    async def _apply(
+        self,
+        repository: Resource,
+        spec: RepositorySpec,
+        plan: Plan,
+        applied: dict[str, SyncedResource],
+    ) -> None:
+        """Write the changed jobs and resources, and record their new versions in `applied`."""
+        actor, view = repository_caller(repository.name, spec), self._store.view
+        jobs = [definition for definition in plan.wanted.values() if definition.is_job]
+        resources = [definition for definition in plan.wanted.values() if not definition.is_job]
+
+        async def do(definitions: Sequence[CommitDocument], work: Coroutine[Any, Any, Any]) -> None:
+            try:
+                await work
+            except InvalidDocument as error:
+                raise InvalidDocument(
+                    [with_source_file(problem, definitions) for problem in error.problems]
+                ) from None
+            applied.update(
+                (
+                    definition.key,
+                    SyncedResource(version_of(view, definition.key), definition.digest),
+                )
+                for definition in definitions
+            )
+
+        if resources:
+            resource_documents = [
+                (KINDS[definition.document["kind"]], definition.document)
+                for definition in resources
+            ]
+            await do(
+                resources,
+                self._gate.resources.apply(
+                    resource_documents,
+                    actor=actor,
+                    request_id=new_request_id(),
+                    jobs=[job.name for job in jobs],
+                ),
+            )
+        new = [definition for definition in jobs if view.job(definition.name) is None]
+        if len(new) > CREATE_BATCH_SIZE:
+            new = await asyncio.to_thread(_referenced_first, new)
+        for first in range(0, len(new), CREATE_BATCH_SIZE):
+            part = new[first : first + CREATE_BATCH_SIZE]
+            documents = [definition.as_job() for definition in part]
+            await do(
+                part,
+                self._gate.jobs.create(documents, actor=actor, request_id=new_request_id()),
+            )
+        at_once, conflicting = asyncio.Semaphore(MAX_CONCURRENT_UPDATES), list[CommitDocument]()
+
+        async def update(thing: CommitDocument) -> None:
+            edit = self._gate.jobs.update(
+                thing.name,
+                thing.as_job(),
+                actor=actor,
+                request_id=new_request_id(),
+                comment=FROM_GIT,
+            )
+            await do([thing], edit)
+
+        async def try_update(definition: CommitDocument) -> None:
+            async with at_once:
+                try:
+                    await update(definition)
+                except Refused as error:
+                    if error.code != "CONFLICT":
+                        raise
+                    conflicting.append(definition)
+
+        async with asyncio.TaskGroup() as tasks:
+            for definition in jobs:
+                if definition.key not in applied:
+                    tasks.create_task(try_update(definition))
+        # A reversed dependency forms a cycle until the other job is updated.
+        for definition in _referenced_first(conflicting):
+            await update(definition)
+
+    async def _note(self, repository: Resource, commit: str, **fields: Any) -> None:
+        command = NoteSync(epoch=self._epoch(), repository=repository.name, commit=commit, **fields)
+        await self._store.propose(command, actor=self._node)
+
+
+def _referenced_first(jobs: Sequence[CommitDocument]) -> list[CommitDocument]:
+    return [jobs[index] for index in creation_order([job.document for job in jobs])]

@@ -1,0 +1,213 @@
+"""Plans the sync of a commit by comparing each of its documents with the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final, NamedTuple
+
+from app.features.gitops.digests import enabled_in, file_of, full_digest, is_same_document, is_short
+from app.features.gitops.documents import KUBERNETES
+from app.features.gitops.messages import RepositoryEntry
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.document_keys import JOB, document_key
+from engine.model.jobs.job import Document, Job
+from engine.model.repository_sync import RepositorySyncState, SyncedResource
+from engine.model.resource import REPOSITORY, Resource
+from engine.model.workflows import workflow_document
+from engine.state.view import View
+
+APPROVAL_RATIO: Final = 20
+"""A commit needs approval if it removes more than one in this many synced resources."""
+
+
+class CommitDocument(NamedTuple):
+    """A document in a commit. `key` is the key of its job or resource in the cluster."""
+
+    key: str
+    digest: str
+    path: str
+    document: Document
+
+    @property
+    def is_job(self) -> bool:
+        """Whether the document defines a job or a workflow, which is a kind of job."""
+        return self.key.startswith(f"{JOB}/")
+
+    @property
+    def name(self) -> str:
+        """The resource's name, prefixed with its namespace if it has one."""
+        return self.key.partition("/")[2]
+
+    def as_job(self) -> Document:
+        """Return this job or workflow document in the form of a job document."""
+        if self.document["kind"] == workflow_document.KIND:
+            return workflow_document.as_job(self.document)
+        return {name: value for name, value in self.document.items() if name != "kind"}
+
+
+@dataclass(slots=True)
+class Plan:
+    """The resources that a commit defines, compared with the previous sync.
+
+    Attributes:
+        paths: the file of every resource that the commit defines.
+        wanted: the resources to write, because their documents changed or their drift is reverted.
+        moved: the new records of unchanged documents whose files changed.
+        gone: the resources that the repository synced before and no longer defines.
+        deleted: those of `gone` that no other repository defines.
+        ignored: the reason for each path that is skipped.
+        hides_removal: a newly ignored path may hold what is `gone`.
+    """
+
+    commit: str
+    paths: dict[str, str] = field(default_factory=dict)
+    wanted: dict[str, CommitDocument] = field(default_factory=dict)
+    moved: dict[str, SyncedResource] = field(default_factory=dict)
+    gone: tuple[str, ...] = ()
+    deleted: tuple[str, ...] = ()
+    ignored: dict[str, str] = field(default_factory=dict)
+    hides_removal: bool = False
+
+    def needs_approval(self, synced: RepositorySyncState, removals_max: int) -> bool:
+        """Return whether a person has to approve the plan's removals."""
+        return self.hides_removal or removes_too_much(self.gone, synced, removals_max)
+
+
+def known_files(
+    view: View, synced: RepositorySyncState, reverted: Collection[str] = ()
+) -> list[str]:
+    """Return the Git hashes of the files that are already synced and need not be read again."""
+    if synced.fault or synced.removing:  # a file may have been only partly applied
+        return []
+    is_upgraded = view.level() >= 4
+    stale = {
+        file_of(record.digest)
+        for key, record in synced.things.items()
+        if key in reverted or (is_upgraded and is_short(record.digest))
+    }
+    return sorted({file_of(record.digest) for record in synced.things.values()} - stale)
+
+
+def plan_sync(
+    view: View,
+    repository: str,
+    synced: RepositorySyncState,
+    commit: str,
+    entries: Iterable[RepositoryEntry],
+    reverted: Collection[str] = (),
+) -> Plan:
+    """Plan the sync of a commit. The resources in `reverted` are written even if unchanged in Git.
+
+    Raises:
+        InvalidDocument: a kind is unknown, or a resource is defined twice.
+    """
+    by_file: dict[str, list[str]] = {}
+    for key, record in synced.things.items():
+        by_file.setdefault(file_of(record.digest), []).append(key)
+    plan, problems = Plan(commit), list[Problem]()
+    owners, is_upgraded = _other_owners(view, repository), view.level() >= 4
+
+    def define(key: str, path: str) -> None:
+        if first := plan.paths.get(key):
+            problems.append(Problem(path, f"has {key}, and so has {first}", "keep one"))
+        elif owner := owners.get(key):
+            problems.append(
+                Problem(path, f"has {key}, and so has the repository {owner}", "keep one")
+            )
+        plan.paths[key] = path
+
+    for entry in entries:
+        if entry.ignored:
+            plan.ignored[entry.path] = entry.ignored
+        elif entry.document is None:
+            for key in by_file.get(entry.digest, ()):
+                define(key, entry.path)
+            if reason := synced.ignored.get(entry.path):
+                plan.ignored[entry.path] = reason
+        else:
+            try:
+                key = document_key(entry.document)
+            except InvalidDocument as error:
+                problems += [replace(item, field=f"{entry.path}: kind") for item in error.problems]
+                continue
+            define(key, entry.path)
+            digest = full_digest(entry.digest, entry.document) if is_upgraded else entry.digest
+            source = CommitDocument(key, digest, entry.path, entry.document)
+            _compare(view, plan, source, None if key in reverted else synced.things.get(key))
+    if problems:
+        raise InvalidDocument(problems)
+    plan.gone = tuple(key for key in synced.things if key not in plan.paths)
+    plan.deleted = tuple(key for key in plan.gone if key not in owners)
+    new_reasons = {reason for path, reason in plan.ignored.items() if path not in synced.ignored}
+    plan.hides_removal = is_upgraded and bool(plan.deleted and new_reasons - {KUBERNETES})
+    return plan
+
+
+def _compare(view: View, plan: Plan, source: CommitDocument, record: SyncedResource | None) -> None:
+    """Add a document to the sync plan, unless it is already recorded with the same content."""
+    if record is None or not is_same_document(record.digest, source.digest):
+        plan.wanted[source.key] = source
+        return
+    moved = SyncedResource(record.version, source.digest)
+    # An upgrade alone must not enable a job that was disabled under an earlier release.
+    if moved != record and not (is_short(record.digest) and is_switched(view, source.key, moved)):
+        plan.moved[source.key] = moved
+
+
+def _other_owners(view: View, repository: str) -> dict[str, str]:
+    """Map each resource that another enabled repository manages to that repository's name."""
+    return {
+        key: other.name
+        for other in view.resources(REPOSITORY)
+        if other.name != repository and other.body.get("enabled", True)
+        for key in view.synced(other.name).things
+    }
+
+
+def live_resource(view: View, key: str) -> Job | Resource | None:
+    """Return the job or resource with the given key, or None if it does not exist."""
+    kind, _, name = key.partition("/")
+    return view.job(name) if kind == JOB else view.resource(key)
+
+
+def version_of(view: View, key: str) -> int:
+    """Return the version of a resource in the cluster, or 0 if it does not exist."""
+    live = live_resource(view, key)
+    return live.version if live else 0
+
+
+def is_switched(view: View, key: str, record: SyncedResource) -> bool:
+    """Return whether a job's enabled state differs from its Git document.
+
+    Enabling or disabling a job creates no new version, so it is checked separately.
+    """
+    return _is_switched(live_resource(view, key), record)
+
+
+def _is_switched(live: Job | Resource | None, record: SyncedResource) -> bool:
+    return isinstance(live, Job) and enabled_in(record.digest) not in (None, live.enabled)
+
+
+def drifted(view: View, records: Mapping[str, SyncedResource]) -> list[str]:
+    """Return the keys of resources changed or deleted in the cluster since their last sync."""
+    return [
+        key
+        for key, record in records.items()
+        if (live := live_resource(view, key)) is None
+        or live.version != record.version
+        or _is_switched(live, record)
+    ]
+
+
+def removes_too_much(removed: Sequence[str], synced: RepositorySyncState, most: int) -> bool:
+    """Return whether a commit removes so many resources that a person must approve it.
+
+    A commit that removes everything may only have moved the folder.
+    """
+    all_of_them = len(synced.things)
+    return bool(removed) and (
+        len(removed) > most
+        or len(removed) > max(1, all_of_them // APPROVAL_RATIO)
+        or (len(removed) == all_of_them and all_of_them > 1)
+    )

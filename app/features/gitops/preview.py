@@ -1,0 +1,277 @@
+"""Previews what a commit would change, running a sync's checks without writing anything."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple
+
+from msgspec import structs
+
+from app.features.costs.breakdown import node_cost_source
+from app.features.costs.planned_costs import PlannedJobChange, planned_costs
+from app.features.gitops.errors import describe_ignored, with_source_file
+from app.features.gitops.fetcher import Fetcher, ref_of
+from app.features.gitops.plan import CommitDocument, Plan, known_files, plan_sync, version_of
+from app.writes.gate import Gate
+from app.writes.policies import REQUEST_WARNINGS
+from app.writes.refused import Refused
+from engine.core.clock import Clock
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant, new_request_id
+from engine.guard.caller import Caller
+from engine.guard.policy.rules import Violation
+from engine.guard.repository import repository_caller
+from engine.history.readable import Readable
+from engine.model.document_keys import JOB
+from engine.model.jobs.dependencies import cycle_message, find_dependency_cycle
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Job
+from engine.model.kinds import KINDS
+from engine.model.kinds.repository import RepositorySpec
+from engine.model.resource import Resource
+from engine.state.view import View
+from engine.timing.effect import SPAN_US
+
+CREATED, UPDATED, REMOVED = "created", "updated", "removed"
+_SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
+
+
+class Change(NamedTuple):
+    """The planned change to one job or resource, and its effect on the next day's runs.
+
+    `fields` lists the fields that differ, and `is_moved` says whether the job runs at different
+    times. `cost` describes its cost over 30 days, if that is known.
+    """
+
+    thing: str
+    result: str
+    path: str = ""
+    fields: tuple[str, ...] = ()
+    fires_before: int = 0
+    fires_after: int = 0
+    is_moved: bool = False
+    cost: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """The changes that syncing a commit would make.
+
+    `faults` are the reasons why the commit would be rejected, and `warnings` come from policies.
+    `asks` is whether a person would have to approve its removals. `ignored` lists the skipped
+    files.
+    """
+
+    commit: str
+    changes: Sequence[Change] = ()
+    faults: Sequence[str] = ()
+    warnings: Sequence[str] = ()
+    asks: bool = False
+    ignored: Sequence[str] = ()
+
+    def count(self, result: str) -> int:
+        """Return how many resources have the given result: created, updated or removed."""
+        return Counter(change.result for change in self.changes)[result]
+
+    @property
+    def fires(self) -> tuple[int, int]:
+        """The changed jobs' total number of runs in the next day, before and after the change."""
+        before = sum(change.fires_before for change in self.changes)
+        return before, sum(change.fires_after for change in self.changes)
+
+
+class Planner:
+    """Previews the effect of syncing a repository's branch.
+
+    Args:
+        view: the current state.
+        gate: the write service, which validates the repository's documents.
+        clock: the cluster's clock.
+        fetcher: reads the repositories.
+        history: provides the past resource usage of runs, for cost estimates.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        gate: Gate,
+        clock: Clock,
+        fetcher: Fetcher,
+        history: Readable,
+    ):
+        self._view = view
+        self._gate = gate
+        self._clock = clock
+        self._fetcher = fetcher
+        self._history = history
+
+    async def plan(self, one: Resource, ref: str = "") -> Preview:
+        """Preview the sync of a repository's latest commit, or of merging the branch `ref`.
+
+        Raises:
+            ChronosError: the repository cannot be reached, or has no such branch.
+        """
+        spec, synced = RepositorySpec.model_construct(None, **one.body), self._view.synced(one.name)
+        checkout = await self._fetcher.checkout(spec)
+        if ref and ref_of(ref) != checkout.ref:
+            # It is the merge commit that must be signed, and that does not exist yet.
+            checkout = structs.replace(checkout, ref=ref_of(ref), onto=checkout.ref, signers="")
+        commit = await self._fetcher.head(checkout)
+        digests = await asyncio.to_thread(known_files, self._view, synced)
+        try:
+            commit, entries = await self._fetcher.read(structs.replace(checkout, digests=digests))
+            plan = await asyncio.to_thread(plan_sync, self._view, one.name, synced, commit, entries)
+        except InvalidDocument as error:
+            return Preview(commit, faults=[str(problem) for problem in error.problems])
+        check = _PreviewBuilder(
+            self._view, self._gate, repository_caller(one.name, spec), self._clock.now_us()
+        )
+        gathered: dict[object, Violation] = {}
+        token = REQUEST_WARNINGS.set(gathered)
+        try:
+            await check.check_plan(plan)
+        finally:
+            REQUEST_WARNINGS.reset(token)
+        now = self._clock.now_us()
+        usage = node_cost_source(self._view, self._history)
+        costs = await asyncio.to_thread(planned_costs, usage, [*check.jobs.values()], now)
+        cost_texts = {
+            key: cost["words"] for key, cost in zip(check.jobs, costs, strict=True) if cost
+        }
+        priced = [
+            change._replace(cost=cost_texts.get(change.thing, "")) for change in check.changes
+        ]
+        changes = [*priced, *await asyncio.to_thread(check.removals, plan.deleted)]
+        return Preview(
+            commit,
+            changes=sorted(changes, key=lambda change: change.thing),
+            faults=check.faults,
+            warnings=[f"{violation.title}: {violation.message}" for violation in gathered.values()],
+            asks=plan.needs_approval(synced, spec.removals),
+            ignored=describe_ignored(plan.ignored),
+        )
+
+
+class _PreviewBuilder:
+    """Builds one sync preview by dry-running a commit's documents."""
+
+    def __init__(self, view: View, gate: Gate, actor: Caller, now: Instant):
+        self._view = view
+        self._gate = gate
+        self._how: dict[str, Any] = {
+            "actor": actor,
+            "request_id": new_request_id(),
+            "dry_run": True,
+        }
+        self._now = now
+        self.changes: list[Change] = []
+        self.jobs: dict[str, PlannedJobChange] = {}
+        self.faults: list[str] = []
+
+    async def check_plan(self, plan: Plan) -> None:
+        """Dry-run all documents in a sync plan, and record what would change."""
+        jobs = [source for source in plan.wanted.values() if source.is_job]
+        resources = [source for source in plan.wanted.values() if not source.is_job]
+        if resources:
+            await self._check_resources(resources, [job.name for job in jobs])
+        waits = {}
+        for source in jobs:
+            before = self._view.job(source.name)
+            after = await self._preview_job(source, before)
+            if after is None:
+                continue
+            waits[source.name] = after.spec.depends_on
+            if before is None or before.version != after.version:
+                change = await asyncio.to_thread(self._job_change, source, before, after)
+                self.changes.append(change)
+                self.jobs[source.key] = PlannedJobChange(before, after)
+        if circle := find_dependency_cycle(waits, self._waits_of):
+            self.faults.append(cycle_message(circle))
+
+    def _waits_of(self, name: str) -> Sequence[str]:
+        job = self._view.job(name)
+        return job.spec.depends_on if job else ()
+
+    async def _check_resources(
+        self, sources: Sequence[CommitDocument], jobs: Sequence[str]
+    ) -> None:
+        documents = [(KINDS[source.document["kind"]], source.document) for source in sources]
+        try:
+            results = await self._gate.resources.apply(documents, jobs=jobs, **self._how)
+        except (InvalidDocument, Refused) as error:
+            self._note(error, sources)
+            return
+        for source, result, (kind, document) in zip(sources, results, documents, strict=True):
+            if result != "unchanged":
+                stored = self._view.resource(source.key)
+                fields = _fields(stored.body, kind.read(document).body) if stored else ()
+                self.changes.append(Change(source.key, result, source.path, fields))
+
+    async def _preview_job(self, thing: CommitDocument, before: Job | None) -> Job | None:
+        """Return a job as it would be after the sync, or None if it would be rejected."""
+        jobs, document = self._gate.jobs, thing.as_job()
+        try:
+            if before is not None:
+                return await jobs.update(before.id, document, **self._how)
+            return (await jobs.create([document], **self._how))[0]
+        except (InvalidDocument, Refused) as error:
+            self._note(error, [thing])
+            return None
+
+    def _note(self, error: InvalidDocument | Refused, sources: Sequence[CommitDocument]) -> None:
+        problems = [str(with_source_file(problem, sources)) for problem in error.problems]
+        self.faults += problems or [f"{sources[0].path}: {error}"]
+
+    def _job_change(self, source: CommitDocument, before: Job | None, after: Job) -> Change:
+        if before is None:
+            return Change(source.key, CREATED, source.path, fires_after=self._fires(after))
+        return Change(
+            source.key,
+            UPDATED,
+            source.path,
+            _fields(job_document(before), job_document(after)),
+            self._fires(before),
+            self._fires(after),
+            not after.spec.has_same_fire_times(before.spec),
+        )
+
+    def removals(self, keys: Iterable[str]) -> list[Change]:
+        """Return a removal change for each existing resource that the commit no longer defines."""
+        changes = []
+        for key in keys:
+            kind, _, name = key.partition("/")
+            job = self._view.job(name) if kind == JOB else None
+            if version_of(self._view, key):
+                changes.append(Change(key, REMOVED, fires_before=self._fires(job) if job else 0))
+        return changes
+
+    def _fires(self, job: Job) -> int:
+        """Return the number of times that a job fires in the next day."""
+        if not job.enabled:
+            return 0
+        return self._view.fires(job).count(self._now, self._now + SPAN_US)
+
+
+def _fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the fields that differ between two versions. If none is visible, it is a secret."""
+    return tuple(differing_fields(before, after)) or ("a secret",)
+
+
+def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the dotted names of the fields in which two documents differ.
+
+    >>> list(differing_fields({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
+    ['b.c', 'e']
+    """
+    names: Iterable[str] = dict.fromkeys((*before, *after))
+    for name in names:
+        old, new = before.get(name), after.get(name)
+        if old == new or name in _SERVER_SET_FIELDS:
+            continue
+        if isinstance(old, Mapping) and isinstance(new, Mapping):
+            yield from (f"{name}.{nested}" for nested in differing_fields(old, new))
+        else:
+            yield name

@@ -1,0 +1,73 @@
+"""Reads documents from Git repositories in a separate process, never running their content."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from app.features.gitops.documents import flatten, reason_to_ignore
+from app.features.gitops.git import Git, open_repository
+from app.features.gitops.messages import Checkout, RepositoryEntry
+from app.formats.document import parse
+from app.formats.text import decode
+from engine.core.errors import InvalidDocument, Problem
+
+
+def head_of(folder: Path, checkout: Checkout) -> str:
+    """Return the latest commit of a branch.
+
+    Raises:
+        InvalidDocument: the branch cannot be read.
+    """
+    with open_repository(folder, checkout) as git:
+        return git.head()
+
+
+def read(folder: Path, asked: Checkout) -> Iterator[RepositoryEntry]:
+    """Yield a branch's latest commit, followed by its documents.
+
+    Raises:
+        InvalidDocument: the branch cannot be read, or contains an invalid document.
+    """
+    with open_repository(folder, asked) as git:
+        commit = git.head()
+        yield RepositoryEntry(commit=commit)
+        if asked.onto:
+            yield from _documents(git, git.merged(), asked)
+            return
+        git.fetch()
+        if asked.signers:
+            git.check_signature(commit)
+        yield from _documents(git, commit, asked)
+
+
+def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
+    files, links, ignored = git.files(tree, checkout.path)
+    known_digests = {*checkout.digests}
+    problems = [Problem(path, "is a symbolic link", "commit the file itself") for path in links]
+    fresh = {path: digest for path, digest in files.items() if digest not in known_digests}
+    yield from (RepositoryEntry(path=path, ignored=reason) for path, reason in ignored.items())
+    for path, digest in files.items():
+        if digest in known_digests:
+            yield RepositoryEntry(path=_printable(path), digest=digest)
+    for path, data in git.contents(fresh):
+        try:
+            yield from _documents_of(_printable(path), fresh[path], data)
+        except InvalidDocument as error:
+            problems += error.problems
+    if problems:
+        raise InvalidDocument(problems)
+
+
+def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
+    for index, document in enumerate(flatten(parse(decode(data, path), path))):
+        if reason := reason_to_ignore(document, path):
+            yield RepositoryEntry(path=path, ignored=reason)
+        else:
+            yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
+
+
+def _printable(path: str) -> str:
+    """Return a form of a path that can be encoded as JSON even if it is not valid UTF-8."""
+    return os.fsencode(path).decode(errors="backslashreplace")

@@ -1,0 +1,86 @@
+"""Rewrites a repository's files to match the cluster, preserving all other text in them."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from msgspec import structs
+
+from app.formats.workflow_text import SOURCE, workflow_source_text
+from app.formats.yaml_editing import with_changes
+from app.formats.yaml_fields import read_object
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.explicit_fields import as_written
+from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.kinds import KINDS
+from engine.model.resource import Resource
+from engine.model.workflows import workflow_document
+
+_DOCUMENT_SEPARATOR: Final = re.compile(r"(^---[ \t]*(?:#.*)?\r?\n)", re.MULTILINE)
+_CANNOT_REWRITE: Final = Problem(
+    "", "cannot be written back to its file automatically", "edit the file by hand"
+)
+
+
+def rewrite_document(
+    text: str, document: Document, live: Job | Resource | None, defaults: Defaults
+) -> str:
+    """Update one document in a file's text to match the cluster, or remove it if deleted.
+
+    Raises:
+        InvalidDocument: the text cannot be edited to match.
+    """
+    parts = _DOCUMENT_SEPARATOR.split(text)  # the odd indexes hold the separators
+    for index in range(0, len(parts), 2):
+        if _read(parts[index]) == document:
+            break
+    else:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    if live is None:
+        del parts[max(index - 1, 0) : index + 1 if index else 2]
+    elif isinstance(live, Job):
+        parts[index] = _rewrite_job(parts[index], document, live, defaults)
+    else:
+        parts[index] = _rewrite_resource(parts[index], document, live)
+    return "".join(parts)
+
+
+def _read(part: str) -> Document | None:
+    try:
+        return read_object(part)
+    except InvalidDocument:
+        return None
+
+
+def _rewrite_job(part: str, original: Document, job: Job, defaults: Defaults) -> str:
+    if is_workflow := original["kind"] == workflow_document.KIND:
+        now = workflow_document.as_workflow(as_written(job.spec, job.enabled))
+        part = workflow_source_text({**now, SOURCE: part})
+    else:
+        then = as_written(*_parsed(original, defaults))
+        part = with_changes(part, then, as_written(job.spec, job.enabled))
+    document = read_object(part)
+    if is_workflow:
+        document = workflow_document.as_job(document)
+    spec, enabled = _parsed(document, defaults)
+    if (structs.replace(spec, written=()), enabled) != (
+        structs.replace(job.spec, written=()),
+        job.enabled,
+    ):
+        raise InvalidDocument([_CANNOT_REWRITE])
+    return part
+
+
+def _parsed(document: Document, defaults: Defaults) -> tuple[JobSpec, bool]:
+    without_kind = {name: value for name, value in document.items() if name != "kind"}
+    return parse_job(without_kind, defaults=defaults)
+
+
+def _rewrite_resource(part: str, original: Document, resource: Resource) -> str:
+    kind = KINDS[resource.kind]
+    part = with_changes(part, kind.read(original).body, resource.body)
+    if kind.read(read_object(part)).body != resource.body:
+        raise InvalidDocument([_CANNOT_REWRITE])
+    return part

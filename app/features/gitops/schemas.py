@@ -1,0 +1,130 @@
+"""API models for GitOps, which keeps the cluster in sync with Git repositories."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class DriftedField(Shape):
+    """A field that was changed in the cluster after it was synced from Git."""
+
+    field: str
+    git: Any = Field(description="The field's value in Git.")
+    here: Any
+    by: str = Field(
+        description=(
+            "Who changed the field. Fields that are not listed still come from the repository."
+        )
+    )
+
+
+class Drifted(Shape):
+    """A job or resource that was changed in the cluster after it was synced from Git."""
+
+    thing: str = Field(description="As kind/namespace/name.")
+    by: str = Field(description="Who last changed the job or resource. Empty if it was deleted.")
+    fields: list[DriftedField] = Field(
+        [], description=("The changed fields. Only included in the status of a single repository.")
+    )
+
+
+class RepositoryStatus(Shape):
+    """The sync status of a Git repository."""
+
+    repository: str
+    state: str = Field(
+        description=("One of synced, failing, asking (deletions await confirmation), new or off.")
+    )
+    commit: str = Field(description="The commit that the cluster is synced to.")
+    synced_at: str | None
+    tried: str = Field(description="The latest commit that the cluster tried to sync.")
+    fault: str = Field(description="Why the latest commit could not be synced.")
+    things: int = Field(
+        description=("Number of jobs and resources in the cluster that came from this repository.")
+    )
+    removing: list[str] = Field(
+        description=(
+            "Jobs and resources that the latest commit deletes, if a user must confirm this."
+        )
+    )
+    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
+    drifted: list[Drifted] = Field(
+        description=("The first jobs and resources that have drifted from the repository.")
+    )
+
+
+class RepositoryStates(Shape):
+    """The sync status of all Git repositories."""
+
+    repositories: list[RepositoryStatus]
+    total: int
+
+
+class PlannedChange(Shape):
+    """The change that a commit would make to one job or resource."""
+
+    thing: str = Field(description="As kind/namespace/name.")
+    result: Literal["created", "updated", "removed"]
+    path: str = Field(
+        description=("Path of the file in the repository that defines the job or resource.")
+    )
+    fields: list[str] = Field(description="The fields that would change.")
+    effect: str = Field(description="How the job's fire times would change in the next day.")
+    cost: str = Field("", description="The job's estimated cost for 30 days, if known.")
+
+
+class RepositoryPlan(Shape):
+    """The changes that syncing a Git commit would make."""
+
+    repository: str
+    commit: str
+    summary: str
+    created: int
+    updated: int
+    removed: int
+    fires_before: int = Field(
+        description=("Current number of fire times in the next day, across all affected jobs.")
+    )
+    fires_after: int
+    asks: bool = Field(description="Whether a user must confirm the deletions.")
+    faults: list[str] = Field(
+        description=("Errors that would prevent the commit from being synced.")
+    )
+    warnings: list[str] = Field(description="Warnings from policies.")
+    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
+    changes: list[PlannedChange] = Field(description="The first 1,000 planned changes.")
+
+
+class Promote(Shape):
+    """A request to promote another branch into a repository's synced branch."""
+
+    branch: str = Field(
+        min_length=1, max_length=1_000, description=("The branch to promote, such as staging.")
+    )
+    merge: bool = Field(False, description="Merge immediately instead of opening a pull request.")
+
+
+class Promotion(Shape):
+    """The result of promoting a branch: a pull request or a merge commit."""
+
+    plan: RepositoryPlan
+    url: str = Field(description="URL of the pull request.")
+    commit: str = Field(
+        description=("The latest commit of the repository's branch, if the promotion was merged.")
+    )
+
+
+class Sync(Shape):
+    """A request to sync a Git repository now."""
+
+    agreed: str = Field("", description="The commit whose deletions the user confirms.")
+
+
+class Restore(Shape):
+    """A request to restore a job that a Git sync deleted."""
+
+    job: str = Field(description="The job that a Git sync deleted, as namespace/name.")

@@ -1,0 +1,120 @@
+"""Ping URLs to which external jobs report, compatible with Healthchecks.
+
+Running `curl http://node:8080/ping/UUID` after the job's command reports success. Append `/start`,
+`/fail`, `/log` or an exit status to report more. The `/ping` prefix is optional, as on
+`hc-ping.com`. No API key is needed: anyone who knows the URL can ping. The response is sent once
+the cluster has committed the ping.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+from uuid import UUID
+
+from fastapi import APIRouter, Query
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, Response
+
+from app.api.deps import node_services
+from engine.model.jobs.job import Job
+from engine.state.messages.pings import Signal
+from engine.state.rules.pings import RUN_OUTPUT_MAX
+
+router = APIRouter(tags=["heartbeats"])
+
+READ_MAX: Final = 1 << 20
+RUN_MAX: Final = 100
+EXIT_STATUS_MAX: Final = 255
+_SIGNALS: Final = {signal.value: signal for signal in Signal if signal is not Signal.OVERDUE}
+_TEXT: Final = {"text/plain": {"schema": {"type": "string"}}}
+_HEADERS: Final = {"Ping-Body-Limit": str(RUN_OUTPUT_MAX), "Access-Control-Allow-Origin": "*"}
+
+_RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
+    200: {"description": "The cluster has recorded the ping."},
+    400: {
+        "description": "The ping URL has an unknown signal, or the run ID is too long.",
+        "content": _TEXT,
+    },
+    404: {"description": "No heartbeat monitor has this ping URL.", "content": _TEXT},
+}
+
+Run = Annotated[
+    str,
+    Query(
+        alias="rid",
+        description=("Run ID, used to distinguish overlapping runs of the external job."),
+    ),
+]
+
+
+async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> Response:
+    """Record a ping from an external job.
+
+    The signal is `success` (the default), `start`, `fail`, `log` or an exit status.
+    """
+    services = node_services(request)
+    meaning = parse_ping_signal(signal.strip("/").lower())
+    if meaning is None or len(rid) > RUN_MAX:
+        return PlainTextResponse("invalid url format", 400, _HEADERS)
+    job = services.gate.pings.find(str(key))
+    if job is None:
+        # the job may be so new that only other nodes know it
+        await services.gate.proposer.barrier()
+        job = services.gate.pings.find(str(key))
+    if job is None:
+        return PlainTextResponse("not found", 404, _HEADERS)
+    await take_ping(request, job, meaning, rid)
+    return PlainTextResponse("OK", headers=_HEADERS)
+
+
+async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid: str) -> None:
+    """Record a ping with the request's body as its output."""
+    signal, exit_status = meaning
+    await node_services(request).gate.pings.take(
+        job,
+        signal,
+        run=rid,
+        exit_status=exit_status,
+        text=await _read_output(request),
+        source=request.client.host if request.client else "",
+    )
+
+
+def parse_ping_signal(written: str) -> tuple[Signal, int] | None:
+    """Parse a ping URL's suffix into a signal and exit status, or None if it is unknown."""
+    if written.isdecimal():
+        status = int(written[:9])
+        failed = Signal.FAIL if status else Signal.SUCCESS
+        return (failed, status) if status <= EXIT_STATUS_MAX else None
+    signal = _SIGNALS.get(written or Signal.SUCCESS)
+    return (signal, 0) if signal else None
+
+
+async def _read_output(request: Request) -> str:
+    """Return the ping's body as text, keeping only the end of long output.
+
+    The cause of a failure is usually at the end.
+    """
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        del body[:-READ_MAX]
+    return (
+        bytes(body[-4 * RUN_OUTPUT_MAX :])
+        .decode(errors="replace")
+        .replace("\0", "")[-RUN_OUTPUT_MAX:]
+    )
+
+
+for _start in ("/ping", ""):
+    for _end in ("/{key:uuid}", "/{key:uuid}/{signal:path}"):
+        for _method in ("GET", "POST"):
+            router.add_api_route(
+                _start + _end,
+                ping,
+                methods=[_method],
+                operation_id=f"ping{'_signal' * (len(_end) > 12)}{'_posted' * (_method == 'POST')}",
+                include_in_schema=bool(_start),
+                response_class=PlainTextResponse,
+                responses=_RESPONSES,
+            )

@@ -1,0 +1,85 @@
+"""Batches the pings of heartbeat jobs, and responds once the cluster has committed them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from app.writes.gathering import RequestBatcher
+from app.writes.proposer import Proposer
+from engine.core.clock import Clock
+from engine.core.ids import JobId, job_id_from_ping_key, new_request_id, requested_execution_id
+from engine.model.jobs.job import Job
+from engine.model.targets.heartbeat import accepts_key, key_of
+from engine.scheduler.pings import assign_fire_time
+from engine.state.messages.pings import Ping, RecordPings, Signal
+from engine.state.view import View
+
+
+class Pings:
+    """Accepts heartbeat pings on any node, batching thousands into a few Raft log entries."""
+
+    def __init__(self, proposer: Proposer, view: View, clock: Clock):
+        self._proposer = proposer
+        self._view = view
+        self._clock = clock
+        self._gathering = RequestBatcher(self._propose)
+        self._jobs: Sequence[Job] = ()
+        self._by_key: dict[str, JobId] = {}
+        """The heartbeat jobs in `_jobs`, by ping key. It is rebuilt only when a lookup fails."""
+
+    def find(self, key: str) -> Job | None:
+        """Return the heartbeat job that a ping key (a UUID) belongs to, or None."""
+        job = self._lookup(key)
+        if job is None and (jobs := self._view.jobs()) is not self._jobs:
+            self._by_key = {key_of(job): job.id for job in jobs if job.spec.runs_elsewhere}
+            self._jobs = jobs
+            job = self._lookup(key)
+        return job
+
+    def _lookup(self, key: str) -> Job | None:
+        job = self._view.job(self._by_key.get(key) or job_id_from_ping_key(key))
+        return job if job and accepts_key(job, key) else None
+
+    async def take(
+        self,
+        job: Job,
+        signal: Signal,
+        *,
+        run: str = "",
+        exit_status: int = 0,
+        text: str = "",
+        source: str = "",
+    ) -> None:
+        """Record a heartbeat ping, and return once the cluster has committed it.
+
+        Raises:
+            Refused: a node does not support pings yet.
+            ChronosError: there is no leader, so the ping must be sent again.
+        """
+        ping = Ping(
+            job_id=job.id,
+            execution_id=requested_execution_id(job.id, new_request_id()),
+            signal=signal,
+            at_us=self._clock.now_us(),
+            run=run,
+            exit_status=exit_status,
+            text=text,
+            source=source,
+        )
+        await self._gathering.take(ping)
+
+    async def _propose(self, requests: list[Ping]) -> list[None]:
+        pings = await asyncio.to_thread(self._with_fire_times, requests)
+        await self._proposer.propose(RecordPings(pings=pings), "", new_request_id())
+        return [None] * len(pings)
+
+    def _with_fire_times(self, pings: list[Ping]) -> tuple[Ping, ...]:
+        """Return the pings, each with the fire time that it reports on."""
+        return tuple(map(self._with_fire_time, pings))
+
+    def _with_fire_time(self, ping: Ping) -> Ping:
+        job = self._view.job(ping.job_id)
+        if job is None or ping.signal is Signal.LOG:
+            return ping
+        return assign_fire_time(self._view, job, ping)

@@ -1,0 +1,363 @@
+"""Routes that preview and import jobs from the export files of other schedulers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Annotated, Any, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of
+from app.api.deps import Key, actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.imports.importers.files import unpack_files
+from app.features.imports.importers.importer import Importer, Options, importers
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.reimport import change_document
+from app.features.imports.importers.report import (
+    ExistingJobs,
+    ImportItem,
+    counts_of,
+    plan_import,
+    read_source_jobs,
+    refuse_unmet_dependencies,
+)
+from app.features.imports.importers.secrets import (
+    candidate_secret_names,
+    rename_secrets,
+    secret_names_in,
+)
+from app.features.imports.reimports import apply_source_changes, imported_before
+from app.features.imports.schemas import ImportReport, ImportSystems
+from app.node.services import Services
+from app.writes.refused import Refused
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import sub_request_id
+from engine.core.registry import UnknownName
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.resource import CONNECTION, SECRET
+
+router = ApiRouter(
+    prefix="/api/v1/imports",
+    needs="job:read",
+    tags=["imports"],
+    dependencies=[Depends(confirm_read)],
+)
+
+_FILE_BODY_SCHEMA: Final[dict[str, Any]] = {
+    "requestBody": {
+        "required": True,
+        "description": "The exported file, or a tar or ZIP archive of a folder.",
+        "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
+    }
+}
+_RUN_LOCATION_HINTS: Final = {
+    "connection": "name the connection to that system: chronosctl connection set NAME --url ...",
+    "command": "say where its commands run: here, host or connection",
+}
+
+
+def run_location(
+    here: Annotated[bool, Query(description="Run imported commands on the leader node.")] = False,
+    host: Annotated[
+        str, Query(description="Run imported commands on the worker with the label `host=...`.")
+    ] = "",
+    connection: Annotated[
+        str,
+        Query(
+            description=(
+                "The connection that imported jobs use: to a cluster or cloud, or to an SSH host "
+                "for commands."
+            )
+        ),
+    ] = "",
+    user: Annotated[
+        str, Query(description=("The user to run commands as, if the source does not specify one."))
+    ] = "",
+) -> JobPlacement:
+    """Read from the query parameters where imported jobs should run."""
+    chosen = [
+        name
+        for name, value in (("here", here), ("host", host), ("connection", connection))
+        if value
+    ]
+    if len(chosen) > 1:
+        raise invalid(chosen[0], f"cannot be combined with {chosen[1]}", "keep one of them")
+    labels = {"host": host} if host else {}
+    return JobPlacement(connection=connection, labels=labels, user=user, is_here=here)
+
+
+@router.get("", responses=documents(200, Envelope[ImportSystems]))
+async def list_import_systems(request: Request) -> Response:
+    """List the systems that jobs can be imported from, and how to export from each."""
+    return fetched(request, {"systems": import_systems()})
+
+
+def import_systems() -> list[Document]:
+    """Return the public description of each importer."""
+    return [
+        {
+            "system": name,
+            "title": importer.title,
+            "things": importer.things,
+            "export": list(importer.export),
+            "runs_by": importer.runs_by,
+        }
+        for name, importer in ((name, importers.get(name)) for name in importers.names())
+    ]
+
+
+@router.post(
+    "/{system}",
+    responses=documents(200, Envelope[ImportReport], 400, 404, 409, 503),
+    openapi_extra=_FILE_BODY_SCHEMA,
+)
+@needs("job:create")
+async def import_jobs(
+    request: Request,
+    system: str,
+    key: Key,
+    place: Annotated[JobPlacement, Depends(run_location)],
+    namespace: str = "default",
+    timezone: Annotated[
+        str, Query(description="Time zone for schedules that do not specify one.")
+    ] = "UTC",
+    encoding: Annotated[
+        str, Query(description=("Character encoding of the file, if it is not Unicode."))
+    ] = "",
+    name: Annotated[
+        str, Query(description="Name of the file, used in messages about it.")
+    ] = "file",
+    enabled: Annotated[bool, Query(description="Enable the imported jobs immediately.")] = False,
+    overwrite: Annotated[
+        bool,
+        Query(
+            description=(
+                "Overwrite fields with the file's values, even if users changed them in Chronos."
+            )
+        ),
+    ] = False,
+    dry_run: bool = False,
+) -> Response:
+    """Import jobs from another scheduler's export, all in one step.
+
+    Jobs that were imported before receive the changes made in the source since the last import.
+    With `dry_run`, nothing is written.
+    """
+    services = services_of(request)
+    try:
+        importer = importers.get(system)
+    except UnknownName as error:
+        raise not_found("importer", system, str(error)) from None
+    _check_run_location(importer, place)
+    remarks = [*importer.remarks]
+    if importer.runs_by and not place.is_specified:
+        if not dry_run:
+            raise invalid(
+                "connection",
+                "is needed to decide where the imported jobs run",
+                _RUN_LOCATION_HINTS[importer.runs_by],
+            )
+        remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
+    if place.connection:
+        _check_connections(services, {place.connection: "--url ..."}, namespace)
+    options = Options(
+        timezone=timezone, place=_with_placeholder_location(place, importer), encoding=encoding
+    )
+    files = unpack_files(await body_of(request), name)
+    entries = await run_in_threadpool(read_source_jobs, importer, files, options)
+    if not dry_run:  # catch up, in case another node just created some jobs
+        await services.gate.proposer.barrier()
+    write_options: dict[str, Any] = {
+        "actor": actor_of(request),
+        "request_id": sub_request_id(key, "secrets"),
+    }
+    secrets = await _assign_secret_names(services, options.secrets.values, namespace, write_options)
+    names = {old: new for old, (new, _) in secrets.items()}
+    jobs = _existing_jobs(services, namespace, key)
+    items = await run_in_threadpool(
+        plan_import,
+        system,
+        [replace(entry, document=rename_secrets(entry.document, names)) for entry in entries],
+        namespace=namespace,
+        enabled=enabled,
+        present=ExistingJobs(
+            jobs=jobs,
+            imported=await run_in_threadpool(imported_before, services, jobs, system),
+            place=place if place.is_specified else None,
+            has_place=place.is_specified or not importer.runs_by,
+            overwrite=overwrite,
+            defaults=services.gate.jobs.defaults,
+        ),
+        now=services.clock.now_us(),
+    )
+    items = await _validate_items(services, items, write_options | {"request_id": key})
+    items = refuse_unmet_dependencies(
+        await apply_source_changes(
+            services, items, write_options | {"request_id": key}, dry_run=True
+        )
+    )
+    new_documents = [item.document for item in items if item.document is not None]
+    servers = {item.found.connection: item.found.connect for item in items if item.document}
+    try:
+        _check_connections(services, {name: servers[name] for name in servers if name}, namespace)
+    except InvalidDocument as error:
+        if not dry_run:
+            raise
+        remarks = [f"before you import, {problem.hint}" for problem in error.problems] + remarks
+    secret_documents = dict(secrets.values())
+    if not dry_run:
+        named = {*secret_names_in([*new_documents, *(item.again.document for item in items)])}
+        if new_secrets := [
+            (KINDS[SECRET], secret_documents[name]) for name in secret_documents if name in named
+        ]:
+            await services.gate.resources.apply(new_secrets, **write_options)
+        if new_documents:
+            await services.gate.jobs.create(new_documents, **write_options | {"request_id": key})
+        items = await apply_source_changes(services, items, write_options | {"request_id": key})
+    rows = [_item_document(item, namespace, secret_documents) for item in items]
+    return answer(
+        {
+            "system": system,
+            "created": 0 if dry_run else len(new_documents),
+            "updated": 0 if dry_run else sum(bool(item.again.changes) for item in items),
+            "counts": counts_of(rows),
+            "remarks": remarks,
+            "items": rows,
+        }
+    )
+
+
+async def _assign_secret_names(
+    services: Services, values: Mapping[str, str], namespace: str, write_options: Mapping[str, Any]
+) -> dict[str, tuple[str, Document]]:
+    """Map each imported secret's provisional name to its final name and document.
+
+    A name is chosen that does not overwrite an existing secret with a different value.
+    """
+    named: dict[str, tuple[str, Document]] = {}
+    used_names: set[str] = set()
+    for provisional, value in values.items():
+        for name in candidate_secret_names(provisional):
+            document = {"name": name, "namespace": namespace, "value": value}
+            resources = [(KINDS[SECRET], document)]
+            if name in used_names:
+                continue
+            if await services.gate.resources.apply(resources, dry_run=True, **write_options) != [
+                "updated"
+            ]:
+                break
+        used_names.add(name)
+        named[provisional] = name, document
+    return named
+
+
+def _check_run_location(importer: Importer, location: JobPlacement) -> None:
+    """Reject run location options that do not apply to an importer's jobs."""
+    if importer.runs_by != "command" and (location.labels or location.user or location.is_here):
+        raise invalid(
+            "here",
+            "only applies to commands, as do host and user",
+            f"omit these options when importing {importer.things}",
+        )
+    if not importer.runs_by and location.connection:
+        reason = f"does not apply: {importer.things} specify where they run"
+        raise invalid("connection", reason, "leave it out")
+
+
+def _with_placeholder_location(location: JobPlacement, importer: Importer) -> JobPlacement:
+    """Use a placeholder connection, so that a dry run works before the user has chosen one."""
+    if importer.runs_by == "connection" and not location.connection:
+        return JobPlacement(connection="NAME")
+    return location
+
+
+def _check_connections(services: Services, connections: Mapping[str, str], namespace: str) -> None:
+    """Check that the connections that imported jobs refer to exist.
+
+    Raises:
+        InvalidDocument: lists each missing connection, with the command that creates it.
+    """
+    problems = []
+    for name, flags in connections.items():
+        full = name if "/" in name else f"{namespace}/{name}"
+        if services.view.resource(f"{CONNECTION}/{full}") is None:
+            hint = f"chronosctl connection set {full} {flags}"
+            problems.append(Problem("connection", f"there is no connection {full}", hint))
+    if problems:
+        raise InvalidDocument(problems)
+
+
+def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
+    """Return a namespace's jobs, except those created by an earlier try of this request."""
+    done = services.gate.proposer.accepted(key)
+    created_ids = set(done.value) if done and isinstance(done.value, list | tuple) else set()
+    return [
+        job
+        for job in services.view.jobs()
+        if job.namespace == namespace and job.id not in created_ids
+    ]
+
+
+async def _validate_items(
+    services: Services, items: list[ImportItem], write_options: dict[str, Any]
+) -> list[ImportItem]:
+    """Dry-run the new jobs and mark those that are refused, without blocking the others."""
+    new_documents = [item.document for item in items if item.document is not None]
+    if not new_documents:
+        return items
+    try:
+        await services.gate.jobs.create(new_documents, dry_run=True, **write_options)
+    except (InvalidDocument, Refused):
+        return [await _validate_item(services, item, write_options) for item in items]
+    return items
+
+
+async def _validate_item(
+    services: Services, item: ImportItem, write_options: dict[str, Any]
+) -> ImportItem:
+    if item.document is None:
+        return item
+    try:
+        await services.gate.jobs.create([item.document], dry_run=True, **write_options)
+    except InvalidDocument as error:
+        return item.refused(error.problems[0])
+    except Refused as error:
+        if error.code == "FORBIDDEN":
+            raise
+        hint = error.problems[0].hint if error.problems else ""
+        return item.refused(Problem("", error.message, hint))
+    return item
+
+
+def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -> Document:
+    entry = item.found
+    secret_names = sorted(
+        {*secret_names_in([item.document, item.again.document])}.intersection(secrets)
+    )
+    off = ["is disabled in the source system, so the job is disabled too"] if entry.is_off else []
+    notes = (
+        [f"its secrets are stored separately, as {', '.join(secret_names)}"] if secret_names else []
+    )
+    return {
+        "name": entry.name,
+        "schedule": entry.schedule,
+        "outcome": item.outcome,
+        "job": f"{namespace}/{item.job}" if item.job else None,
+        "differs": list(item.differs),
+        "changes": [change_document(change) for change in item.again.changes],
+        "conflicts": [change_document(conflict) for conflict in item.again.conflicts],
+        "notes": [*entry.notes, *off, *notes],
+        "reason": entry.reason,
+        "hint": entry.hint,
+        "next": [rfc3339(fire) for fire in item.times.here],
+        "next_there": [rfc3339(fire) for fire in item.times.there],
+    }

@@ -1,0 +1,119 @@
+"""Exports jobs as a system crontab, for /etc/cron.d."""
+
+from __future__ import annotations
+
+import shlex
+from base64 import b64encode
+from collections.abc import Iterable
+from typing import Any, Final
+
+from app.features.imports.exporters.curl import curl_arguments
+from app.features.imports.exporters.exporter import (
+    Exporter,
+    Servers,
+    UnsupportedByFormat,
+    exporters,
+)
+from app.features.imports.exporters.times import cron_schedule_for
+from engine.core.clock import SystemClock
+from engine.model.jobs.job import Job
+from engine.model.targets import options_document
+from engine.model.targets.container import arguments_of
+from engine.timing.cron import DstPolicy
+from engine.timing.dialects import Dialect
+
+_HEADER: Final = """\
+# Jobs of Chronos. Debian's cron ignores CRON_TZ: there, all run on the machine's clock.
+# m h dom mon dow user command
+SHELL=/bin/sh
+PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+"""
+_DOCKER_FLAGS: Final = (("network", "--network"), ("user", "--user"), ("directory", "--workdir"))
+
+
+def _write(jobs: Iterable[Job], servers: Servers) -> str:
+    now = SystemClock().now_us()
+    lines, zone = [_HEADER], ""
+    for job in jobs:
+        lines.append(f"# {job.namespace}/{job.name}: {' '.join(job.spec.description.split())}")
+        try:
+            times = cron_schedule_for(job, Dialect.DEBIAN, DstPolicy.DEBIAN, now)
+            user, command, notes = _command(job, servers)
+        except UnsupportedByFormat as error:
+            lines.append(f"#   is left out: {error}\n")
+            continue
+        lines += [f"#   {note}" for note in (*times.differs, *notes)]
+        if times.timezone != zone:
+            zone = times.timezone
+            lines.append(f"CRON_TZ={zone}")
+        off = "" if job.enabled else "# disabled: "
+        lines.append(f"{off}{times.cron} {user} {command}\n")
+    return "\n".join(lines)
+
+
+def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
+    """Return a job's crontab user and command, and notes on what the user must still add."""
+    target = job.spec.target
+    if target is None or target.protocol not in ("command", "ssh", "container"):
+        arguments, notes = curl_arguments(job, servers)
+        return "root", _escaped(shlex.join(["curl", *arguments]) + " >/dev/null"), notes
+    options = options_document(target)
+    env = options["env"]
+    notes = tuple(
+        f"set {name} yourself: its value is {value}"
+        for name, value in env.items()
+        if "${" in str(value)
+    )
+    plain = {name: value for name, value in env.items() if "${" not in str(value)}
+    if target.protocol == "container":
+        return "root", _escaped(_docker(options, plain)), notes
+    line = _shell(options, plain)
+    if target.protocol == "command":
+        if labels := options["labels"]:
+            notes = (*notes, f"runs on {', '.join(f'{k}={v}' for k, v in labels.items())}")
+        return options["user"] or "root", _escaped(line), notes
+    server = servers(job.spec.connection)
+    host = server.url.removeprefix("ssh://").partition("?")[0].rstrip("/")
+    login = f"{server.username}@{host}" if server.username else host
+    return "root", _escaped(shlex.join(["ssh", f"ssh://{login}", line])), notes
+
+
+def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
+    """Return a one-line shell command that includes the directory, environment and input."""
+    run = str(options["run"])
+    if "\n" in run.strip():
+        text = b64encode(run.encode()).decode()
+        run = f'{options["shell"]} -c "$(echo {text} | base64 -d)"'
+    elif options["shell"] != "/bin/sh":
+        run = shlex.join([options["shell"], "-c", run])
+    if options["directory"]:
+        run = f"cd {shlex.quote(options['directory'])} && {run}"
+    if env:
+        assignments = " ".join(f"{name}={shlex.quote(value)}" for name, value in env.items())
+        run = f"export {assignments}; {run}"
+    if options["input"]:
+        run = f"printf %s {shlex.quote(options['input'])} | ({run})"
+    return run
+
+
+def _docker(options: dict[str, Any], env: dict[str, str]) -> str:
+    arguments = ["docker", "run", "--rm"]
+    for name, flag in _DOCKER_FLAGS:
+        arguments += [flag, options[name]] if options[name] else []
+    for name, value in env.items():
+        arguments += ["-e", f"{name}={value}"]
+    for volume in options["volumes"]:
+        arguments += ["-v", volume]
+    entry = arguments_of(options["entrypoint"])
+    arguments += ["--entrypoint", entry[0]] if entry else []
+    return shlex.join([*arguments, options["image"], *entry[1:], *arguments_of(options["command"])])
+
+
+def _escaped(command: str) -> str:
+    """Escape a command for cron, which needs a single line and treats % specially."""
+    return " ".join(command.splitlines()).replace("%", r"\%")
+
+
+exporters.register("crontab")(
+    Exporter(title="crontab", file_name="chronos-jobs", media_type="text/plain", write=_write)
+)

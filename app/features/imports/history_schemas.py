@@ -1,0 +1,84 @@
+"""API models for importing past runs and loading demo data."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class FinishedExecution(Shape):
+    """A run that finished in another system, to be imported into the history.
+
+    Identify its job by `job_id`, or by name and namespace.
+    """
+
+    job_id: str = ""
+    job_name: str = ""
+    namespace: str = "default"
+    scheduled_time: str | None = None
+    started_at: str | None = None
+    completed_at: str
+    status: Literal["success", "failed", "skipped", "cancelled", "unknown"]
+    attempts: int = 1
+    status_code: int = 0
+    error: str = ""
+    trigger: Literal["schedule", "manual", "replay", "event", "workflow"] = "schedule"
+    run_id: str = Field(
+        "", max_length=500, description=("Distinguishes runs of the same job at the same time.")
+    )
+
+
+class HistoryImport(Shape):
+    """A batch of past runs to import. With `dry_run`, the batch is only validated."""
+
+    label: str
+    executions: list[FinishedExecution] = Field(min_length=1, max_length=5000)
+    dry_run: bool = False
+
+
+class RefusedRow(Shape):
+    """A validation error in one run of an imported batch. `row` counts from 0."""
+
+    row: int
+    field: str
+    reason: str
+    hint: str
+
+
+class HistoryImported(Shape):
+    """The result of importing a batch of past runs. `duplicate_rows` count from 0."""
+
+    label: str
+    imported: int
+    duplicates: int
+    refused: int
+    duplicate_rows: list[int]
+    refusals: list[RefusedRow]
+    dry_run: bool
+
+
+class DemoHistory(Shape):
+    """The synthetic demo history stored under `label`, and how much this request added."""
+
+    label: str
+    days: int
+    executions: int
+    imported: int
+
+
+class DemoLoaded(Shape):
+    """The number of demo jobs created, and the demo history if it was requested."""
+
+    created: int
+    namespace: str
+    history: DemoHistory | None
+
+
+class DemoCleared(Shape):
+    """The number of demo jobs deleted. Their run history is retained."""
+
+    deleted: int
+    history: Literal["stays"]

@@ -1,0 +1,68 @@
+"""Packs the input of `chronosctl import`, and formats the result for each imported item."""
+
+from __future__ import annotations
+
+import io
+import json
+import tarfile
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from textwrap import shorten
+from typing import Any, Final
+
+from app.features.imports.importers.files import BYTES_MAX, FILES_MAX
+from app.formats.text import read_bytes
+from engine.core.errors import InvalidDocument, Problem
+
+VALUE_MAX: Final = 200
+_INDENT: Final = " " * 9
+
+
+def pack_import_input(path: Path) -> bytes:
+    """Return the content of a file, or of a directory as a tar archive.
+
+    Raises:
+        InvalidDocument: the input cannot be read, or exceeds the size limit.
+    """
+    if not path.is_dir():
+        return read_bytes(path, BYTES_MAX)
+    files = [file for file in sorted(path.rglob("*")) if file.is_file()]
+    total = sum(file.stat().st_size for file in files)
+    if len(files) > FILES_MAX or total > BYTES_MAX:
+        reason = f"has {len(files)} files with {total >> 10} kB"
+        hint = (
+            f"the limit is {FILES_MAX} files with {BYTES_MAX >> 10} kB: pass only the files "
+            "that define jobs"
+        )
+        raise InvalidDocument([Problem(str(path), reason, hint)])
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode="w") as archive:
+        for file in files:
+            archive.add(file.resolve(), file.relative_to(path))
+    return buffer.getvalue()
+
+
+def item_lines(items: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Yield the outcome of each imported item, with its reasons, changes and conflicts."""
+    for item in items:
+        schedule = f"  {item['schedule']}" if item["schedule"] else ""
+        job = f"  -> {item['job']}" if item["job"] else ""
+        yield f"{item['outcome']:<8} {item['name']}{schedule}{job}"
+        if item["reason"]:
+            hint = f" ({item['hint']})" if item["hint"] else ""
+            yield f"{_INDENT}{item['reason']}{hint}"
+        yield from (f"{_INDENT}{note}" for note in (*item["differs"], *item["notes"]))
+        for diff in item["changes"]:
+            yield f"{_INDENT}{diff['field']}: {_value(diff['here'])} -> {_value(diff['there'])}"
+        for diff in item["conflicts"]:
+            both = f"stays {_value(diff['here'])}, and there it is {_value(diff['there'])}"
+            yield f"{_INDENT}{diff['field']}: {both} (--overwrite)"
+        if item["next"] != item["next_there"]:
+            yield f"{_INDENT}next here:  {'  '.join(item['next'])}"
+            yield f"{_INDENT}next there: {'  '.join(item['next_there'])}"
+
+
+def _value(value: Any) -> str:
+    """Format a field value to fit on one terminal line."""
+    text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+    return shorten(text, VALUE_MAX, placeholder="...") or "nothing"

@@ -1,0 +1,131 @@
+"""The importer interface: a source system's name, export commands and reader.
+
+A reader converts each scheduled item into a job and lists the differences in behaviour. Comparing
+fire times, naming, handling duplicates, reporting and writing are shared by all importers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Final, Literal, TypeAlias
+
+from app.features.imports.importers.files import ImportFile
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.secrets import ExtractedSecrets
+from engine.core.ids import Instant
+from engine.core.registry import Registry
+from engine.model.jobs.job import Document
+
+SOURCE: Final = "source"
+"""Tag that names the system from which a job was imported."""
+ORIGIN: Final = "origin"
+"""Tag with a job's name in its source system, by which a later import recognizes it."""
+FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
+"""A function that returns a given number of fire times after an instant."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Options:
+    """Options for converting the items of an export into jobs.
+
+    Attributes:
+        timezone: the time zone for schedules that specify none.
+        place: where the imported jobs run.
+        encoding: the encoding of files that are not Unicode.
+        secrets: collects the secrets that readers extract from the export.
+    """
+
+    timezone: str = "UTC"
+    place: JobPlacement = field(default_factory=JobPlacement)
+    encoding: str = ""
+    secrets: ExtractedSecrets = field(default_factory=ExtractedSecrets)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Found:
+    """A scheduled item in another system, and the job that it is converted into.
+
+    Attributes:
+        name: its name in the source system, which is unique and the same in every export.
+        schedule: its schedule as written in the source system.
+        document: the job definition without a namespace, or None if it cannot be imported.
+        reason: why it cannot be imported; `hint` says what to do about it.
+        differs: how the job behaves differently from the original.
+        notes: remarks for the user that do not concern a change in behaviour.
+        fires: its fire times by the source system's rules, or None if Chronos has the same rules.
+        needs: the source names of other items, used in `document` in place of their job names.
+        is_off: whether it is disabled in the source system.
+        connection: the name of a connection that the job needs; `connect` has the flags to create
+            it.
+    """
+
+    name: str
+    schedule: str = ""
+    document: Document | None = None
+    reason: str = ""
+    hint: str = ""
+    differs: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    fires: FireTimeSource | None = None
+    needs: tuple[str, ...] = ()
+    is_off: bool = False
+    connection: str = ""
+    connect: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Importer:
+    """Describes a system from which jobs can be imported.
+
+    Attributes:
+        title: the system's display name.
+        things: the plural noun for what is imported, such as "CronJobs".
+        export: the commands that produce an export file in that system.
+        read: yields all scheduled items in the files, in order.
+        runs_by: what the user must choose for the jobs to run: a connection, a location for
+            commands, or nothing if each item has its own target.
+        remarks: notes that apply to all of the system's jobs, and so are shown only once.
+        origin: returns the source name of an imported job from its document, or "" if it has none.
+        stays: for systems whose items are named by their content and recorded in the job
+            description, functions that return the part of a name that survives an edit, most
+            reliable first.
+    """
+
+    title: str
+    things: str
+    export: tuple[str, ...]
+    read: Callable[[Sequence[ImportFile], Options], Iterator[Found]]
+    runs_by: Literal["connection", "command", ""] = ""
+    remarks: tuple[str, ...] = ()
+    origin: Callable[[Document], str] = lambda job: job["tags"].get(ORIGIN, "")
+    stays: tuple[Callable[[str], str], ...] = ()
+
+
+importers: Final = Registry[Importer](
+    "importer",
+    package="app.importers.systems",
+    group="chronos.importers",
+    has=Importer.__slots__,
+)
+"""Registry of all importers, by the name that users type."""
+
+
+def convert_or_refuse(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
+    """Convert one item of an export, marking it as refused if it is malformed.
+
+    This prevents one malformed item from blocking the others.
+    """
+    try:
+        converted = read()
+        return [converted] if isinstance(converted, Found) else [*converted]
+    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        reason = (
+            f"is not in the expected export format ({type(error).__name__}: {str(error)[:100]})"
+        )
+        return [refused_job(name, reason, "export it again")]
+
+
+def refused_job(name: str, reason: str, hint: str, schedule: str = "") -> Found:
+    """Return the result for an item that cannot be imported."""
+    return Found(name=name, schedule=schedule, reason=reason, hint=hint)

@@ -1,0 +1,329 @@
+"""Plans an import: decides the outcome of each exported item, for any source system."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import count, islice
+from typing import Final, Literal, TypeAlias
+
+from app.features.imports.importers.files import ImportFile
+from app.features.imports.importers.importer import (
+    ORIGIN,
+    SOURCE,
+    Found,
+    Importer,
+    Options,
+    importers,
+)
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.reimport import ReimportPlan, plan_reimport
+from app.features.imports.importers.schedule_comparison import (
+    NO_FIRE_TIMES,
+    ScheduleComparison,
+    compare_fire_times,
+)
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.document import Defaults, job_document, parse_job
+from engine.model.jobs.job import Document, Job
+from engine.timing.parse import MANUALLY, is_reboot
+
+ITEMS_MAX: Final = 5_000
+"""Maximum number of items in an import. All jobs are created in one Raft log entry."""
+_NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
+_NAME_MAX: Final = 120
+
+Outcome: TypeAlias = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
+EQUAL: Final = "equal"
+DIFFERS: Final = "differs"
+REFUSED: Final = "refused"
+KNOWN: Final = "known"
+CHANGED: Final = "changed"
+CONFLICT: Final = "conflict"
+GONE: Final = "gone"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportItem:
+    """One item of an export, and the outcome of importing it.
+
+    Attributes:
+        found: the item as the importer read it.
+        outcome: `equal` and `differs` create a job. For an existing job it is `known` (unchanged),
+            `changed` (in the source), `conflict` (with edits in Chronos) or `gone` (from the
+            source).
+        job: the job's name within its namespace.
+        document: the definition of the job to create.
+        times: the next fire times in Chronos and in the source system.
+        differs: how the job behaves differently from the original.
+        same: the job from an earlier import of the item; `again` says how it is updated.
+    """
+
+    found: Found
+    outcome: Outcome
+    job: str = ""
+    document: Document | None = None
+    times: ScheduleComparison = NO_FIRE_TIMES
+    differs: tuple[str, ...] = ()
+    same: Job | None = None
+    again: ReimportPlan = field(default_factory=ReimportPlan)
+
+    def refused(self, problem: Problem) -> ImportItem:
+        """Return a copy of this import item marked as refused because of `problem`."""
+        reason = f"{problem.field}: {problem.reason}" if problem.field else problem.reason
+        source_job = replace(self.found, reason=reason, hint=problem.hint)
+        return ImportItem(found=source_job, outcome=REFUSED)
+
+
+def read_source_jobs(
+    importer: Importer, files: Sequence[ImportFile], options: Options
+) -> list[Found]:
+    """Read all scheduled items from the files of an export.
+
+    Raises:
+        InvalidDocument: a file cannot be read, or the files have no items or too many.
+    """
+    source_jobs = list(islice(importer.read(files, options), ITEMS_MAX + 1))
+    if len(source_jobs) > ITEMS_MAX:
+        reason = f"has more than {ITEMS_MAX} {importer.things}"
+        raise InvalidDocument([Problem(files[0].name, reason, "divide it")])
+    if not source_jobs:
+        hint = f"create the export with: {importer.export[0]}"
+        name = files[0].name if files else "file"
+        raise InvalidDocument([Problem(name, f"has no {importer.things}", hint)])
+    return source_jobs
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExistingJobs:
+    """The contents of the target namespace before an import, and the import's settings.
+
+    Attributes:
+        jobs: all jobs in the namespace.
+        imported: the last imported definition of each imported job, by ID; see
+            `imported_baselines`.
+        place: where the imported jobs run, if the user specified it.
+        has_place: whether the location is settled, so that the user need not specify it.
+        overwrite: whether the source wins when users changed the same field.
+        defaults: the values for fields that a job document leaves out.
+    """
+
+    jobs: Sequence[Job] = ()
+    imported: Mapping[JobId, Document] = field(default_factory=dict)
+    place: JobPlacement | None = None
+    has_place: bool = True
+    overwrite: bool = False
+    defaults: Defaults = field(default_factory=Defaults)
+
+    def before(self, job: Job) -> Document:
+        """Return a job's last imported definition, or its current one if that is unknown."""
+        return self.imported.get(job.id) or job_document(job)
+
+    def has_same_placement(self, job: Job) -> bool | None:
+        """Return whether a job was imported for this import's location, or None if unknown."""
+        return True if self.place is None else self.place.runs(self.before(job))
+
+
+def plan_import(
+    system: str,
+    source_jobs: Sequence[Found],
+    *,
+    namespace: str,
+    enabled: bool,
+    present: ExistingJobs,
+    now: Instant,
+) -> list[ImportItem]:
+    """Return the outcome of each exported item, followed by jobs no longer in the export.
+
+    Args:
+        system: the name of the importer that read the items.
+        source_jobs: the items, in order.
+        namespace: the namespace for the jobs.
+        enabled: whether to enable the jobs that are enabled in the source system.
+        present: the current contents of the namespace.
+        now: the instant from which fire times are compared.
+    """
+    importer, jobs_by_origin = importers.get(system), defaultdict[str, list[Job]](list)
+    for job in present.jobs:
+        # An identical line from another machine is a different job.
+        if job.spec.tags.get(SOURCE) == system and present.has_same_placement(job) is not False:
+            jobs_by_origin[importer.origin(present.before(job))].append(job)
+    names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
+    used_names, chosen = {job.name for job in present.jobs}, list[tuple[Found, Job | None]]()
+    for original, same in zip(
+        source_jobs,
+        _match_existing_jobs(source_jobs, jobs_by_origin, importer, present),
+        strict=True,
+    ):
+        if original.document is None:
+            chosen.append((original, same))
+            continue
+        name = same.name if same else _allocate_name(str(original.document["name"]), used_names)
+        names[original.name] = name
+        needs = tuple(
+            dependency for dependency in original.needs if dependency not in jobs_by_origin
+        )
+        source_job = replace(original, document=original.document | {"name": name}, needs=needs)
+        chosen.append((source_job, same))
+    items: list[ImportItem] = []
+    for source_job, same in chosen:
+        if source_job.document is None:
+            items.append(ImportItem(found=source_job, outcome=REFUSED))
+            continue
+        document = {
+            "tags": {SOURCE: system, ORIGIN: source_job.name},
+            **_with_job_names(source_job.document, names),
+            "namespace": namespace,
+            "enabled": enabled and not source_job.is_off,
+        }
+        if str(document.get("starts_at") or "9") <= str(rfc3339(now)):
+            del document["starts_at"]  # a start time in the past has no effect
+        if same and importer.stays and source_job.name == importer.origin(present.before(same)):
+            # only its position in the file has changed
+            document["description"] = same.spec.description
+        items.append(_classify(source_job, document, same, present, now))
+    return items + [
+        _removed_item(name, job) for name, jobs in jobs_by_origin.items() for job in jobs
+    ]
+
+
+def _match_existing_jobs(
+    source_jobs: Sequence[Found],
+    jobs_by_origin: dict[str, list[Job]],
+    importer: Importer,
+    present: ExistingJobs,
+) -> list[Job | None]:
+    """Return the existing job for each exported item, and remove it from `jobs_by_origin`.
+
+    A job that does not specify where it runs may come from another machine, so it only matches an
+    identical item.
+    """
+    matches = [
+        jobs_by_origin[source_job.name].pop(0) if jobs_by_origin.get(source_job.name) else None
+        for source_job in source_jobs
+    ]
+    for stays in importer.stays:
+        alike = defaultdict[str, list[tuple[str, Job]]](list)
+        for name, jobs in jobs_by_origin.items():
+            alike[stays(name)] += [(name, job) for job in jobs if present.has_same_placement(job)]
+        for index, source_job in enumerate(source_jobs):
+            if (
+                matches[index] is None
+                and source_job.document
+                and (same := alike.get(stays(source_job.name)))
+            ):
+                name, job = same.pop(0)
+                jobs_by_origin[name].remove(job)
+                matches[index] = job
+    return matches
+
+
+def _removed_item(name: str, job: Job) -> ImportItem:
+    source_job = Found(
+        name=name,
+        schedule=job.spec.schedule,
+        reason="was imported earlier, but is no longer in the export",
+        hint=f"if it is no longer needed: chronosctl job delete {job.namespace}/{job.name}",
+    )
+    return ImportItem(found=source_job, outcome=GONE, job=job.name)
+
+
+def refuse_unmet_dependencies(items: Sequence[ImportItem]) -> list[ImportItem]:
+    """Return the items, also refusing those that depend on an item that is not imported."""
+    result = list(items)
+    while True:
+        available = {item.found.name for item in result if item.job}
+        lost = {
+            index: missing
+            for index, item in enumerate(result)
+            if item.document and (missing := [*{*item.found.needs}.difference(available)])
+        }
+        if not lost:
+            return result
+        for index, missing in lost.items():
+            reason = f"depends on {missing[0]}, which is not imported"
+            result[index] = result[index].refused(Problem("", reason, "fix that item first"))
+
+
+def _with_job_names(document: Document, names: Mapping[str, str]) -> Document:
+    """Replace the source names in a document's dependencies and steps with job names."""
+    updated = dict(document)
+    if waits := updated.get("dependencies"):
+        updated["dependencies"] = [names.get(dependency, dependency) for dependency in waits]
+    steps = (updated.get("dispatch") or {}).get("workflow")
+    for node in steps["nodes"].values() if steps else ():
+        if node["type"] == "job":
+            node["config"]["job"] = names.get(node["config"]["job"], node["config"]["job"])
+    return updated
+
+
+def _allocate_name(preferred: str, used_names: set[str]) -> str:
+    """Reserve and return a valid job name, adding a numeric suffix if the name is taken."""
+    name = _NOT_IN_NAMES.sub("-", preferred).strip("-._")[:_NAME_MAX] or "job"
+    names = (name if number == 1 else f"{name}-{number}" for number in count(1))
+    chosen = next(candidate for candidate in names if candidate not in used_names)
+    used_names.add(chosen)
+    return chosen
+
+
+def _classify(
+    source_job: Found, document: Document, job: Job | None, present: ExistingJobs, now: Instant
+) -> ImportItem:
+    """Decide an item's outcome by comparing its original behaviour with the new job's."""
+    try:
+        spec, _ = parse_job(document, defaults=present.defaults)
+        schedule = spec.fires("", None)
+    except InvalidDocument as error:
+        return ImportItem(found=source_job, outcome=REFUSED).refused(error.problems[0])
+    times = compare_fire_times(schedule, source_job.fires, spec.timezone, now)
+    if not times.here and spec.schedule != MANUALLY and not is_reboot(spec.schedule):
+        over = Problem("", "has no future fire times", "no action is needed")
+        return ImportItem(found=source_job, outcome=REFUSED).refused(over)
+    if job is not None:
+        reimport = plan_reimport(
+            job,
+            present.imported.get(job.id),
+            document,
+            spec,
+            now=now,
+            overwrite=present.overwrite,
+            has_place=present.has_place,
+        )
+        outcome: Outcome = (
+            CONFLICT if reimport.conflicts else CHANGED if reimport.changes else KNOWN
+        )
+        kept_note = (
+            f"these edits made in Chronos are kept: {', '.join(reimport.kept)}"
+            if reimport.kept
+            else ""
+        )
+        return ImportItem(
+            found=source_job,
+            outcome=outcome,
+            job=job.name,
+            times=times,
+            differs=(kept_note,) if kept_note else (),
+            same=job,
+            again=reimport,
+        )
+    differs = (times.how, *source_job.differs) if times.how else source_job.differs
+    return ImportItem(
+        found=source_job,
+        outcome=DIFFERS if differs else EQUAL,
+        job=document["name"],
+        document=document,
+        times=times,
+        differs=differs,
+    )
+
+
+def counts_of(items: Iterable[Mapping[str, str]]) -> dict[str, int]:
+    """Count the import items with each outcome, in display order."""
+    counts = dict.fromkeys((EQUAL, DIFFERS, REFUSED, KNOWN, CHANGED, CONFLICT, GONE), 0)
+    for item in items:
+        counts[item["outcome"]] += 1
+    return counts

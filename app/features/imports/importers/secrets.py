@@ -1,0 +1,79 @@
+"""Extracts secret values from an export, and replaces them with secret references."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from itertools import count
+from typing import Any, Final
+
+from engine.model.targets.shell_command import holds_secret
+
+_REFERENCE: Final = re.compile(r"\$\{secret:([^}]+)\}")
+_NOT_IN_NAMES: Final = re.compile(r"[^a-z0-9.-]+")
+
+
+class ExtractedSecrets:
+    """The secrets extracted during one import, by name.
+
+    A variable that occurs several times with the same value becomes one secret.
+    """
+
+    def __init__(self) -> None:
+        self.values: dict[str, str] = {}
+
+    def keep(self, variable: str, value: str) -> str:
+        """Store a variable's secret value, and return the reference that a job uses for it.
+
+        >>> ExtractedSecrets().keep("PG_PASSWORD", "x")
+        '${secret:pg-password}'
+        """
+        name = next(
+            candidate
+            for candidate in candidate_secret_names(variable)
+            if self.values.get(candidate, value) == value
+        )
+        self.values[name] = value
+        return reference(name)
+
+    def extract_from_env(self, env: Mapping[str, str]) -> dict[str, str]:
+        """Return an environment with its secret values stored and replaced by references."""
+        return {
+            name: self.keep(name, value) if holds_secret(name, value) else value
+            for name, value in env.items()
+        }
+
+
+def candidate_secret_names(variable: str) -> Iterator[str]:
+    """Yield candidate secret names for a variable, in order of preference."""
+    name = _NOT_IN_NAMES.sub("-", variable.lower()).strip("-.") or "secret"
+    return (name if number == 1 else f"{name}-{number}" for number in count(1))
+
+
+def reference(name: str) -> str:
+    """Return the `${secret:NAME}` reference to a secret."""
+    return f"${{secret:{name}}}"
+
+
+def rename_secrets(value: Any, names: Mapping[str, str]) -> Any:
+    """Return a document with its secret references renamed according to `names`.
+
+    >>> rename_secrets({"a": ["${secret:pg}"]}, {"pg": "pg-2"})
+    {'a': ['${secret:pg-2}']}
+    """
+    if isinstance(value, str):
+        return _REFERENCE.sub(lambda match: reference(names.get(match[1], match[1])), value)
+    if isinstance(value, dict):
+        return {key: rename_secrets(item, names) for key, item in value.items()}
+    if isinstance(value, list):
+        return [rename_secrets(item, names) for item in value]
+    return value
+
+
+def secret_names_in(value: Any) -> Iterator[str]:
+    """Yield the names of the secrets that a document refers to."""
+    if isinstance(value, str):
+        yield from _REFERENCE.findall(value)
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from secret_names_in(item)

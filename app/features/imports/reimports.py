@@ -1,0 +1,80 @@
+"""Updates previously imported jobs with the changes made in their source system."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from app.features.imports.importers.importer import SOURCE
+from app.features.imports.importers.reimport import (
+    REIMPORT_COMMENT,
+    ReimportPlan,
+    imported_baselines,
+)
+from app.features.imports.importers.report import ImportItem
+from app.node.services import Services
+from app.writes.refused import Refused
+from engine.core.errors import InvalidDocument, NotReady, Problem
+from engine.core.ids import JobId, sub_request_id
+from engine.history.queries.job_patterns import imported_versions
+from engine.model.jobs.job import Document, Job
+
+HISTORY_WAIT_S: Final = 10.0
+MAX_CONCURRENT_UPDATES: Final = 50
+"""Maximum number of job updates that wait for the Raft log concurrently."""
+
+
+def imported_before(services: Services, jobs: Sequence[Job], system: str) -> dict[JobId, Document]:
+    """Return what was last imported for each job from a system, based on the job versions.
+
+    Raises:
+        NotReady: this node's history does not have all versions yet.
+    """
+    imported = [job for job in jobs if job.spec.tags.get(SOURCE) == system]
+    edited = [job.id for job in imported if job.version > 1]
+    if edited and not services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S):
+        raise NotReady("this node's history is behind; retry after a moment")
+    versions = imported_versions(services.history, edited, REIMPORT_COMMENT) if edited else {}
+    return imported_baselines(imported, versions)
+
+
+async def apply_source_changes(
+    services: Services,
+    items: Sequence[ImportItem],
+    options: dict[str, Any],
+    *,
+    dry_run: bool = False,
+) -> list[ImportItem]:
+    """Apply source changes to imported jobs. A refused update does not block the others."""
+    at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
+
+    async def update(item: ImportItem) -> ImportItem:
+        if item.same is None or item.again.document is None:
+            return item
+        async with at_once:
+            try:
+                await services.gate.jobs.update(
+                    item.same.id,
+                    item.again.document,
+                    actor=options["actor"],
+                    request_id=sub_request_id(options["request_id"], item.same.id),
+                    if_version=item.same.version,
+                    comment=REIMPORT_COMMENT,
+                    dry_run=dry_run,
+                    said=item.again.said,
+                )
+            except InvalidDocument as error:
+                return _mark_refused(item, error.problems[0])
+            except Refused as error:
+                hint = error.problems[0].hint if error.problems else ""
+                return _mark_refused(item, Problem("", error.message, hint))
+        return item
+
+    return await asyncio.gather(*(update(item) for item in items))
+
+
+def _mark_refused(item: ImportItem, problem: Problem) -> ImportItem:
+    """Mark an imported job as unchanged because the cluster rejected its update."""
+    return replace(item.refused(problem), job=item.job, same=item.same, again=ReimportPlan())

@@ -1,0 +1,185 @@
+"""Imports finished runs from other systems into the history, once per import label."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from app.writes.proposer import Proposer
+from app.writes.refused import Refused, refused
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant, imported_execution_id, imported_job_id
+from engine.model.runs.finished_run import FinishedRun
+from engine.state.messages import Accepted
+from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
+from engine.state.rules.imports import IMPORT_ROWS_MAX
+from engine.state.view import View
+
+BYTES_MAX: Final = 4 << 20
+ROW_BYTES: Final = 200
+"""Approximate size of an imported run in the Raft log, excluding its error text."""
+TRIES: Final = 5
+WAIT_S: Final = 10.0
+_LABEL: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+
+FindImported = Callable[[str, Sequence[str], int, float], tuple[int, dict[str, Instant]]]
+
+
+@dataclass(frozen=True, slots=True)
+class Imported:
+    """Result of a history import: the number of new runs, and the indexes of the duplicates."""
+
+    imported: int
+    repeated: tuple[int, ...]
+
+
+class Imports:
+    """Write operations that import past runs into the history.
+
+    Args:
+        proposer: proposes the commands.
+        view: the state with the jobs and each label's latest import.
+        find: returns the runs that were already imported under a label, like `Queries.known`.
+    """
+
+    def __init__(self, proposer: Proposer, view: View, find: FindImported):
+        self._proposer = proposer
+        self._view = view
+        self._find = find
+
+    async def take(
+        self,
+        label: str,
+        runs: Sequence[FinishedRun],
+        *,
+        actor: str,
+        request_id: str,
+        dry_run: bool = False,
+    ) -> Imported:
+        """Import finished runs into the history, skipping those already imported under the label.
+
+        Raises:
+            InvalidDocument: the label is invalid, or the batch is empty or too large.
+            Refused: other imports under the same label kept interfering.
+            NotReady: this node's history is too far behind to detect duplicates.
+        """
+        _check(label, runs)
+        # Check permissions first, because even a dry run reveals which runs exist.
+        namespaces = dict.fromkeys(run.namespace for run in runs)
+        jobs = tuple(ImportedJob("", namespace, "", {}) for namespace in namespaces)
+        asked_for = ImportExecutions(label=label, known_upto=0, jobs=jobs, runs=())
+        self._proposer.check(asked_for, actor)
+        names = [_candidate_ids(label, run) for run in runs]
+        candidates = list({run_id for known_as in names for run_id in known_as})
+        text = "".join(run_id for known_as in names for run_id in known_as)
+        batch = hashlib.blake2b(text.encode(), digest_size=8).hexdigest()
+        for number in range(TRIES):
+            latest = self._view.last_import(label)
+            upto, existing = await asyncio.to_thread(self._find, label, candidates, latest, WAIT_S)
+            ids = _assign_ids(runs, names, existing)
+            repeated = tuple(index for index, identity in enumerate(ids) if identity is None)
+            fresh = len(runs) - len(repeated)
+            if dry_run or not fresh:
+                return Imported(fresh, repeated)
+            chosen = [
+                (run_id, run) for run_id, run in zip(ids, runs, strict=True) if run_id is not None
+            ]
+            command = self._command(label, upto, chosen)
+            # Results are cached by request ID. Each try therefore needs its own ID, and so does a
+            # different batch that is sent under the same key.
+            result = await self._proposer.send(command, actor, f"{request_id}:{batch}:{number}")
+            if isinstance(result, Accepted):
+                return Imported(fresh, repeated)
+            if result.code != "CONFLICT":
+                raise refused(result)
+        raise Refused(
+            "CONFLICT", f"other imports under the label {label} are in progress; try again"
+        )
+
+    def _command(
+        self, label: str, upto: int, chosen: Sequence[tuple[str, FinishedRun]]
+    ) -> ImportExecutions:
+        """Build the import command. A job that does not exist here gets an import-specific ID."""
+        job_indexes: dict[tuple[str, str], int] = {}
+        jobs: list[ImportedJob] = []
+        rows: list[ImportedRun] = []
+        for identity, run in chosen:
+            key = (run.namespace, run.name)
+            job_index = job_indexes.get(key)
+            if job_index is None:
+                job_index = job_indexes[key] = len(jobs)
+                job = self._view.job(f"{run.namespace}/{run.name}")
+                job_id = job.id if job else imported_job_id(label, *key)
+                jobs.append(ImportedJob(job_id, *key, dict(job.spec.tags) if job else {}))
+            rows.append(
+                ImportedRun(
+                    identity,
+                    job_index,
+                    run.scheduled_us,
+                    run.started_us,
+                    run.completed_us,
+                    run.status,
+                    run.trigger,
+                    run.attempts,
+                    run.status_code,
+                    run.error,
+                )
+            )
+        return ImportExecutions(label=label, known_upto=upto, jobs=tuple(jobs), runs=tuple(rows))
+
+
+def _check(label: str, runs: Sequence[FinishedRun]) -> None:
+    if not _LABEL.fullmatch(label):
+        hint = "use 1 to 64 letters, digits, '.', '_' or '-', such as airflow-2026"
+        raise InvalidDocument([Problem("label", f"{label[:80]!r} is not a valid label", hint)])
+    if not 1 <= len(runs) <= IMPORT_ROWS_MAX:
+        hint = f"the limit is 1 to {IMPORT_ROWS_MAX} runs per request: send several batches"
+        raise InvalidDocument([Problem("executions", f"{len(runs)} executions", hint)])
+    size = sum(len(run.error.encode("utf-8", "replace")) + ROW_BYTES for run in runs)
+    if size > BYTES_MAX:
+        hint = f"the limit is {BYTES_MAX} bytes per request: send several batches"
+        raise InvalidDocument([Problem("executions", f"about {size} bytes", hint)])
+
+
+def _candidate_ids(label: str, run: FinishedRun) -> tuple[str, ...]:
+    """Return an imported run's possible IDs: by time, by end time, and by its source ID.
+
+    A fire time has only one run, even if its end time has changed. A start time may have several.
+    """
+    parts = (label, run.namespace, run.name, run.scheduled_us)
+    by_time = imported_execution_id(*parts)
+    if run.is_fire_time and not run.run_id:
+        return (by_time,)
+    by_end = imported_execution_id(*parts, f"end:{run.completed_us}")
+    if not run.run_id:
+        return by_time, by_end
+    return by_time, by_end, imported_execution_id(*parts, f"run:{run.run_id}")
+
+
+def _assign_ids(
+    runs: Sequence[FinishedRun], names: Sequence[tuple[str, ...]], existing: Mapping[str, Instant]
+) -> list[str | None]:
+    """Return each run's new ID, or None if it is already imported or earlier in the batch.
+
+    A run that was first imported without a source ID is recognized by its end time if it is
+    imported again with one.
+    """
+    taken = dict(existing)
+    ids: list[str | None] = []
+    for run, (by_time, *other_ids) in zip(runs, names, strict=True):
+        if run.run_id:
+            by_end, chosen = other_ids
+            is_there = (
+                chosen in taken or by_end in existing or existing.get(by_time) == run.completed_us
+            )
+        else:
+            ended = taken.get(by_time)
+            chosen = by_time if ended is None or not other_ids else other_ids[0]
+            is_there = chosen in taken or ended == run.completed_us
+        taken[chosen] = run.completed_us
+        ids.append(None if is_there else chosen)
+    return ids

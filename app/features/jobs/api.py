@@ -1,0 +1,401 @@
+"""Job routes: list, create, read, enable, disable and delete, plus fire times and stats."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Sequence
+from heapq import nlargest, nsmallest
+from operator import itemgetter
+from typing import Annotated, Any, Final, Literal
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import (
+    LIMIT_MAX,
+    Cursor,
+    IfVersion,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    find_job,
+    instant,
+    job_response,
+    parse_tag_filters,
+    services_of,
+    window_us,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.fire_times import FIRES_PREVIEWED, past_fires, timing_document, why_document
+from app.api.paging import decode_cursor, encode_cursor
+from app.api.problems import Refusal, answer, fetched, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.jobs.recent import job_list_extras
+from app.features.jobs.schemas import (
+    Batch,
+    Created,
+    EditedJob,
+    Job,
+    JobDocument,
+    Jobs,
+    JobStats,
+    NextFires,
+)
+from app.features.jobs.schemas import Why as WhyShape
+from app.features.pauses.explanations import explain_fire_time
+from app.writes.jobs import JOBS_MAX
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.job import Job as StoredJob
+from engine.state.view import View, name_key
+
+router = ApiRouter(
+    prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
+)
+
+Sort = Literal[
+    "name", "-name", "next_run", "-next_run", "last_run", "-last_run", "created_at", "-created_at"
+]
+SortKey = tuple[Any, str, str]
+"""Sort key of a job: the requested field, then the namespace and name as tiebreakers."""
+KeyedJob = tuple[SortKey, StoredJob]
+_NEVER: Final = 1 << 60
+
+
+@router.get("", responses=documents(200, Envelope[Jobs], 400))
+async def list_jobs(
+    request: Request,
+    namespace: str | None = None,
+    enabled: bool | None = None,
+    tag: Annotated[
+        list[str] | None,
+        Query(
+            description=(
+                "Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags."
+            )
+        ),
+    ] = None,
+    q: Annotated[
+        str | None,
+        Query(description=("Only jobs with these words in their name, description, URL or tags.")),
+    ] = None,
+    sort: Sort = "name",
+    recent: Annotated[
+        int,
+        Query(
+            ge=0,
+            le=50,
+            description=(
+                "Add this many `recent_runs`, and the schedule description `words`, to each job."
+            ),
+        ),
+    ] = 0,
+    limit: Limit = LIMIT_MAX,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List jobs with optional filters. The default order is by namespace and name."""
+    services = services_of(request)
+    predicate = _filter(namespace, enabled, tag or [], q)
+    after: SortKey | None = None
+    if cursor is not None:
+        kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
+        written, *key_parts = decode_cursor(cursor, kinds)
+        if written != sort:
+            raise invalid(
+                "cursor", f"was created for sort={written}", "use the same sort on every page"
+            )
+        after = (key_parts[0], str(key_parts[1]), str(key_parts[2]))
+    # Run off the event loop, because scanning 100,000 jobs would delay every other response.
+    page, total, has_more = await run_in_threadpool(
+        _page, services.view, predicate, sort, after, limit, offset
+    )
+    job_documents = [job_response(services, job) for _, job in page]
+    if recent:
+        more_of = await run_in_threadpool(
+            job_list_extras, services, [job for _, job in page], recent
+        )
+        job_documents = [job | extras for job, extras in zip(job_documents, more_of, strict=True)]
+    return fetched(
+        request,
+        {
+            "jobs": job_documents,
+            "total": total,
+            "next_cursor": encode_cursor(sort, *page[-1][0]) if has_more and page else None,
+        },
+    )
+
+
+def _page(
+    view: View,
+    predicate: Callable[[StoredJob], bool] | None,
+    sort: Sort,
+    after: SortKey | None,
+    limit: int,
+    offset: int,
+) -> tuple[list[KeyedJob], int, bool]:
+    """Return a page of jobs with their sort keys, the total, and whether more follow.
+
+    The job at the cursor may have been deleted. Only as many jobs are sorted as the page needs.
+    """
+    descending = sort.startswith("-")
+    field = sort.removeprefix("-")
+    if field == "name":
+        jobs = view.jobs_by_name()
+        if predicate is not None:
+            jobs = [job for job in jobs if predicate(job)]
+        return _page_by_name(jobs, after, limit, offset, descending=descending)
+    keys = _sort_keys(view, field)
+    rows = [(keys(job), job) for job in view.jobs() if predicate is None or predicate(job)]
+    total = len(rows)
+    if after is not None:
+        rows = [row for row in rows if (row[0] < after if descending else row[0] > after)]
+    choose = nlargest if descending else nsmallest
+    page = choose(offset + limit, rows, key=itemgetter(0))
+    return page[offset:], total, len(rows) > len(page)
+
+
+def _page_by_name(
+    jobs: Sequence[StoredJob],
+    after: SortKey | None,
+    limit: int,
+    offset: int,
+    *,
+    descending: bool,
+) -> tuple[list[KeyedJob], int, bool]:
+    """Like `_page`, for jobs that are already sorted, so that skipping jobs costs nothing."""
+    total = len(jobs)
+    if descending:
+        end = max(0, total - offset) if after is None else bisect_left(jobs, after, key=name_key)
+        first = max(0, end - limit)
+        page, has_more = jobs[first:end][::-1], first > 0
+    else:
+        first = offset if after is None else bisect_right(jobs, after, key=name_key)
+        page, has_more = jobs[first : first + limit], first + limit < total
+    return [(name_key(job), job) for job in page], total, has_more
+
+
+def _filter(
+    namespace: str | None, enabled: bool | None, tags: list[str], q: str | None
+) -> Callable[[StoredJob], bool] | None:
+    """Return a predicate for the job list's filters, or None if there are no filters."""
+    pairs = parse_tag_filters(tags)
+    terms = q.casefold().split() if q else []
+    if namespace is None and enabled is None and not pairs and not terms:
+        return None
+
+    def wanted(job: StoredJob) -> bool:
+        if namespace is not None and job.namespace != namespace:
+            return False
+        if enabled is not None and job.enabled is not enabled:
+            return False
+        job_tags = job.spec.tags
+        for key, value in pairs:
+            if key not in job_tags or value not in (None, job_tags[key]):
+                return False
+        if terms:
+            spec = job.spec
+            text = " ".join(
+                [
+                    job.id,
+                    spec.namespace,
+                    spec.name,
+                    spec.description,
+                    redacted_url(spec.url),  # so that searching cannot reveal secrets
+                    spec.schedule,
+                ]
+                + [f"{key}:{value}" for key, value in job_tags.items()]
+            ).casefold()
+            return all(term in text for term in terms)
+        return True
+
+    return wanted
+
+
+def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
+    """Return a sort key function. Keys end in namespace and name, so pages never overlap."""
+    if field == "next_run":
+        return lambda job: (view.next_run(job) or _NEVER, job.namespace, job.name)
+    if field == "last_run":
+
+        def last_run(job: StoredJob) -> tuple[int, str, str]:
+            last = view.last_run(job.id)
+            return (last.scheduled_us if last else 0, job.namespace, job.name)
+
+        return last_run
+    return lambda job: (job.created_at, job.namespace, job.name)
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(201, Envelope[Job], 400, 409, 503, dry_run=Envelope[EditedJob]),
+    openapi_extra=json_body(JobDocument),
+)
+@needs("job:create")
+async def create_job(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Create a job. With `dry_run`, only validate it and show the result (200)."""
+    services = services_of(request)
+    document = await read_object(request)
+    jobs = await services.gate.jobs.create(
+        [document], actor=actor_of(request), request_id=key, dry_run=dry_run
+    )
+    if dry_run:
+        timing = timing_document(
+            jobs[0],
+            services.view.fires(jobs[0]),
+            services.clock.now_us(),
+            FIRES_PREVIEWED,
+            services.view,
+        )
+        return answer(job_response(services, jobs[0]) | timing)
+    job = jobs[0]
+    headers = {"Location": f"/api/v1/jobs/{job.id}"}
+    return answer(job_response(services, job), 201, headers)
+
+
+@router.post(
+    "/batch",
+    status_code=201,
+    responses=documents(201, Envelope[Created], 400, 409, 503, dry_run=Envelope[Created]),
+    openapi_extra=json_body(Batch),
+)
+@needs("job:create")
+async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
+    services = services_of(request)
+    document = await read_object(request)
+    jobs = document.get("jobs")
+    problems = [
+        Problem(name, "is not a known field", 'send {"jobs": [...]}')
+        for name in document
+        if name != "jobs"
+    ]
+    if not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
+        hint = f"a list of 1 to {JOBS_MAX} job objects"
+        reason = f"has {len(jobs)} entries" if isinstance(jobs, list) else "is not a list"
+        problems.append(Problem("jobs", reason if "jobs" in document else "is missing", hint))
+    else:
+        problems += [
+            Problem(f"jobs[{position}]", "is not an object", 'send {"name": ..., ...}')
+            for position, job in enumerate(jobs)
+            if not isinstance(job, dict)
+        ]
+    if problems or not isinstance(jobs, list):
+        raise InvalidDocument(problems)
+    try:
+        created = await services.gate.jobs.create(
+            jobs, actor=actor_of(request), request_id=key, dry_run=dry_run
+        )
+    except InvalidDocument as error:
+        if len(jobs) > 1:
+            raise
+        # For a single document, the write service reports fields without a list index.
+        raise InvalidDocument(
+            Problem(f"jobs[0].{problem.field}", problem.reason, problem.hint)
+            for problem in error.problems
+        ) from None
+    data = {"created": 0 if dry_run else len(created), "ids": [job.id for job in created]}
+    return answer(data, 200 if dry_run else 201)
+
+
+@router.get("/{ref:jobref}/next", responses=documents(200, Envelope[NextFires], 400, 404))
+async def job_next_fires(
+    request: Request,
+    ref: str,
+    count: Annotated[int, Query(ge=1, le=1000)] = 10,
+    past: Annotated[
+        int, Query(ge=0, le=1000, description="Number of past fire times to include.")
+    ] = 0,
+) -> Response:
+    """List a job's upcoming fire times, even if the job is disabled."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    now = services.clock.now_us()
+    fires = services.view.fires(job)
+    timing = await run_in_threadpool(timing_document, job, fires, now, count, services.view)
+    timing["past"] = await run_in_threadpool(past_fires, job, fires, now, past)
+    return fetched(request, {"job_id": job.id, "enabled": job.enabled, **timing})
+
+
+@router.get("/{ref:jobref}/why", responses=documents(200, Envelope[WhyShape], 400, 404))
+async def explain_job(
+    request: Request,
+    ref: str,
+    at: Annotated[
+        str,
+        Query(
+            description=("The time to explain (RFC 3339). Defaults to the job's latest fire time.")
+        ),
+    ] = "",
+) -> Response:
+    """Explain from recorded facts why a job did or did not run at a time, or whether it will."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    now = services.clock.now_us()
+    moment = instant(at, "at") if at else services.view.fires(job).last_before(now + 1) or now
+    explanation = await run_in_threadpool(
+        explain_fire_time, services.view, services.history, job.id, moment, now
+    )
+    return fetched(request, {"job_id": job.id, **why_document(explanation)})
+
+
+@router.get("/{ref:jobref}/stats", responses=documents(200, Envelope[JobStats], 400, 404))
+@needs("execution:read")
+async def job_stats(request: Request, ref: str, window: str = "24h") -> Response:
+    """Show a job's run statistics for a time window that ends now."""
+    services = services_of(request)
+    span = window_us(window)
+    job = find_job(services, ref)
+    now = services.clock.now_us()
+    stats = await run_in_threadpool(services.queries.job_stats, job.id, span, now)
+    return fetched(request, stats)
+
+
+@router.post("/{ref:jobref}/enable", responses=documents(200, Envelope[Job], 404, 503))
+@needs("job:enable")
+async def enable_job(request: Request, ref: str, key: Key) -> Response:
+    """Enable a job, so that it runs on its schedule. Has no effect if it is already enabled."""
+    return await _set_enabled(request, ref, key, enabled=True)
+
+
+@router.post("/{ref:jobref}/disable", responses=documents(200, Envelope[Job], 404, 503))
+@needs("job:disable")
+async def disable_job(request: Request, ref: str, key: Key) -> Response:
+    """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
+    return await _set_enabled(request, ref, key, enabled=False)
+
+
+async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -> Response:
+    services = services_of(request)
+    job = await services.gate.jobs.set_enabled(
+        find_job(services, ref).id, enabled, actor=actor_of(request), request_id=key
+    )
+    return answer(job_response(services, job))
+
+
+@router.get("/{ref:jobref}", responses=documents(200, Envelope[Job], 404))
+async def read_job(request: Request, ref: str) -> Response:
+    """Show a job, given by ID or `namespace/name`."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    return fetched(request, job_response(services, job), version=job.version)
+
+
+@router.delete("/{ref:jobref}", responses=documents(200, Envelope[Job], 404, 409, 503))
+@needs("job:delete")
+async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion) -> Response:
+    """Delete a job and cancel its open runs. Its history is kept."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    if if_version is not None and if_version != job.version:
+        reason = f"specifies version {if_version}, but the job is at version {job.version}"
+        problem = Problem("If-Match", reason, "read the job again")
+        raise Refusal("CONFLICT", f"If-Match {reason}", [problem])
+    deleted = await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
+    return answer(job_response(services, deleted))

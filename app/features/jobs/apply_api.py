@@ -1,0 +1,295 @@
+"""Applies many job documents at once: creates new jobs and updates those that differ."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.fire_times import effect_document
+from app.api.problems import answer, invalid
+from app.api.routing import ApiRouter
+from app.features.costs.inputs import seen_by
+from app.features.costs.planned_costs import PlannedJobChange, planned_costs
+from app.features.jobs.apply_schemas import Applied, ApplyRequest
+from app.node.services import Services
+from app.writes.policies import PolicyViolationError, merge_violations
+from app.writes.refused import Refused
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import sub_request_id
+from engine.model.jobs.dependencies import (
+    FIELD,
+    cycle_message,
+    find_dependency_cycle,
+    sort_by_dependencies,
+)
+from engine.model.jobs.job import Document, Job
+from engine.timing.effect import effect_of
+
+router = ApiRouter(
+    prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
+)
+
+JOBS_MAX: Final = 1_000
+MAX_CONCURRENT_UPDATES: Final = 50
+"""Maximum number of job updates that wait for the Raft log concurrently."""
+
+
+@router.post(
+    "/apply",
+    responses=documents(200, Envelope[Applied], 400, 409, 503),
+    openapi_extra=json_body(ApplyRequest),
+)
+async def apply_jobs(
+    request: Request, key: Key, dry_run: bool = False, detail: bool = False
+) -> Response:
+    """Create or update up to 1,000 jobs by name. All are validated before any is written.
+
+    With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown before
+    and after the change.
+    """
+    services = services_of(request)
+    job_documents = _read_job_documents(await read_object(request))
+    names = [f"jobs[{index}]" for index in range(len(job_documents))]
+    live, resulting = await plan_job_changes(
+        services, job_documents, names, actor_of(request), dry_run=dry_run
+    )
+    rows = [
+        {"job": f"{job.namespace}/{job.name}", "result": result_of(before, job), "id": job.id}
+        for before, job in zip(live, resulting, strict=True)
+    ]
+    if dry_run and detail:
+        changed = [
+            (row, PlannedJobChange(before, after))
+            for row, before, after in zip(rows, live, resulting, strict=True)
+            if row["result"] != "unchanged"
+        ]
+        plans = [plan for _, plan in changed]
+        costs = await run_in_threadpool(
+            planned_costs, seen_by(request), plans, services.clock.now_us()
+        )
+        for (row, plan), cost in zip(changed, costs, strict=True):
+            row.update(await run_in_threadpool(_change_details, services, *plan) | {"cost": cost})
+    if not dry_run:
+        done = await write_job_changes(
+            services, job_documents, live, resulting, actor_of(request), key
+        )
+        rows = [row | result for row, result in zip(rows, done, strict=True)]
+    return answer({"jobs": rows})
+
+
+async def plan_job_changes(
+    services: Services,
+    given: Sequence[Document],
+    names: Sequence[str],
+    actor: str,
+    *,
+    dry_run: bool,
+) -> tuple[list[Job | None], list[Job]]:
+    """Return the current and the resulting job for each document, without writing anything.
+
+    `names` gives each document's path in the request, for error messages.
+
+    Raises:
+        InvalidDocument: lists every problem of every document, with fields like `jobs[3].schedule`.
+    """
+    live = [services.view.job(_name(document)) for document in given]
+    if None in live and not dry_run:  # catch up, in case another node just created them
+        await services.gate.proposer.barrier()
+        live = [services.view.job(_name(document)) for document in given]
+    resulting = await _dry_run_all(services, given, live, names, actor)
+    _reject_cycles(services, resulting, names)
+    return live, resulting
+
+
+def _reject_cycles(services: Services, jobs: Sequence[Job], names: Sequence[str]) -> None:
+    """Reject jobs that would form a dependency cycle, before any of them is written.
+
+    Raises:
+        InvalidDocument: the jobs would depend on each other in a cycle.
+    """
+    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in jobs}
+    paths = dict(zip(waits, names, strict=True))
+
+    def known(name: str) -> Sequence[str]:
+        job = services.view.job(name)
+        return job.spec.depends_on if job is not None else ()
+
+    if circle := find_dependency_cycle(waits, known):
+        path = next(paths[member] for member in circle if member in paths)
+        raise InvalidDocument(
+            [Problem(f"{path}.{FIELD}", cycle_message(circle), "remove one of these dependencies")]
+        )
+
+
+async def write_job_changes(
+    services: Services,
+    given: Sequence[Document],
+    live: Sequence[Job | None],
+    wanted: Sequence[Job],
+    actor: str,
+    key: str,
+) -> list[Document]:
+    """Write the planned job changes, and return each job's `id` and `result`."""
+    proposer = services.gate.proposer
+    await proposer.claim(actor, key)
+    ids = await _write(services, given, live, wanted, actor, key)
+    await proposer.close(actor, key)
+    return [
+        {"id": identity, "result": _applied_result(services, key, identity)} for identity in ids
+    ]
+
+
+def _read_job_documents(body: Document) -> list[Document]:
+    jobs = body.get("jobs")
+    if set(body) != {"jobs"} or not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
+        raise invalid("jobs", f"is not a list of 1 to {JOBS_MAX} jobs", 'send {"jobs": [...]}')
+    problems = [
+        Problem(f"jobs[{index}]", "is not an object", 'send {"name": ..., ...}')
+        for index, job in enumerate(jobs)
+        if not isinstance(job, dict)
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    names: dict[str, int] = {}
+    for index, job in enumerate(jobs):
+        first = names.setdefault(_name(job), index)
+        if first != index:
+            reason = f"{_name(job)} is already defined in jobs[{first}]"
+            problems.append(Problem(f"jobs[{index}].name", reason, "keep one of them"))
+    if problems:
+        raise InvalidDocument(problems)
+    return jobs
+
+
+def _name(document: Document) -> str:
+    return f"{document.get('namespace') or 'default'}/{document.get('name')}"
+
+
+def result_of(before: Job | None, after: Job) -> str:
+    """Return whether applying a document leaves a job created, updated or unchanged."""
+    if before is None:
+        return "created"
+    return "unchanged" if after.version == before.version else "updated"
+
+
+def _applied_result(services: Services, key: str, identity: str) -> str:
+    """Return what a request did to a job. A repeated request gets the same result."""
+    created = services.gate.proposer.accepted(sub_request_id(key, "new"))
+    if created and identity in created.value:
+        return "created"
+    return (
+        "updated" if services.gate.proposer.accepted(sub_request_id(key, identity)) else "unchanged"
+    )
+
+
+async def _dry_run_all(
+    services: Services,
+    job_documents: Sequence[Document],
+    live: Sequence[Job | None],
+    names: Sequence[str],
+    actor: str,
+) -> list[Job]:
+    problems: list[Problem] = []
+    broken: list[PolicyViolationError] = []
+    resulting: list[Job] = []
+    for index, (document, before) in enumerate(zip(job_documents, live, strict=True)):
+        options: dict[str, Any] = {"actor": actor, "request_id": f"dry:{index}", "dry_run": True}
+        try:
+            if before is None:
+                resulting += await services.gate.jobs.create([document], **options)
+            else:
+                resulting.append(await services.gate.jobs.update(before.id, document, **options))
+        except InvalidDocument as error:
+            problems += [
+                replace(problem, field=f"{names[index]}.{problem.field}")
+                for problem in error.problems
+            ]
+        except PolicyViolationError as error:
+            broken.append(
+                error.at(
+                    replace(problem, field=f"{names[index]}.{problem.field}")
+                    for problem in error.problems
+                )
+            )
+        await asyncio.sleep(0)  # let other requests run in between
+    if problems:
+        raise InvalidDocument(problems)
+    if broken:
+        raise merge_violations(broken)
+    return resulting
+
+
+def _change_details(services: Services, before: Job | None, after: Job) -> Document:
+    now, view = services.clock.now_us(), services.view
+    fires = view.fires(before) if before and before.enabled else None
+    coming = view.fires(after) if after.enabled else None
+    return {
+        "before": job_response(services, before) if before else None,
+        "after": job_response(services, after),
+        "effect": effect_document(effect_of(fires, coming, now)) if before else None,
+    }
+
+
+async def _write(
+    services: Services,
+    job_documents: Sequence[Document],
+    live: Sequence[Job | None],
+    resulting: Sequence[Job],
+    actor: str,
+    key: str,
+) -> list[str]:
+    """Create the new jobs atomically, then update the changed ones. Return all job IDs."""
+    new = [index for index, before in enumerate(live) if before is None]
+    ids = [job.id for job in resulting]
+    if new:
+        created = await services.gate.jobs.create(
+            [job_documents[index] for index in new],
+            actor=actor,
+            request_id=sub_request_id(key, "new"),
+        )
+        created_ids = {(job.namespace, job.name): job.id for job in created}
+        for index in new:
+            name = resulting[index].namespace, resulting[index].name
+            if name not in created_ids:  # a repeated request finds the jobs that it created before
+                message = (
+                    f"the job that this request created as {'/'.join(name)} has since been renamed"
+                )
+                raise Refused("CONFLICT", message)
+            ids[index] = created_ids[name]
+    if services.gate.proposer.is_closed(key):  # a repeat: any differences are later edits
+        return ids
+    at_once = asyncio.Semaphore(MAX_CONCURRENT_UPDATES)
+
+    async def update(document: Document, before: Job) -> None:
+        async with at_once:
+            await services.gate.jobs.update(
+                before.id,
+                document,
+                actor=actor,
+                request_id=sub_request_id(key, before.id),
+                if_version=before.version,
+            )
+
+    edits = {
+        f"{after.namespace}/{after.name}": (document, before)
+        for document, before, after in zip(job_documents, live, resulting, strict=True)
+        if before is not None and after.version != before.version
+    }
+    waits = {f"{job.namespace}/{job.name}": job.spec.depends_on for job in resulting}
+    free = [edit for name, edit in edits.items() if not waits[name]]
+    await asyncio.gather(*(update(*edit) for edit in free))
+    # Update each job after its dependencies, so none hits a cycle that another update removes.
+    for full_name in sort_by_dependencies(waits)[0]:
+        if waits[full_name] and full_name in edits:
+            await update(*edits[full_name])
+    return ids

@@ -1,0 +1,45 @@
+"""API models for applying many job documents in one request."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from app.features.jobs.schemas import EditEffect, Job, JobDocument
+
+
+class ApplyRequest(Shape):
+    """The desired state of several jobs, each identified by namespace and name."""
+
+    jobs: list[JobDocument] = Field(min_length=1, max_length=1000)
+
+
+class PlannedCost(Shape):
+    """A job's estimated cost in dollars for the next 30 days, based on its past usage."""
+
+    before: float
+    after: float
+    words: str
+
+
+class AppliedJob(Shape):
+    """The result of applying one job document.
+
+    The optional fields are set only for a job that changes, and only if `detail` was requested.
+    """
+
+    job: str
+    result: Literal["created", "updated", "unchanged"]
+    id: str
+    before: Job | None = None
+    after: Job | None = None
+    effect: EditEffect | None = None
+    cost: PlannedCost | None = None
+
+
+class Applied(Shape):
+    """The result of applying each job document, in request order."""
+
+    jobs: list[AppliedJob]

@@ -1,0 +1,355 @@
+"""Bulk actions on jobs. A failure on one job does not block the rest.
+
+A bulk action can be undone with one request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any, Final
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.merge import merged
+from app.api.problems import answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter
+from app.features.jobs.bulk_schemas import BulkBatches, BulkDone, BulkRequest
+from app.features.jobs.rescheduling import batch_name, batches_of, undo_moves
+from app.node.services import Services
+from app.writes.refused import Refused
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument
+from engine.core.ids import JobId, sub_request_id
+from engine.history.queries.job_patterns import versions_with_comment
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job_references import deletion_order
+from engine.model.pause_document import parse_pause
+
+router = ApiRouter(
+    prefix="/api/v1/bulk", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
+)
+
+JOBS_MAX: Final = 1_000
+BATCHES_MAX: Final = 10
+HISTORY_WAIT_S: Final = 5.0
+NOTE: Final = "bulk "
+KIND: Final = "bulk"
+INVERSE: Final = {"enable": "disable", "disable": "enable"}
+_SET_BY_CHRONOS: Final = ("version", "updated_at", "updated_by", "next_run")
+_EXAMPLE: Final = '{"do": "change", "jobs": ["job_..."], "change": {"timezone": "Europe/Berlin"}}'
+
+BulkAction = Callable[[Job, str], Awaitable[Document]]
+
+
+@router.get("", responses=documents(200, Envelope[BulkBatches]))
+async def list_batches(request: Request) -> Response:
+    """List the bulk changes that can be undone, newest first."""
+    services = services_of(request)
+    await _catch_up(services)
+    noted = await run_in_threadpool(versions_with_comment, services.history, NOTE)
+    notes = {
+        version.comment.split(": ")[0]: version.comment.partition(": ")[2] for version in noted
+    }
+    batches = [
+        {
+            "batch": batch.name,
+            "at": rfc3339(batch.at_us),
+            "by": batch.by,
+            "note": notes[f"{NOTE}{batch.name}"],
+            "changed": batch.moved,
+            "undoable": batch.undoable,
+        }
+        for batch in batches_of(noted, services.view)[:BATCHES_MAX]
+    ]
+    return fetched(request, {"batches": batches})
+
+
+@router.post(
+    "",
+    responses=documents(200, Envelope[BulkDone], 400, 404, 503),
+    openapi_extra=json_body(BulkRequest),
+)
+async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
+    services = services_of(request)
+    body = await read_object(request)
+    for name in body:
+        if name not in BulkRequest.model_fields:
+            raise invalid(name, "is not a known field", _EXAMPLE)
+    do = body.get("do")
+    if do == "undo":
+        batch, actor = body.get("batch"), actor_of(request)
+        return answer(await _undo(services, batch, actor, key, dry_run=dry_run))
+    actor, proposer = actor_of(request), services.gate.proposer
+    act = _bulk_action(services, body, actor, key, dry_run=dry_run)
+    refs = _refs(body.get("jobs"))
+    if not dry_run:
+        await proposer.claim(actor, key)
+    is_repeat = not dry_run and proposer.is_closed(key)
+    preview = _bulk_action(services, body, actor, key, dry_run=True)
+    jobs, skipped = _resolve_jobs(services, refs)
+    if skipped and not dry_run:  # catch up, in case another node just created them
+        await proposer.barrier()
+        jobs, skipped = _resolve_jobs(services, refs)
+    changed = await _previously_deleted(services, skipped, key) if do == "delete" else []
+    if do == "delete":
+        jobs = _in_deletion_order(jobs)
+    for ref, job in jobs:
+        name, part = f"{job.namespace}/{job.name}", sub_request_id(key, ref)
+        was_left = is_repeat and services.view.result_of_request(part) is None
+        try:
+            result = await (preview if was_left else act)(job, part)
+        except (Refused, InvalidDocument) as error:
+            skipped.append({"job_id": job.id, "job": name, "reason": str(error)})
+            continue
+        if result.pop("is_same", False):
+            skipped.append({"job_id": job.id, "job": name, "reason": "is already in that state"})
+        elif was_left:
+            reason = "was skipped when this request was first sent"
+            skipped.append({"job_id": job.id, "job": name, "reason": reason})
+        else:
+            row = {"job_id": job.id, "job": name, "version": job.version, "differences": []}
+            changed.append(row | result)
+    if not dry_run:
+        await proposer.close(actor, key)
+    undo = None if dry_run or not changed else _undo_request(str(do), changed, key)
+    rows = [{name: row[name] for name in row if name != "pause"} for row in changed]
+    return answer({"changed": rows, "skipped": skipped, "undo": undo})
+
+
+def _bulk_action(
+    services: Services, body: Document, actor: str, key: str, *, dry_run: bool
+) -> BulkAction:
+    """Return the function that applies a bulk request's action to one job.
+
+    Raises:
+        InvalidDocument: the action is unknown, or its options are missing.
+    """
+    write_service, do = services.gate, body.get("do")
+
+    async def change(job: Job, request_id: str) -> Document:
+        if done := write_service.proposer.accepted(request_id):
+            await _catch_up(services)
+            versions = done.value - 1, done.value
+            differences = await run_in_threadpool(_version_differences, services, job.id, *versions)
+            return {"version": done.value, "differences": differences}
+        before = job_document(job)
+        note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or ', '.join(body['change'])}"
+        edit = partial(
+            write_service.jobs.update,
+            job.id,
+            merged(before, body["change"]),
+            actor=actor,
+            request_id=request_id,
+            if_version=job.version,
+            comment=note[:500],
+        )
+        edited = await edit(dry_run=True)
+        if edited.version == job.version:
+            return {"is_same": True}
+        if not dry_run:
+            edited = await edit()
+        return {
+            "version": edited.version,
+            "differences": _field_differences(before, job_document(edited)),
+        }
+
+    async def switch(job: Job, request_id: str) -> Document:
+        enabled = do == "enable"
+        if job.enabled is enabled and not write_service.proposer.accepted(request_id):
+            return {"is_same": True}
+        if not dry_run:
+            await write_service.jobs.set_enabled(
+                job.id, enabled, actor=actor, request_id=request_id
+            )
+        return {"differences": [{"field": "enabled", "before": not enabled, "after": enabled}]}
+
+    async def run(job: Job, request_id: str) -> Document:
+        if not dry_run:
+            await write_service.executions.trigger(job.id, actor=actor, request_id=request_id)
+        return {}
+
+    async def pause(job: Job, request_id: str) -> Document:
+        if dry_run:
+            return {}
+        document = {**_pause_options(body), "scope": f"job:{job.id}"}
+        created = await write_service.pauses.pause(document, actor=actor, request_id=request_id)
+        return {"pause": created.id}
+
+    async def delete(job: Job, request_id: str) -> Document:
+        if not dry_run:
+            await write_service.jobs.delete(job.id, actor=actor, request_id=request_id)
+        return {}
+
+    acts: dict[Any, BulkAction] = {
+        "change": change,
+        "enable": switch,
+        "disable": switch,
+        "run": run,
+        "pause": pause,
+        "delete": delete,
+    }
+    if not isinstance(do, str) or do not in acts:
+        raise invalid("do", f"{str(do)[:60]!r} is not a bulk action", "one of " + ", ".join(acts))
+    if do == "change" and not (isinstance(body.get("change"), dict) and body["change"]):
+        raise invalid("change", "is missing or not an object", _EXAMPLE)
+    if do == "pause":
+        parse_pause({**_pause_options(body), "scope": "all"}, "", actor, services.clock.now_us())
+    return acts[do]
+
+
+def _pause_options(body: Document) -> Document:
+    """Return a bulk pause's duration and note. Its scope comes from the list of jobs."""
+    options = body.get("pause")
+    if options is None:
+        return {}
+    if not isinstance(options, dict):
+        raise invalid("pause", "is not an object", '{"for": "2h", "note": "upgrade"}')
+    if "scope" in options:
+        raise invalid("pause.scope", "cannot be combined with jobs", "leave it out")
+    return options
+
+
+def _field_differences(before: Document, after: Document) -> list[Document]:
+    return [
+        {"field": name, "before": before.get(name), "after": after.get(name)}
+        for name in dict.fromkeys([*before, *after])
+        if name not in _SET_BY_CHRONOS and before.get(name) != after.get(name)
+    ]
+
+
+def _version_differences(
+    services: Services, job_id: JobId, first: int, then: int
+) -> list[Document]:
+    """Return the fields that differ between two recorded versions of a job."""
+    before, after = (services.queries.version(job_id, number) for number in (first, then))
+    return _field_differences(before["config"], after["config"]) if before and after else []
+
+
+def _refs(value: object) -> list[Any]:
+    if not isinstance(value, list) or not 1 <= len(value) <= JOBS_MAX:
+        raise invalid("jobs", "is not a list of jobs", f"1 to {JOBS_MAX} ids or namespace/name")
+    return value
+
+
+def _resolve_jobs(
+    services: Services, refs: list[Any]
+) -> tuple[list[tuple[str, Job]], list[Document]]:
+    """Resolve job references to unique (reference, job) pairs, and list the unknown ones."""
+    by_id: dict[JobId, tuple[str, Job]] = {}
+    skipped: list[Document] = []
+    for ref in refs:
+        job = services.view.job(ref) if isinstance(ref, str) else None
+        if job is None:
+            name = str(ref)[:200]
+            skipped.append({"job_id": name, "job": name, "reason": "there is no such job"})
+        else:
+            by_id.setdefault(job.id, (ref, job))
+    return list(by_id.values()), skipped
+
+
+def _in_deletion_order(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
+    """Sort (reference, job) pairs into the order in which the jobs can be deleted."""
+    refs = {job.id: ref for ref, job in jobs}
+    return [(refs[job.id], job) for job in deletion_order(job for _, job in jobs)]
+
+
+async def _previously_deleted(
+    services: Services, skipped: list[Document], key: str
+) -> list[Document]:
+    """For a repeated request, move the jobs that it already deleted out of `skipped`."""
+    deleted = []
+    for row in list(skipped):
+        if done := services.gate.proposer.accepted(sub_request_id(key, row["job_id"])):
+            await _catch_up(services)
+            last = (await run_in_threadpool(services.queries.versions, done.value))[0]
+            name = f"{last['config']['namespace']}/{last['config']['name']}"
+            version = last["version"]
+            deleted.append(
+                {"job_id": done.value, "job": name, "version": version, "differences": []}
+            )
+            skipped.remove(row)
+    return deleted
+
+
+def _undo_request(do: str, changed: list[Document], key: str) -> Document | None:
+    """Return the request that undoes a bulk action, or None if it cannot be undone."""
+    if do == "change":
+        return {"do": "undo", "batch": batch_name(key, KIND)}
+    if do in INVERSE:
+        return {"do": INVERSE[do], "jobs": [row["job_id"] for row in changed]}
+    if do == "pause":
+        return {"do": "undo", "batch": ",".join(row["pause"] for row in changed)}
+    return None
+
+
+async def _undo(
+    services: Services, batch: object, actor: str, key: str, *, dry_run: bool
+) -> Document:
+    """Undo a bulk change or pause. Jobs that were edited since then are skipped."""
+    if not dry_run:
+        await services.gate.proposer.claim(actor, key)
+    if isinstance(batch, str) and batch.startswith("pau_"):
+        return await _resume(services, batch.split(","), actor, key, dry_run=dry_run)
+    await _catch_up(services)
+    prefix = f"{NOTE}{batch}: "
+    noted = await run_in_threadpool(versions_with_comment, services.history, prefix)
+    if not noted:
+        raise not_found("batch", str(batch)[:60], "one of GET /api/v1/bulk")
+    done = await undo_moves(
+        services.gate,
+        services.view,
+        noted,
+        batch=str(batch),
+        actor=actor,
+        request_id=key,
+        dry_run=dry_run,
+    )
+    differences: dict[object, list[Document]] = {}
+    for entry in noted if dry_run else ():
+        versions = entry.version, entry.version - 1
+        differences[entry.job_id] = await run_in_threadpool(
+            _version_differences, services, entry.job_id, *versions
+        )
+    changed = [
+        {name: row[name] for name in ("job_id", "job", "version")}
+        | {"differences": differences.get(row["job_id"], [])}
+        for row in done.changed
+    ]
+    return {"changed": changed, "skipped": done.skipped, "undo": None}
+
+
+async def _resume(
+    services: Services, pauses: list[str], actor: str, key: str, *, dry_run: bool
+) -> Document:
+    changed, skipped = [], []
+    for identity in pauses[:JOBS_MAX]:
+        try:
+            ended = await services.gate.pauses.resume(
+                identity, actor=actor, request_id=sub_request_id(key, identity), dry_run=dry_run
+            )
+        except Refused as error:
+            skipped.append({"job_id": identity, "job": identity, "reason": error.message})
+            continue
+        job = services.view.job(ended.scope.value)
+        name = f"{job.namespace}/{job.name}" if job else ended.scope.value
+        version = job.version if job else 0
+        changed.append(
+            {"job_id": ended.scope.value, "job": name, "version": version, "differences": []}
+        )
+    return {"changed": changed, "skipped": skipped, "undo": None}
+
+
+async def _catch_up(services: Services) -> None:
+    """Wait for the history to catch up with this node, so that users see their own changes."""
+    index = services.view.applied_index
+    if services.history.watermark < index:
+        await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)

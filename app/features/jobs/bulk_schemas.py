@@ -1,0 +1,80 @@
+"""API models for bulk operations, which apply one action to many jobs."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class BulkRequest(Shape):
+    """A bulk action and the jobs to apply it to."""
+
+    do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
+    jobs: list[str] = Field(
+        default=[], description=("The jobs, each by ID or as namespace/name. At most 1,000.")
+    )
+    change: dict[str, Any] | None = Field(
+        None,
+        description=(
+            "A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."
+        ),
+    )
+    pause: dict[str, str] | None = Field(
+        None, description=("Settings for the `pause` action: `for` or `until`, and `note`.")
+    )
+    batch: str | None = Field(None, description="The batch that the `undo` action reverts.")
+    note: str = Field("", description="Comment stored with each new job version.")
+
+
+class BulkChanged(Shape):
+    """A job that a bulk operation changed, or would change in a dry run.
+
+    `differences` lists the changed fields.
+    """
+
+    job_id: str
+    job: str
+    version: int
+    differences: list[dict[str, Any]]
+
+
+class BulkSkipped(Shape):
+    """A job that a bulk operation skipped, with the reason."""
+
+    job_id: str
+    job: str
+    reason: str
+
+
+class BulkDone(Shape):
+    """The result of a bulk operation.
+
+    `undo` is the request that reverts the operation, if it can be reverted.
+    """
+
+    changed: list[BulkChanged]
+    skipped: list[BulkSkipped]
+    undo: dict[str, Any] | None
+
+
+class BulkBatch(Shape):
+    """A batch of jobs that were changed in one bulk operation.
+
+    `undoable` counts the jobs that have not been edited since.
+    """
+
+    batch: str
+    at: str
+    by: str
+    note: str
+    changed: int
+    undoable: int
+
+
+class BulkBatches(Shape):
+    """Bulk operations that can be undone, newest first."""
+
+    batches: list[BulkBatch]

@@ -1,0 +1,441 @@
+"""The `chronosctl job` commands, which manage jobs and their schedules."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.apply import (
+    APPLY_TIMEOUT_S,
+    check_new,
+    jobs_of,
+    plan,
+    reject_duplicate_jobs,
+    write_changes,
+)
+from app.cli.assignments import patch_of
+from app.cli.differences import difference
+from app.cli.documents import read_jobs, reference
+from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.session import REFUSED, connected, refuse
+from app.cli.times import TIME
+from app.client.client import Client
+from engine.core.durations import parse_duration
+from engine.core.errors import InvalidDocument
+
+app = typer.Typer(help="Create, inspect, change and run jobs.", no_args_is_help=True)
+
+COLUMNS: Final = (
+    *("namespace", "name", "enabled", "schedule", "timezone"),
+    *("next_run", "last_run", "last_status", "id"),
+)
+WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+WEEK_COLUMNS: Final = (
+    *("at", "runs", "failed", "duration_mean_ms", "duration_deviation_ms", "duration_max_ms"),
+    *("lateness_mean_ms", "lateness_max_ms"),
+)
+
+ANOMALY_COLUMNS: Final = ("scheduled_time", "value", "expected", "low", "high", "execution_id")
+
+Ref = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
+File = Annotated[
+    Path,
+    typer.Option(
+        "-f", "--file", help=("YAML or JSON file with the jobs. Use - for standard input.")
+    ),
+]
+DryRun = Annotated[
+    bool, typer.Option("--dry-run", help=("Validate the request without changing anything."))
+]
+
+
+@app.command("list")
+def list_jobs(
+    context: typer.Context,
+    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    enabled: Annotated[bool | None, typer.Option("--enabled/--disabled")] = None,
+    tag: Annotated[
+        list[str] | None,
+        typer.Option(
+            help=("Only jobs with this tag, given as key:value. If repeated, all tags must match.")
+        ),
+    ] = None,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only jobs that match this search text.")
+    ] = None,
+    sort: str = "name",
+    limit: Annotated[int, typer.Option(help="0 lists all.")] = 0,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List jobs."""
+    with connected(context) as client:
+        jobs = _all_jobs(
+            client, limit, namespace=namespace, enabled=enabled, tag=tag, q=q, sort=sort
+        )
+    show(jobs, output, rows(jobs, COLUMNS))
+
+
+def _all_jobs(client: Client, limit: int, **filters: Any) -> list[dict[str, Any]]:
+    jobs: list[dict[str, Any]] = []
+    cursor: str | None = None
+    while True:
+        page = client.jobs(
+            limit=min(limit - len(jobs), 1000) if limit else 1000, cursor=cursor, **filters
+        )
+        jobs += page["jobs"]
+        cursor = page["next_cursor"]
+        if cursor is None or (limit and len(jobs) >= limit):
+            return jobs
+
+
+@app.command()
+def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List the namespaces and tags in use by jobs, largest group first."""
+    with connected(context) as client:
+        by_kind = client.groups()
+    table = [{"kind": kind[:-1], **group} for kind, entries in by_kind.items() for group in entries]
+    show(by_kind, output, rows(table, ("kind", "name", "jobs")))
+
+
+@app.command()
+def get(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
+    """Show a job as a document that you can edit and apply."""
+    with connected(context) as client:
+        job = client.job(ref)
+    show(job, output, fields(job))
+
+
+@app.command()
+def create(
+    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
+) -> None:
+    """Create the jobs defined in a file. Either all are created or none."""
+    with connected(context) as client:
+        documents = read_jobs(file)
+        if dry_run:
+            checked = check_new(client, documents)
+            show(checked, output, (f"{reference(job)} would be created" for job in checked))
+            return
+        if len(documents) == 1:
+            jobs = [client.create_job(documents[0])]
+        else:
+            ids = client.create_jobs(documents)["ids"]
+            jobs = jobs_of(client, ids)
+    show(jobs, output, (f"{reference(job)} created ({job['id']})" for job in jobs))
+
+
+@app.command()
+def apply(
+    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
+) -> None:
+    """Create or update the jobs defined in a file. Jobs that already match are not touched."""
+    with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
+        documents = read_jobs(file)
+        reject_duplicate_jobs(documents)
+        # Validate all documents before writing any.
+        plans = list(plan(client, documents))
+        if not dry_run:
+            write_changes(client, documents, plans)
+    results = [
+        {
+            "job": planned["job"],
+            "result": f"would be {planned['result']}"
+            if dry_run and planned["result"] != "unchanged"
+            else planned["result"],
+        }
+        for planned in plans
+    ]
+    show(results, output, (f"{row['job']} {row['result']}" for row in results))
+
+
+@app.command("set")
+def set_fields(
+    context: typer.Context,
+    ref: Ref,
+    assignments: Annotated[list[str], typer.Argument(metavar="FIELD=VALUE...")],
+    comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
+    dry_run: DryRun = False,
+) -> None:
+    """Change some fields of a job and leave the others unchanged.
+
+    For example: timeout=2m tags.team=data calendar=null
+    """
+    with connected(context) as client:
+        before = client.job(ref)
+        after = client.patch_job(ref, patch_of(assignments), comment=comment, dry_run=dry_run)
+    if after["version"] == before["version"]:
+        write(f"{reference(after)} unchanged")
+        return
+    for line in difference(reference(after), before, after, ("before", "after")):
+        write(line)
+    if effect := after.get("effect"):
+        write(f"{effect['words']}.")
+
+
+@app.command()
+def diff(context: typer.Context, file: File) -> None:
+    """Show what `apply` would change. Exits with code 1 if there are differences."""
+    differs = False
+    with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
+        documents = read_jobs(file)
+        reject_duplicate_jobs(documents)
+        for planned in plan(client, documents, detail=True):
+            if planned["result"] == "unchanged":
+                continue
+            differs = True
+            for line in difference(planned["job"], planned["before"], planned["after"]):
+                write(line)
+            for impact in (planned["effect"], planned.get("cost")):
+                if impact:
+                    write(f"{impact['words']}.")
+    if differs:
+        raise typer.Exit(REFUSED)
+
+
+@app.command()
+def delete(context: typer.Context, ref: Ref) -> None:
+    """Delete a job and cancel its unfinished runs. Its history is retained."""
+    with connected(context) as client:
+        job = client.delete_job(ref)
+    write(f"{reference(job)} deleted")
+
+
+@app.command()
+def enable(context: typer.Context, ref: Ref) -> None:
+    """Enable a job, so that it runs on its schedule."""
+    with connected(context) as client:
+        job = client.enable_job(ref)
+    write(f"{reference(job)} enabled, next run {job['next_run'] or 'never'}")
+
+
+@app.command()
+def disable(context: typer.Context, ref: Ref) -> None:
+    """Disable a job. Running attempts finish, and pending retries are cancelled."""
+    with connected(context) as client:
+        job = client.disable_job(ref)
+    write(f"{reference(job)} disabled")
+
+
+@app.command()
+def trigger(
+    context: typer.Context,
+    ref: Ref,
+    wait: Annotated[
+        str | None, typer.Option(help=("Wait up to this long for the run to finish, such as 30s."))
+    ] = None,
+    inputs: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--input", "-i", metavar="NAME=VALUE", help=("Input value for the job's request.")
+        ),
+    ] = None,
+    version: Annotated[
+        int, typer.Option(help=("The job version to run, if the job has a canary in progress."))
+    ] = 0,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
+    with connected(context, patience_s=_wait_seconds(wait)) as client:
+        execution = client.trigger_job(
+            ref, wait=wait, inputs=patch_of(inputs or ()), version=version
+        )
+    show(execution, output, [f"{execution['id']} {execution['status']}"])
+    if wait is not None and execution["status"] != "success":
+        refuse(f"the run is {execution['status']}: {execution['error'] or execution['reason']}")
+
+
+def _wait_seconds(wait: str | None) -> float:
+    """Return the extra seconds to allow for a response. The node validates `wait` itself."""
+    try:
+        return parse_duration(wait) / 1e6 if wait else 0.0
+    except InvalidDocument:
+        return 0.0
+
+
+@app.command("next")
+def next_runs(
+    context: typer.Context,
+    ref: Ref,
+    count: int = 10,
+    past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show a job's upcoming fire times, in UTC and in the job's time zone."""
+    with connected(context) as client:
+        data = client.job_next(ref, count, past)
+    show(data, output, [*_timing(data), *(f"passed: {fire}" for fire in data.get("past", []))])
+
+
+@app.command()
+def explain(
+    context: typer.Context,
+    schedule: Annotated[
+        str,
+        typer.Argument(help=('The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".')),
+    ],
+    timezone: str = "UTC",
+    dialect: Annotated[
+        str, typer.Option(help="Cron dialect: debian, quartz, robfig, kubernetes or aws.")
+    ] = "debian",
+    dst: Annotated[
+        str,
+        typer.Option(
+            help=("How to handle daylight saving time changes: debian, skip, shift or both.")
+        ),
+    ] = "debian",
+    starts_at: Annotated[
+        str, typer.Option(help="The schedule does not fire before this time.", **TIME)
+    ] = "",
+    ends_at: Annotated[
+        str, typer.Option(help="The schedule does not fire at or after this time.", **TIME)
+    ] = "",
+    calendar: Annotated[
+        str, typer.Option(help="Business calendar that the schedule follows.")
+    ] = "",
+    on_closed: Annotated[
+        str, typer.Option(help=("Action if the calendar is closed: skip, next or previous."))
+    ] = "skip",
+    window: Annotated[
+        str, typer.Option(help=("Start window: runs start up to this long after their fire time."))
+    ] = "0s",
+    window_start: Annotated[
+        str, typer.Option(help="When in the window a run starts: drawn (at random) or fixed.")
+    ] = "drawn",
+    job: Annotated[
+        str, typer.Option("--for", help=("Show what the schedule would change for this job."))
+    ] = "",
+    count: int = 5,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Describe a schedule in words and list its upcoming fire times.
+
+    Also shows how the next daylight saving time change affects it.
+    """
+    timing = {
+        "schedule": schedule,
+        "timezone": timezone,
+        "dialect": dialect,
+        "dst": dst,
+        "starts_at": starts_at,
+        "ends_at": ends_at,
+        "calendar": calendar,
+        "on_closed": on_closed,
+        "window": window,
+        "window_start": window_start,
+    }
+    with connected(context) as client:
+        data = client.preview_schedule(timing, count, job)
+    show(data, output, _timing(data))
+
+
+def _timing(data: Mapping[str, Any]) -> Iterator[str]:
+    yield data["words"]
+    columns = ["utc", "local"]
+    columns += ["start"] * any(fire["start"] not in (None, fire["utc"]) for fire in data["next"])
+    columns += ["held"] * any(fire.get("held") for fire in data["next"])
+    yield from rows(data["next"], columns)
+    if change := data["clock_change"]:
+        yield change["words"]
+    if effect := data.get("effect"):
+        yield f"{effect['words']}."
+
+
+@app.command()
+def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
+    """Show statistics of a job's runs: totals, by hour of the week, and trend."""
+    with connected(context) as client:
+        data = client.job_statistics(ref)
+    quantiles = [
+        {"of": name, **data[field]}
+        for name, field in (("duration, ms", "duration_ms"), ("lateness, ms", "lateness_ms"))
+    ]
+    week = [
+        {"at": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}", **hour} for hour in data["week"]
+    ]
+    show(
+        data,
+        output,
+        [
+            f"{data['runs']:,} scheduled runs, {data['failed']:,} failed. {data['drift_words']}",
+            "",
+            *rows(quantiles, ("of", "count", "mean", "deviation", "p50", "p95", "p99", "max")),
+            "",
+            f"By hour of the week, {data['timezone']}:",
+            *rows(week, WEEK_COLUMNS),
+        ],
+    )
+
+
+@app.command()
+def anomalies(
+    context: typer.Context,
+    ref: Ref,
+    detector: Annotated[
+        str | None,
+        typer.Option(help=("Anomaly detector to use. Defaults to the best one for this job.")),
+    ] = None,
+    runs: Annotated[
+        int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
+    ] = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Check a job's latest runs for anomalies, and list those outside the expected range."""
+    with connected(context) as client:
+        data = client.anomalies(ref, detector, runs)
+    title = next(
+        candidate["title"]
+        for candidate in data["detectors"]
+        if candidate["name"] == data["detector"]
+    )
+    judged = f"Judged by {data['detector']} ({title.lower()}), in {data['unit']}."
+    if not data["enough"]:
+        available = len(data["runs"])
+        lines = [judged, f"Not enough data: it needs {data['least']} runs, not {available}."]
+    else:
+        flagged = [_rounded(run) for run in data["runs"] if run["flagged"]]
+        lines = [f"{data['verdict']['words']}.", judged, "", *rows(flagged, ANOMALY_COLUMNS)]
+    show(data, output, lines)
+
+
+def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        key: round(value, 1) if isinstance(value, float) else value for key, value in run.items()
+    }
+
+
+@app.command()
+def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
+    """List the versions of a job. To list its runs, use `execution list --job`."""
+    with connected(context) as client:
+        versions = client.job_versions(ref)["versions"]
+    columns = ("version", "created_at", "created_by", "comment")
+    show(versions, output, rows(versions, columns))
+
+
+@app.command()
+def rollback(context: typer.Context, ref: Ref, version: int) -> None:
+    """Restore an earlier version of a job as its newest version."""
+    with connected(context) as client:
+        data = client.rollback_job(ref, version)
+    write(
+        f"{reference(data['job'])} is now version {data['new_version']}, as version {version} was"
+    )
+
+
+@app.command()
+def export(
+    context: typer.Context,
+    form: Annotated[str, typer.Argument(help="Export format: crontab or kubernetes.")],
+    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    tag: Annotated[
+        list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
+    ] = None,
+) -> None:
+    """Export jobs in another scheduler's format. Unsupported features become comments."""
+    with connected(context) as client:
+        text = client.export_jobs(form, namespace, tag or [])
+    sys.stdout.write(text.decode())

@@ -1,0 +1,133 @@
+"""Routes that replace a job or update some of its fields."""
+
+from __future__ import annotations
+
+from typing import Annotated, NamedTuple
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import (
+    IfVersion,
+    Key,
+    actor_of,
+    confirm_read,
+    find_job,
+    job_response,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body, patch_body
+from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
+from app.api.merge import merged, retry_on_version_conflict
+from app.api.problems import answer
+from app.api.routing import ApiRouter
+from app.features.jobs.schemas import EditedJob, JobDocument
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document
+from engine.model.jobs.job import Job as StoredJob
+from engine.timing.effect import effect_of
+
+router = ApiRouter(
+    prefix="/api/v1/jobs", needs="job:update", tags=["jobs"], dependencies=[Depends(confirm_read)]
+)
+
+Comment = Annotated[
+    str, Query(max_length=500, description=("A comment to store with the new job version."))
+]
+
+
+@router.put(
+    "/{ref:jobref}",
+    responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
+    openapi_extra=json_body(JobDocument),
+)
+async def update_job(
+    request: Request,
+    ref: str,
+    key: Key,
+    if_version: IfVersion,
+    comment: Comment = "",
+    dry_run: bool = False,
+) -> Response:
+    """Replace a job. Fields that the document omits are reset to their defaults.
+
+    With `dry_run`, the document is only validated. The response then has the current version number
+    if nothing would change, the upcoming fire times in `next`, and the changes within the next 24
+    hours in `effect`.
+    """
+    services = services_of(request)
+    job = find_job(services, ref)
+    edit = JobEdit(await read_object(request), if_version, comment, dry_run)
+    return await _edit_response(request, job, edit, key)
+
+
+@router.patch(
+    "/{ref:jobref}",
+    responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
+    openapi_extra=patch_body(JobDocument),
+)
+async def patch_job(
+    request: Request,
+    ref: str,
+    key: Key,
+    if_version: IfVersion,
+    comment: Comment = "",
+    dry_run: bool = False,
+) -> Response:
+    """Update some fields of a job with a merge patch (RFC 7396). Null resets a field.
+
+    `dry_run` works as it does for `PUT`.
+    """
+    services = services_of(request)
+    patch = await read_object(request)
+
+    async def edit(name: str) -> Response:
+        job = find_job(services, ref)
+        patched = merged(job_document(job), patch)
+        update = JobEdit(patched, if_version or job.version, comment, dry_run, patch)
+        return await _edit_response(request, job, update, name)
+
+    return await retry_on_version_conflict(edit, key, if_version)
+
+
+class JobEdit(NamedTuple):
+    """A job update: the complete new document, the expected version and a comment.
+
+    For a partial update, `said` is the patch that the user sent.
+    """
+
+    document: Document
+    if_version: int | None
+    comment: str
+    dry_run: bool
+    said: Document | None = None
+
+
+async def replace_job(request: Request, job: StoredJob, edit: JobEdit, key: str) -> StoredJob:
+    """Apply a job update, or validate it in a dry run, and return the resulting job."""
+    return await services_of(request).gate.jobs.update(
+        job.id,
+        edit.document,
+        actor=actor_of(request),
+        request_id=key,
+        if_version=edit.if_version,
+        comment=edit.comment,
+        dry_run=edit.dry_run,
+        said=edit.said,
+    )
+
+
+async def _edit_response(request: Request, job: StoredJob, edit: JobEdit, key: str) -> Response:
+    services, changed = services_of(request), await replace_job(request, job, edit, key)
+    response = job_response(services, changed)
+    if edit.dry_run:
+        now = services.clock.now_us()
+        view = services.view
+        before, after = (
+            view.fires(version) if version.enabled else None for version in (job, changed)
+        )
+        response |= timing_document(changed, view.fires(changed), now, FIRES_PREVIEWED, view)
+        response["effect"] = effect_document(effect_of(before, after, now))
+    return answer(response)

@@ -1,0 +1,127 @@
+"""Previews what creating or updating a job would do, so that a user can confirm it.
+
+Nothing is written.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from typing import Any, Final
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.deps import actor_of, services_of
+from app.api.fire_times import effect_document, timing_document
+from app.api.merge import merged
+from app.features.costs.breakdown import CostSource
+from app.features.costs.inputs import seen_by
+from app.features.costs.planned_costs import PlannedJobChange, planned_costs
+from app.features.gitops.preview import differing_fields
+from app.node.services import Services
+from app.writes.policies import REQUEST_WARNINGS, PolicyViolationError
+from app.writes.refused import Refused
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
+from engine.guard.policy.rules import Violation
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document, Job
+from engine.timing.effect import effect_of
+
+FIRES: Final = 10
+
+
+async def plan_of(request: Request, document: Document, ref: str = "") -> Document:
+    """Return the plan for creating a job or, with `ref`, for merge-patching that job.
+
+    Validation errors, policy violations and missing permissions are reported as part of the plan.
+    """
+    services, actor = services_of(request), actor_of(request)
+    before = services.view.job(ref) if ref else None
+    against: Sequence[Problem] = ()
+    broken: Sequence[Violation] = ()
+    after, warnings = None, dict[object, Violation]()
+    token = REQUEST_WARNINGS.set(warnings)
+    try:
+        after = await _dry_run_write(services, document, actor, before)
+    except (InvalidDocument, Refused) as error:
+        against = error.problems or [Problem("", str(error))]
+        broken = error.violations if isinstance(error, PolicyViolationError) else ()
+    finally:
+        REQUEST_WARNINGS.reset(token)
+    is_same = before and after and before.version == after.version
+    plan = {
+        "action": "none" if is_same else "update" if before else "create",
+        "job": f"{before.namespace}/{before.name}" if before else _name(document),
+        "job_id": before.id if before else None,
+        "version": before.version if before else None,
+        "document": document,
+        "allowed": after is not None,
+        "against": [asdict(problem) for problem in against],
+        "violations": [violation.shown() for violation in broken],
+        "warnings": [warning.shown() for warning in warnings.values()],
+        "differences": [],
+        "preview": None,
+        "effect": None,
+        "cost": None,
+    }
+    if after is None:
+        return plan
+    return plan | await run_in_threadpool(
+        _predict_effects, services, seen_by(request), before, after
+    )
+
+
+async def _dry_run_write(
+    services: Services, document: Document, actor: str, before: Job | None
+) -> Job:
+    """Return the job as it would be after the write, using a dry run.
+
+    Raises:
+        InvalidDocument: the job document is invalid.
+        Refused: a policy, a missing permission or another job prevents the write.
+    """
+    jobs = services.gate.jobs
+    options: dict[str, Any] = {"actor": actor, "request_id": new_request_id(), "dry_run": True}
+    if before is None:
+        return (await jobs.create([document], **options))[0]
+    patched = merged(job_document(before), document)
+    return await jobs.update(before.id, patched, **options, said=document)
+
+
+def _predict_effects(
+    services: Services, cost_data: CostSource, before: Job | None, after: Job
+) -> Document:
+    """Predict a job's fire times and, for an update, the changes to its fields and cost."""
+    now, view = services.clock.now_us(), services.view
+    coming = view.fires(after)
+    outcome: Document = {"preview": timing_document(after, coming, now, FIRES, view)}
+    if before is not None:
+        old, new = (view.fires(version) if version.enabled else None for version in (before, after))
+        outcome["effect"] = effect_document(effect_of(old, new, now))
+        (outcome["cost"],) = planned_costs(cost_data, [PlannedJobChange(before, after)], now)
+        outcome["differences"] = _differences(job_document(before), job_document(after))
+    return outcome
+
+
+def _differences(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Document]:
+    """List the fields that differ between two job documents, with old and new values."""
+    return [
+        {
+            "field": name,
+            "before": _value_at_path(before, name),
+            "after": _value_at_path(after, name),
+        }
+        for name in differing_fields(before, after)
+    ]
+
+
+def _value_at_path(document: Any, path: str) -> Any:
+    for name in path.split("."):
+        document = document.get(name) if isinstance(document, Mapping) else None
+    return document
+
+
+def _name(document: Document) -> str:
+    return f"{document.get('namespace') or 'default'}/{document.get('name', '')}"

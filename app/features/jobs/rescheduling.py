@@ -1,0 +1,170 @@
+"""Applies and undoes load-balancing schedule changes as new versions of many jobs.
+
+Jobs that were edited in the meantime are left unchanged.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from analytics.advice.balance import Move
+from app.writes.gate import Gate
+from app.writes.refused import Refused
+from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant, JobId, sub_request_id
+from engine.history.queries.job_patterns import CommentedVersion
+from engine.model.jobs.document import job_document
+from engine.state.view import View
+
+COMMENT_PREFIX: Final = "balance "
+_BATCH_COMMENT: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
+
+
+@dataclass(slots=True)
+class BatchResult:
+    """The result of a batch: changed jobs with their new versions, and skipped jobs with why."""
+
+    batch: str
+    changed: list[dict[str, object]] = field(default_factory=list)
+    skipped: list[dict[str, object]] = field(default_factory=list)
+
+
+@dataclass(slots=True)
+class MoveBatch:
+    """A set of schedule changes applied together. `undoable` counts jobs not edited since."""
+
+    name: str
+    at_us: Instant
+    by: str
+    moved: int = 0
+    undoable: int = 0
+
+
+def batch_name(request_id: str, kind: str = "bal") -> str:
+    """Derive a batch name from a request ID, so that a retry finds its own changes."""
+    return f"{kind}_{hashlib.blake2b(request_id.encode(), digest_size=6).hexdigest()}"
+
+
+async def apply_moves(
+    gate: Gate,
+    view: View,
+    moves: Sequence[Move],
+    *,
+    versions: dict[JobId, int],
+    actor: str,
+    request_id: str,
+) -> BatchResult:
+    """Apply each schedule change as a new job version, skipping jobs edited since the plan.
+
+    `versions` are the versions that the caller saw, for the jobs that it named.
+    """
+    done = BatchResult(batch_name(request_id))
+    for move in moves:
+        job = view.job(move.job.id)
+        expected_version = versions.get(move.job.id, move.job.version)
+        if job is None or job.version != expected_version:
+            _skip(done, move.job.id, move.job.name, "changed since the plan was made")
+            continue
+        document = job_document(job) | {
+            "schedule": move.timing.text,
+            "window": format_duration(move.window_us),
+        }
+        note = f"{COMMENT_PREFIX}{done.batch}: starts {move.minutes} min later, within its window"
+        try:
+            changed = await gate.jobs.update(
+                job.id,
+                document,
+                actor=actor,
+                request_id=sub_request_id(request_id, job.id),
+                if_version=expected_version,
+                comment=note,
+            )
+        except (Refused, InvalidDocument) as error:
+            _skip(done, job.id, move.job.name, str(error))
+            continue
+        done.changed.append(
+            {
+                "job_id": job.id,
+                "job": move.job.name,
+                "version": changed.version,
+                "schedule": move.timing.text,
+            }
+        )
+    return done
+
+
+def result_from_versions(batch: str, noted: Iterable[CommentedVersion]) -> BatchResult:
+    """Rebuild a batch's result from job versions, for a request that was already applied."""
+    done = BatchResult(batch)
+    for version in noted:
+        name = f"{version.namespace}/{version.job_name}"
+        done.changed.append({"job_id": version.job_id, "job": name, "version": version.version})
+    return done
+
+
+async def undo_moves(
+    gate: Gate,
+    view: View,
+    noted: Iterable[CommentedVersion],
+    *,
+    batch: str,
+    actor: str,
+    request_id: str,
+    dry_run: bool = False,
+) -> BatchResult:
+    """Roll back each job of a batch to its previous version, skipping jobs edited since.
+
+    With `dry_run`, only list the jobs that would be rolled back and the versions that they would
+    get.
+    """
+    done = BatchResult(batch)
+    for version in noted:
+        name = f"{version.namespace}/{version.job_name}"
+        job, part = view.job(version.job_id), sub_request_id(request_id, version.job_id)
+        is_as_left = job is not None and job.version == version.version
+        if job is None or not (is_as_left or gate.proposer.accepted(part)):
+            reason = "it was deleted" if job is None else "it was edited since"
+            _skip(done, version.job_id, name, reason)
+            continue
+        if dry_run:
+            done.changed.append({"job_id": job.id, "job": name, "version": job.version + 1})
+            continue
+        try:
+            changed, _ = await gate.versions.rollback(
+                job.id, version.version - 1, actor=actor, request_id=part
+            )
+        except Refused as error:
+            _skip(done, job.id, name, error.message)
+            continue
+        done.changed.append(
+            {
+                "job_id": job.id,
+                "job": name,
+                "version": changed.version,
+                "schedule": changed.spec.schedule,
+            }
+        )
+    return done
+
+
+def batches_of(noted: Iterable[CommentedVersion], view: View) -> list[MoveBatch]:
+    """Group job versions into batches, newest first, omitting batches with nothing to undo."""
+    batches: dict[str, MoveBatch] = {}
+    for version in noted:
+        match = _BATCH_COMMENT.match(version.comment)
+        if match is None:
+            continue
+        batch = batches.setdefault(match[1], MoveBatch(match[1], version.at_us, version.by))
+        batch.moved += 1
+        job = view.job(version.job_id)
+        batch.undoable += job is not None and job.version == version.version
+    return [batch for batch in batches.values() if batch.undoable]
+
+
+def _skip(done: BatchResult, job_id: JobId, name: str, reason: str) -> None:
+    done.skipped.append({"job_id": job_id, "job": name, "reason": reason})

@@ -1,0 +1,104 @@
+"""REST route for a job's run statistics, which are updated as runs are recorded."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from analytics.models.runs import Runs
+from analytics.stats.job import describe_drift, job_statistics, moments_of
+from analytics.stats.moments import Moments
+from analytics.stats.trend import Trend
+from app.api.deps import confirm_read, find_job, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.jobs.statistics_schemas import JobStatistics
+from engine.core.clock import rfc3339
+from engine.history.queries.history import Queries
+from engine.history.storage.profile import HourOfWeek, SampleMoments
+from engine.model.jobs.job import Document, Job
+
+router = ApiRouter(
+    prefix="/api/v1", needs="execution:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
+)
+
+LATEST_RUNS: Final = 500
+
+
+@router.get("/jobs/{ref:jobref}/statistics", responses=documents(200, Envelope[JobStatistics], 404))
+async def read_statistics(request: Request, ref: str) -> Response:
+    """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
+    services = services_of(request)
+    document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
+    return fetched(request, document)
+
+
+def _statistics(queries: Queries, job: Job) -> Document:
+    week = queries.week_profile(job.id)
+    latest = Runs.of_table(queries.job_runs(job.id, LATEST_RUNS), job.spec.timezone)
+    durations, latenesses = queries.job_quantiles(job.id)
+    stats = job_statistics(week, latest)
+    return {
+        "job_id": job.id,
+        "timezone": job.spec.timezone,
+        "runs": stats.runs,
+        "failed": stats.failed,
+        "failure_rate": stats.failed / stats.runs if stats.runs else None,
+        "duration_ms": _summary(stats.duration, durations, [hour.duration for hour in week]),
+        "lateness_ms": _summary(stats.lateness, latenesses, [hour.lateness for hour in week]),
+        "week": [_hour(hour) for hour in week],
+        "failure_rates": [
+            {"scheduled_time": rfc3339(at_us), "failure_rate": rate} for at_us, rate in stats.rates
+        ],
+        "drift": _drift(stats.drift),
+        "drift_words": describe_drift(stats.drift),
+    }
+
+
+def _drift(drift: Trend | None) -> Document | None:
+    if drift is None:
+        return None
+    return {
+        "ms_per_day": drift.slope,
+        "low": drift.low,
+        "high": drift.high,
+        "p_value": drift.p_value,
+        "significant": drift.is_significant,
+    }
+
+
+def _summary(
+    moments: Moments, quantiles: list[float] | None, parts: list[SampleMoments]
+) -> Document:
+    p50, p90, p95, p99 = quantiles or (None,) * 4
+    return {
+        "count": moments.count,
+        "mean": moments.mean if moments.count else None,
+        "deviation": moments.deviation if moments.count > 1 else None,
+        "p50": p50,
+        "p90": p90,
+        "p95": p95,
+        "p99": p99,
+        "max": max((part.most for part in parts if part.most is not None), default=None),
+    }
+
+
+def _hour(hour: HourOfWeek) -> Document:
+    duration = moments_of(hour.duration)
+    return {
+        "weekday": hour.hour // 24,
+        "hour": hour.hour % 24,
+        "runs": hour.runs,
+        "failed": hour.failed,
+        "failure_rate": hour.failed / hour.runs,
+        "duration_mean_ms": hour.duration.mean,
+        "duration_deviation_ms": duration.deviation if duration.count > 1 else None,
+        "duration_max_ms": hour.duration.most,
+        "lateness_mean_ms": hour.lateness.mean,
+        "lateness_max_ms": hour.lateness.most,
+    }

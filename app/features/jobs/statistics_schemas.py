@@ -1,0 +1,75 @@
+"""API models for a job's statistics: overall, by hour of the week, and trend."""
+
+from __future__ import annotations
+
+from app.api.envelope import Shape
+
+
+class Summary(Shape):
+    """Timing statistics in milliseconds over all of a job's scheduled runs that started.
+
+    The quantiles are exact.
+    """
+
+    count: int
+    mean: float | None
+    deviation: float | None
+    p50: float | None
+    p90: float | None
+    p95: float | None
+    p99: float | None
+    max: float | None
+
+
+class WeekHour(Shape):
+    """Statistics of a job's runs that were due in one hour of the week.
+
+    Hours are in the job's time zone, and weekday 0 is Monday.
+    """
+
+    weekday: int
+    hour: int
+    runs: int
+    failed: int
+    failure_rate: float
+    duration_mean_ms: float | None
+    duration_deviation_ms: float | None
+    duration_max_ms: float | None
+    lateness_mean_ms: float | None
+    lateness_max_ms: float | None
+
+
+class RatePoint(Shape):
+    """The failure rate of the twenty runs up to a fire time."""
+
+    scheduled_time: str
+    failure_rate: float
+
+
+class Drift(Shape):
+    """The trend in duration of a job's latest successful runs.
+
+    `low` and `high` bound the 95% confidence interval.
+    """
+
+    ms_per_day: float
+    low: float
+    high: float
+    p_value: float
+    significant: bool
+
+
+class JobStatistics(Shape):
+    """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
+
+    job_id: str
+    timezone: str
+    runs: int
+    failed: int
+    failure_rate: float | None
+    duration_ms: Summary
+    lateness_ms: Summary
+    week: list[WeekHour]
+    failure_rates: list[RatePoint]
+    drift: Drift | None
+    drift_words: str

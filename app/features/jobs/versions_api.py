@@ -1,0 +1,92 @@
+"""REST routes for a job's version history and for rolling back to an earlier version."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Depends, Path
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import answer, fetched, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.jobs.schemas import JobVersion, JobVersions, RolledBack
+
+router = ApiRouter(
+    prefix="/api/v1/jobs",
+    needs="job:read",
+    tags=["versions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+HISTORY_WAIT_S: Final = 5.0
+Number = Annotated[int, Path(ge=1, le=2**31 - 1)]
+
+
+@router.get("/{ref:jobref}/versions", responses=documents(200, Envelope[JobVersions], 404))
+async def list_versions(request: Request, ref: str) -> Response:
+    """List the versions of a job, newest first."""
+    services = services_of(request)
+    job = services.view.job(ref)
+    await catch_up(request)
+    versions = await run_in_threadpool(services.queries.versions, job.id if job else ref)
+    if not versions:
+        find_job(services, ref)
+    return fetched(request, {"versions": versions, "total": len(versions)})
+
+
+@router.get(
+    "/{ref:jobref}/versions/{number}", responses=documents(200, Envelope[JobVersion], 400, 404)
+)
+async def read_version(request: Request, ref: str, number: Number) -> Response:
+    """Show one version of a job."""
+    services = services_of(request)
+    job = services.view.job(ref)
+    await catch_up(request)
+    version = await run_in_threadpool(services.queries.version, job.id if job else ref, number)
+    if version is None:
+        find_job(services, ref)
+        raise not_found(
+            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+        )
+    return fetched(request, version)
+
+
+@router.post(
+    "/{ref:jobref}/rollback/{number}",
+    responses=documents(200, Envelope[RolledBack], 400, 404, 409, 503),
+)
+@needs("job:update")
+async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Response:
+    """Restore an earlier version of a job as its newest version.
+
+    Secrets keep their current values.
+    """
+    services = services_of(request)
+    job = find_job(services, ref)
+    await catch_up(request)
+    if await run_in_threadpool(services.queries.version, job.id, number) is None:
+        raise not_found(
+            "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
+        )
+    changed, before = await services.gate.versions.rollback(
+        job.id, number, actor=actor_of(request), request_id=key
+    )
+    return answer(
+        {
+            "job": job_response(services, changed),
+            "rolled_back_from": before,
+            "new_version": changed.version,
+        }
+    )
+
+
+async def catch_up(request: Request) -> None:
+    """Wait for the history to catch up with this node, so that callers see their own writes."""
+    services = services_of(request)
+    index = services.view.applied_index
+    if services.history.watermark < index:
+        await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)

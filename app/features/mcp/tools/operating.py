@@ -1,0 +1,118 @@
+"""MCP tools that run, pause and resume jobs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from pydantic import Field
+
+from analytics.reports.wording import count_with_noun
+from app.cli.documents import job_ref
+from app.client.client import Client
+from app.features.mcp.tool import Change, Json, tool
+from app.features.mcp.tools.jobs import Ref
+from app.features.mcp.tools.runs import Moment, Run
+from app.formats.document import write_yaml
+from engine.core.durations import parse_duration
+from engine.core.errors import InvalidDocument, Problem
+
+_SCOPES: Final = "a job, tag:NAME:VALUE, namespace:NAME, or all"
+Scope = Annotated[str, Field(description=f"The jobs to pause: {_SCOPES}.")]
+
+
+@tool("job:trigger")
+def run_job(
+    client: Client,
+    job: Ref,
+    inputs: Annotated[
+        Json | None,
+        Field(description=("Input values, which the job refers to as `${{ inputs.NAME }}`.")),
+    ] = None,
+) -> Change:
+    """Run a job now, in addition to its schedule. Use get_run to see the result."""
+    live = client.job(job_ref(job))
+
+    def carry_out(client: Client, key: str) -> Json:
+        started = client.trigger_job(live["id"], inputs=inputs, idempotency_key=key)
+        return Run.model_validate(started).model_dump(exclude_defaults=True)
+
+    name = f"{live['namespace']}/{live['name']}"
+    target = live.get("webhook") or live.get("dispatch") or {}
+    details = write_yaml(target | ({"inputs": inputs} if inputs else {}))
+    return Change(f"Run {name} now", carry_out, details, basis=live["version"])
+
+
+@tool("pause:create")
+def pause_jobs(
+    client: Client,
+    scope: Scope,
+    length: Annotated[
+        str,
+        Field(
+            description=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
+        ),
+    ] = "",
+    until: Moment = "",
+    note: Annotated[str, Field(description="Reason for the pause, visible to other users.")] = "",
+) -> Change:
+    """Pause jobs. Runs that come due during the pause are recorded as skipped."""
+    if length and until:
+        raise InvalidDocument(
+            [Problem("until", "cannot be combined with length", "use only one of them")]
+        )
+    if length:
+        parse_duration(length, "length")
+    api_scope, jobs = _scope(client, scope)
+    document: dict[str, Any] = {"scope": api_scope, "for": length, "until": until, "note": note}
+
+    def carry_out(client: Client, key: str) -> Json:
+        return client.pause_jobs({k: v for k, v in document.items() if v}, idempotency_key=key)
+
+    end = f"for {length}" if length else f"until {until or 'somebody resumes'}"
+    return Change(
+        f"Pause {api_scope} ({count_with_noun(jobs, 'job')}) {end}", carry_out, note, basis=jobs
+    )
+
+
+def _scope(client: Client, scope: str) -> tuple[str, int]:
+    """Return a pause scope in the API's format, and the number of jobs that it covers."""
+    kind, _, name = scope.partition(":")
+    if scope == "all":
+        return scope, client.jobs(limit=1)["total"]
+    if kind in ("tag", "namespace") and name:
+        return scope, client.jobs(limit=1, **{kind: name})["total"]
+    live = client.job(job_ref(scope.removeprefix("job:")))
+    return f"job:{live['namespace']}/{live['name']}", 1
+
+
+@tool("pause:delete")
+def resume_jobs(
+    client: Client,
+    pause: Annotated[str, Field(description=f"The ID of a pause, or its scope: {_SCOPES}.")],
+) -> Change:
+    """End a pause. Jobs run again at their next fire times."""
+    pauses = client.pauses()["pauses"]
+    names = {pause, job_ref(pause.removeprefix("job:"))}
+    matches = [
+        candidate
+        for candidate in pauses
+        if names & {candidate["id"], candidate["scope"], candidate["job_name"]}
+    ]
+    if len(matches) != 1:
+        ids = (
+            ", ".join(f"{candidate['id']} of {_paused(candidate)}" for candidate in pauses[:20])
+            or "none holds"
+        )
+        reason = f"{pause} names {len(matches) or 'no'} pause{'s' if matches else ''}"
+        raise InvalidDocument([Problem("pause", reason, f"one of these ids: {ids}")])
+    identity = matches[0]["id"]
+
+    def carry_out(client: Client, key: str) -> Json:
+        return client.resume_jobs(identity, idempotency_key=key)
+
+    return Change(f"End the pause {identity} of {_paused(matches[0])}", carry_out)
+
+
+def _paused(pause: Json) -> str:
+    """Return the job name or scope that a pause applies to."""
+    return str(pause["job_name"] or pause["scope"])

@@ -1,0 +1,145 @@
+"""Routes that list, acknowledge and resolve incidents, and test notification channels."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final, Literal
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import Key, Limit, actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.quota import count_test_request
+from app.api.routing import ApiRouter, check, needs
+from app.features.notifications.schemas import Incident as IncidentShape
+from app.features.notifications.schemas import Incidents, Sent
+from app.features.notifications.sending import Undelivered, incident_document
+from engine.core.clock import rfc3339
+from engine.model.incident import Incident, Message
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.state.view import View
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["notifications"],
+    dependencies=[Depends(confirm_read)],
+)
+
+JOBS_SHOWN: Final = 100
+
+
+@router.get("/incidents", responses=documents(200, Envelope[Incidents], 400))
+async def list_incidents(
+    request: Request,
+    state: Annotated[
+        str | None,
+        Query(
+            description=(
+                "Only incidents in these states, separated by commas: open, acknowledged or "
+                "resolved."
+            )
+        ),
+    ] = None,
+    job_id: Annotated[
+        str | None,
+        Query(description=("Only incidents that involve this job, given by ID or namespace/name.")),
+    ] = None,
+    limit: Limit = 100,
+) -> Response:
+    """List incidents, newest first."""
+    view = services_of(request).view
+    states = set(state.split(",")) if state else None
+    job = view.job(job_id) if job_id else None
+    matching = [
+        incident
+        for incident in reversed(view.incidents())
+        if (states is None or incident.state in states)
+        and (not job_id or (job is not None and job.id in incident.jobs))
+    ]
+    page = [_incident_response(view, incident) for incident in matching[:limit]]
+    return fetched(request, {"incidents": page, "total": len(matching)})
+
+
+@router.get("/incidents/{incident_id}", responses=documents(200, Envelope[IncidentShape], 404))
+async def read_incident(request: Request, incident_id: str) -> Response:
+    """Show an incident and the notifications sent for it."""
+    return fetched(request, _incident_by_id(request, incident_id))
+
+
+@router.post(
+    "/incidents/{incident_id}/{action}",
+    responses=documents(200, Envelope[IncidentShape], 400, 404, 409, 503),
+)
+@needs("incident:update")
+async def answer_incident(
+    request: Request,
+    incident_id: str,
+    action: Literal["acknowledge", "resolve"],
+    key: Key,
+    note: Annotated[
+        str, Query(max_length=1000, description="A note to store with the incident.")
+    ] = "",
+) -> Response:
+    """Acknowledge an incident, so that nobody else is paged, or resolve it."""
+    await services_of(request).gate.incidents.answer(
+        incident_id, note, is_over=action == "resolve", actor=actor_of(request), request_id=key
+    )
+    return answer(_incident_by_id(request, incident_id))
+
+
+@router.post(
+    "/channels/{ref:jobref}/-/test", responses=documents(200, Envelope[Sent], 404, 409, 503)
+)
+@needs("channel:update")
+async def test_channel(request: Request, ref: str) -> Response:
+    """Send a test message to a notification channel, and report whether it was delivered."""
+    services = services_of(request)
+    key = KINDS["channel"].key(ref)
+    if (channel := services.view.resource(key)) is None:
+        raise not_found("channel", ref, "a name of GET /api/v1/channels")
+    check(request, "channel:update", channel.namespace)
+    await count_test_request(request, channel.namespace)
+    try:
+        now = services.clock.now_us()
+        await run_in_threadpool(services.sender.test, key, actor_of(request), now)
+    except Undelivered as error:
+        raise Refusal(
+            "CONFLICT", f"the test message could not be delivered to {ref}: {error}"
+        ) from error
+    return answer({"channel": ref, "delivered": True})
+
+
+def _incident_by_id(request: Request, identity: str) -> Document:
+    view = services_of(request).view
+    if (incident := view.incident(identity)) is not None:
+        return _incident_response(view, incident)
+    raise not_found("incident", identity, "use an id listed by GET /api/v1/incidents")
+
+
+def _incident_response(view: View, incident: Incident) -> Document:
+    job_pairs = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
+    jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
+    messages = [_message_document(message) for message in incident.messages]
+    recovered = [
+        name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
+    ]
+    return incident_document(incident, jobs) | {"recovered": recovered, "messages": messages}
+
+
+def _message_document(message: Message) -> Document:
+    state = "delivered" if message.delivered_us else "undelivered"
+    return {
+        "id": message.id,
+        "channel": message.channel.partition("/")[2],
+        "event": message.news.value,
+        "state": state if message.due_us is None else "waiting",
+        "made_at": rfc3339(message.made_us),
+        "delivered_at": rfc3339(message.delivered_us or None),
+        "attempts": message.attempts,
+        "error": message.error,
+    }

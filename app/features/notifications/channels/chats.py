@@ -1,0 +1,140 @@
+"""Channels for chat services whose webhooks each accept their own JSON format.
+
+A service is recognized by its host name. For a self-hosted one, prefix the address with the
+service, as in `slack+https://chat.example.org/hooks/...`. Mattermost and Rocket.Chat also accept
+Slack's format.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, TypeAlias
+from urllib.parse import parse_qsl, urlsplit
+
+from app.features.notifications import markup
+from app.features.notifications.http_delivery import post
+from app.features.notifications.sending import CHANNEL_BACKENDS, ChannelBackend, Note
+from engine.model.incident import NotificationReason
+from engine.model.jobs.job import Document
+
+TEXT_MAX: Final = 1_900
+"""Maximum message length. Discord accepts 2,000 characters, and the other services more."""
+OUTPUT_MIN: Final = 400
+"""The part of `TEXT_MAX` that is reserved for a run's output."""
+HEADING_MAX: Final = 150
+"""Slack's maximum length of a header block."""
+HOSTS: Final = {
+    "hooks.slack.com": "slack",
+    "discord.com": "discord",
+    "discordapp.com": "discord",
+    "api.telegram.org": "telegram",
+    "ntfy.sh": "ntfy",
+    "logic.azure.com": "teams",
+    "powerplatform.com": "teams",
+    "webhook.office.com": "teams",
+}
+"""Chat services by the suffix of their host names."""
+
+PayloadBuilder: TypeAlias = Callable[[str, Note], tuple[str, Document]]
+"""A function from an address and a notification to the URL and JSON body to post."""
+
+
+def _slack(url: str, note: Note) -> tuple[str, Document]:
+    sections = [
+        {"type": kind, "elements": elements}
+        for kind, elements in (
+            ("rich_text_section", markup.slack_elements(note.summary[:TEXT_MAX], note.links)),
+            ("rich_text_preformatted", markup.slack_elements(note.output)),
+        )
+        if elements
+    ]
+    heading = {"type": "plain_text", "text": note.title[:HEADING_MAX]}
+    blocks: list[Document] = [{"type": "header", "text": heading}]
+    if sections:
+        blocks.append({"type": "rich_text", "elements": sections})
+    if note.command:
+        label = {"type": "plain_text", "text": "Acknowledge"}
+        button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
+        blocks.append({"type": "actions", "elements": [button]})
+    return url, {"text": markup.slack_fallback(note.title), "blocks": blocks}
+
+
+def _discord(url: str, note: Note) -> tuple[str, Document]:
+    title = markup.escape_markdown(" ".join(note.title.split()))
+    text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"[:TEXT_MAX]
+    if note.output:
+        text = text[: TEXT_MAX - OUTPUT_MIN]
+        text += "\n" + markup.code_block(note.output, TEXT_MAX - len(text))
+    return url, {"content": text, "username": "Chronos", "allowed_mentions": {"parse": []}}
+
+
+def _telegram(url: str, note: Note) -> tuple[str, Document]:
+    """Build a Telegram request. The address names the recipient in its `chat_id`.
+
+    For example: `.../bot<token>/sendMessage?chat_id=-100123`.
+    """
+    endpoint, _, query = url.partition("?")
+    is_silent = note.news is NotificationReason.RESOLVED
+    text = f"{note.title}\n{note.text}"
+    options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
+    entities = markup.telegram_entities(text, note.links)
+    return endpoint, {
+        "text": text,
+        "entities": entities,
+        "disable_notification": is_silent,
+        **options,
+    }
+
+
+def _ntfy(url: str, note: Note) -> tuple[str, Document]:
+    server, _, topic = url.rstrip("/").rpartition("/")
+    priority = 3 if note.news is NotificationReason.RESOLVED else 4
+    body = {"topic": topic, "title": note.title, "message": note.text, "priority": priority}
+    return f"{server}/", body | ({"click": note.link} if note.link else {})
+
+
+def _teams(url: str, note: Note) -> tuple[str, Document]:
+    paragraphs = [[markup.teams_text_run(note.title) | {"size": "Medium", "weight": "Bolder"}]]
+    for line in filter(None, note.summary.splitlines()):
+        pieces = markup.split_links(line, note.links)
+        paragraphs.append(
+            [markup.teams_text_run(text, text if link else "") for text, link in pieces]
+        )
+    if note.output:
+        paragraphs.append([markup.teams_text_run(note.output) | {"fontType": "Monospace"}])
+    card = {
+        "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
+        "type": "AdaptiveCard",
+        "version": "1.4",
+        "body": [{"type": "RichTextBlock", "inlines": runs} for runs in paragraphs],
+    }
+    kind = "application/vnd.microsoft.card.adaptive"
+    return url, {"type": "message", "attachments": [{"contentType": kind, "content": card}]}
+
+
+PAYLOAD_BUILDERS: Final[dict[str, PayloadBuilder]] = {
+    "slack": _slack,
+    "discord": _discord,
+    "telegram": _telegram,
+    "ntfy": _ntfy,
+    "teams": _teams,
+}
+
+
+def payload_builder_for(address: str) -> PayloadBuilder | None:
+    """Return the payload builder for a URL's chat service, or None for a custom webhook."""
+    host = f".{urlsplit(address).hostname}"
+    matches = (PAYLOAD_BUILDERS[name] for end, name in HOSTS.items() if host.endswith(f".{end}"))
+    return next(matches, None)
+
+
+def _make_sender(form: PayloadBuilder) -> ChannelBackend:
+    def send(address: str, note: Note) -> None:
+        post(*form(address.partition("+")[2], note))
+
+    return send
+
+
+for name, one in PAYLOAD_BUILDERS.items():
+    for transport in ("http", "https"):
+        CHANNEL_BACKENDS.register(f"{name}+{transport}")(_make_sender(one))

@@ -1,0 +1,146 @@
+"""Commands for notification channels, alert rules, on-call schedules and incidents."""
+
+from __future__ import annotations
+
+import sys
+from typing import Annotated, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import commands_of
+from app.cli.session import connected
+
+channels = commands_of(
+    "channel",
+    "channels",
+    ("where", "description", "updated_by"),
+    "Manage notification channels, to which alerts are sent.",
+)
+rules = commands_of(
+    "rule",
+    "rules",
+    ("on", "jobs", "tags", "channels", "enabled"),
+    "Manage alert rules, which decide who is notified of what.",
+)
+rotas = commands_of(
+    "rota",
+    "rotas",
+    ("channels", "turn", "since", "timezone"),
+    "Manage on-call schedules, which decide who is on call.",
+)
+app = typer.Typer(help="List, acknowledge and resolve incidents.", no_args_is_help=True)
+
+COLUMNS: Final = ("id", "state", "opened_at", "title", "jobs_total", "cause", "by")
+Id = Annotated[str, typer.Argument(metavar="INCIDENT", help="ID of the incident.")]
+Note = Annotated[str, typer.Option(help="Comment to store with the incident.")]
+
+
+@channels.command("set")
+def set_channel(
+    context: typer.Context,
+    ref: Annotated[
+        str, typer.Argument(metavar="CHANNEL", help=("The channel, by name or as namespace/name."))
+    ],
+    address: Annotated[
+        str,
+        typer.Argument(
+            help=(
+                "Address such as https://hooks.slack.com/... or smtp://host?to=... Use - to read "
+                "it from standard input."
+            )
+        ),
+    ] = "-",
+    description: Annotated[
+        str, typer.Option(help=("Description of the channel, such as who reads it."))
+    ] = "",
+) -> None:
+    """Create a notification channel, or change its address.
+
+    Pass - as the address to keep it out of your shell history.
+    """
+    if address == "-":
+        is_typed = sys.stdin.isatty()
+        address = typer.prompt("Address", hide_input=True) if is_typed else sys.stdin.read().strip()
+    namespace, _, name = ref.rpartition("/")
+    document = {"name": name, "namespace": namespace or "default", "address": address}
+    with connected(context) as client:
+        saved = client.save_resource("channels", document | {"description": description})
+    write(f"{saved['namespace']}/{saved['name']} leads to {saved['where']}")
+
+
+@channels.command("test")
+def test_channel(
+    context: typer.Context, ref: Annotated[str, typer.Argument(metavar="CHANNEL")]
+) -> None:
+    """Send a test message to a notification channel now."""
+    with connected(context) as client:
+        client.test_channel(ref)
+    write(f"{ref} took a message")
+
+
+@app.command("list")
+def list_incidents(
+    context: typer.Context,
+    state: Annotated[
+        str | None,
+        typer.Option(
+            help=(
+                "Only incidents in these states, separated by commas: open, acknowledged or "
+                "resolved."
+            )
+        ),
+    ] = None,
+    job: Annotated[
+        str | None,
+        typer.Option(
+            "--job", help=("Only incidents of this job, given by ID or as namespace/name.")
+        ),
+    ] = None,
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List incidents, newest first."""
+    with connected(context) as client:
+        incidents = client.incidents(state=state, job_id=job, limit=limit)["incidents"]
+    show(incidents, output, rows(incidents, COLUMNS))
+
+
+@app.command("show")
+def show_incident(
+    context: typer.Context, identity: Id, output: OutputOption = Output.TABLE
+) -> None:
+    """Show an incident with its jobs, its notifications, and who responded."""
+    with connected(context) as client:
+        incident = client.incident(identity)
+    jobs = ", ".join(incident["jobs"][:10])
+    recovered = ", ".join(incident.get("recovered", [])[:10])
+    lines = [
+        f"{incident['title']}: {incident['cause']}",
+        f"{incident['state']}, since {incident['opened_at']}"
+        + (f", by {incident['by']}" if incident["by"] else ""),
+        *([f"jobs: {jobs}"] if jobs else []),
+        *([f"recovered: {recovered}"] if recovered else []),
+        *rows(
+            incident["messages"], ("channel", "event", "state", "delivered_at", "attempts", "error")
+        ),
+    ]
+    show(incident, output, lines)
+
+
+@app.command()
+def acknowledge(context: typer.Context, identity: Id, note: Note = "") -> None:
+    """Acknowledge an incident, which stops it from being escalated to others."""
+    _update_incident(context, identity, "acknowledge", note)
+
+
+@app.command()
+def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
+    """Mark an incident as resolved. If the problem persists, a new incident opens."""
+    _update_incident(context, identity, "resolve", note)
+
+
+def _update_incident(context: typer.Context, identity: str, action: str, note: str) -> None:
+    with connected(context) as client:
+        incident = client.answer_incident(identity, action, note)
+    write(f"{incident['title']}: {incident['state']}")

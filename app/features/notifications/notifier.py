@@ -1,0 +1,222 @@
+"""Leader task that turns alerts into incidents, and delivers their messages with retries.
+
+Incidents are written to the Raft log before anything is sent. The next leader can therefore send
+the remaining messages under the same IDs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Final
+
+import structlog
+from msgspec import structs
+
+from app.features.notifications.alerts import FRESH_US, Alert, AlertCollector, Tally, ongoing_alerts
+from app.features.notifications.planning import plan
+from app.features.notifications.rules import Rule, rules_of
+from app.features.notifications.sending import Undelivered
+from engine.core.clock import Clock
+from engine.core.containment import contained, report_item_failure
+from engine.core.errors import ChronosError
+from engine.core.ids import Instant, JobId
+from engine.history.queries.recent_failures import PastFailure
+from engine.model.incident import Incident, Message
+from engine.raft.batches import propose_batch
+from engine.raft.store import Store
+from engine.state.messages.incidents import RecordIncidents
+
+POLL_INTERVAL_S: Final = 0.5
+EVALUATION_INTERVAL_US: Final = 5_000_000
+"""Minimum interval between evaluations of ongoing conditions. Longer if they are slow."""
+TALLY_US: Final = 300_000_000
+MONTH_US: Final = 30 * 86_400_000_000
+DELIVERY_THREADS: Final = 8
+FIRST_WAIT_US: Final = 5_000_000
+WAIT_US_MAX: Final = 600_000_000
+GIVE_UP_AFTER_US: Final = 86_400_000_000
+"""Time (one day) after which a message that could not be delivered is abandoned."""
+log = structlog.get_logger(__name__)
+
+Send = Callable[[Incident, Message], None]
+
+
+class Notifier:
+    """Opens and resolves incidents, and sends their notifications.
+
+    Args:
+        node: this node's ID, recorded as the actor of its commands.
+        epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
+        level: returns the log format level that all nodes support.
+        alarms: returns the cluster's alarms.
+        send: delivers a message; called in a thread.
+        tallies: returns each job's run and failure counts since an instant; called in a thread.
+        foreseen: returns the alerts for forecast delays, or None if not evaluated yet.
+        spent: returns the alerts for cost budgets, or None if not evaluated yet.
+        past_failures: `recent_failures` of this node's history; called in a thread.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        store: Store,
+        clock: Clock,
+        *,
+        epoch: Callable[[], int],
+        level: Callable[[], int],
+        alarms: Callable[[], list[str]],
+        send: Send,
+        tallies: Callable[[Instant], Mapping[JobId, Tally]] = lambda _: {},
+        foreseen: Callable[[], Sequence[Alert] | None] = tuple,
+        spent: Callable[[], Sequence[Alert] | None] = tuple,
+        past_failures: Callable[[Instant, int], Sequence[PastFailure] | None] = lambda *_: (),
+    ):
+        self._node = node
+        self._store = store
+        self._clock = clock
+        self._epoch = epoch
+        self._level = level
+        self._alarms = alarms
+        self._send = send
+        self._tally = tallies
+        self._forecast_alerts = foreseen
+        self._budget_alerts = spent
+        self._past_failures = past_failures
+        self._recalled_through = 0
+        self._heard = AlertCollector(store.view)
+        self.take = self._heard.take
+        self._failed_epoch: int | None = None
+        self._reset()
+
+    def _reset(self) -> None:
+        self._number = 0
+        self._planned_us: Instant = 0
+        """When the previous round began; 0 if the next alerts may have been reported before."""
+        self._ongoing_alerts: list[Alert] = []
+        self._next_evaluation_us: Instant = 0
+        self._tallied: tuple[Instant, Mapping[JobId, Tally]] = 0, {}
+        self._sending: set[str] = set()
+        self._sent: dict[str, Message] = {}
+
+    async def run(self) -> None:
+        """Process alerts until cancelled, retrying anything that fails in the next round."""
+        epoch = self._epoch()
+        if epoch != self._failed_epoch:  # a restart must not repeat what was sent but not recorded
+            self._reset()
+        self._failed_epoch = None
+        pool = ThreadPoolExecutor(DELIVERY_THREADS, "notify")
+        try:
+            while True:
+                await asyncio.sleep(POLL_INTERVAL_S)
+                try:
+                    await self._round(pool)
+                except (ChronosError, ValueError) as error:
+                    log.warning("notifier round failed", error=str(error))
+        except Exception:
+            self._failed_epoch = epoch
+            raise
+        finally:
+            # Waiting for a slow channel here would block the event loop, and the scheduler with it.
+            pool.shutdown(wait=False, cancel_futures=self._failed_epoch is None)
+
+    async def _round(self, pool: ThreadPoolExecutor) -> None:
+        await self._recall_skipped_entries()
+        view, now, epoch = self._store.view, self._clock.now_us(), self._epoch()
+        number, alerts = self._heard.after(self._number, now)
+        if not epoch or self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
+            self._number = number
+            return
+        # A failure that was still being committed during the previous round has an earlier time
+        # than the recoveries recorded in that round, but it is new.
+        alerts = [alert._replace(seen=max(alert.seen, self._planned_us + 1)) for alert in alerts]
+        rules = rules_of(view)
+        if now >= self._next_evaluation_us:
+            external_alerts = self._forecast_alerts(), self._budget_alerts()
+            self._ongoing_alerts = await asyncio.to_thread(
+                lambda: list(
+                    ongoing_alerts(
+                        view, rules, self._alarms, self._tallies(rules, now), now, *external_alerts
+                    )
+                )
+            )
+            took = self._clock.now_us() - now
+            self._next_evaluation_us = now + max(EVALUATION_INTERVAL_US, 20 * took)
+        news = {
+            current.id: current
+            for current in view.incidents()
+            if self._has_delivery_result(current)
+        }
+        changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now, level=self._level())
+        news |= {incident.id: incident for incident in changed}
+        if news:
+            sent = self._sent.copy()
+            incidents = tuple(_updated(current, sent) for current in news.values())
+            command = RecordIncidents(epoch=epoch, incidents=incidents)
+            _, rejected = await propose_batch(self._store, command, actor=self._node)
+            for incident, error in rejected:
+                report_item_failure("incident", incident.key, error)
+                for message in incident.messages:  # stays in `_sent`, so that it is not resent
+                    sent.pop(message.id, None)
+            for identity in sent:
+                del self._sent[identity]
+        self._number, self._planned_us = number, now
+        for incident in view.incidents():
+            for message in incident.due(now):
+                if message.id not in self._sending and message.id not in self._sent:
+                    self._sending.add(message.id)
+                    pool.submit(self._deliver, incident, message)
+
+    async def _recall_skipped_entries(self) -> None:
+        """Read possibly unreported failures that a snapshot replaced from the history."""
+        through = self._heard.skipped_through
+        if through == self._recalled_through:
+            return
+        failures: Sequence[PastFailure] | None = ()
+        with contained("history query", "recent failures"):
+            if self._store.view.resources("channel"):
+                since_us = self._clock.now_us() - FRESH_US
+                failures = await asyncio.to_thread(self._past_failures, since_us, through)
+            if failures is not None:
+                self._heard.recall(failures)
+                self._recalled_through = through
+            if failures:
+                self._planned_us = 0
+
+    def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
+        """Return cached 30-day run counts, refreshed only if an alert rule has an objective."""
+        if any(rule.spec.objective for rule in rules) and now - self._tallied[0] > TALLY_US:
+            self._tallied = now, self._tally(now - MONTH_US)
+        return self._tallied[1]
+
+    def _has_delivery_result(self, incident: Incident) -> bool:
+        """Return whether a delivery of one of an incident's messages ended since the last round."""
+        return bool(self._sent) and any(message.id in self._sent for message in incident.messages)
+
+    def _deliver(self, incident: Incident, message: Message) -> None:
+        """Send one message and record the outcome. Called in a thread."""
+        self._sent[message.id] = attempt_delivery(self._send, self._clock, incident, message)
+        self._sending.discard(message.id)
+
+
+def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Message) -> Message:
+    """Send a message once, and return it with the outcome and the next retry time. Blocks."""
+    attempts = message.attempts + 1
+    try:
+        send(incident, message)
+    except Exception as error:  # includes bugs in a channel's library: the message is retried
+        now = clock.now_us()
+        is_final = isinstance(error, Undelivered) and error.is_final
+        wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
+        is_final |= now + wait_us - message.made_us > GIVE_UP_AFTER_US
+        due_us = None if is_final else now + wait_us
+        reason = str(error) or type(error).__name__
+        return structs.replace(message, attempts=attempts, due_us=due_us, error=reason[:500])
+    now = clock.now_us()
+    return structs.replace(message, attempts=attempts, due_us=None, delivered_us=now, error="")
+
+
+def _updated(incident: Incident, sent: Mapping[str, Message]) -> Incident:
+    messages = tuple(sent.get(message.id, message) for message in incident.messages)
+    return structs.replace(incident, messages=messages)

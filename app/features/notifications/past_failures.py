@@ -1,0 +1,58 @@
+"""Rebuilds the events of failed and missed runs from the history, for use in alerts."""
+
+from __future__ import annotations
+
+from engine.history.queries.recent_failures import PastFailure
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import (
+    EXTERNAL_EPOCH,
+    AttemptOutcome,
+    AttemptResult,
+    Execution,
+    Status,
+    Trigger,
+)
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+
+
+def failure_event(failure: PastFailure, job: Job) -> ExecutionEnded | FiresSkipped:
+    """Rebuild the event for a past failure, using the job's current definition."""
+    fire_us, ended_us = failure.scheduled_us, failure.recorded_us
+    if failure.status == Status.SKIPPED:
+        return FiresSkipped(
+            id=failure.execution_id,
+            job=job,
+            first_us=fire_us,
+            last_us=fire_us,
+            fires=1,
+            next_us=None,
+            reason=failure.reason,
+        )
+    run = Execution(
+        id=failure.execution_id,
+        job_id=job.id,
+        job_version=job.version,
+        trigger=Trigger(failure.trigger),
+        scheduled_us=fire_us,
+        status=Status.RUNNING,
+        epoch=EXTERNAL_EPOCH if job.spec.runs_elsewhere else 0,
+    )
+    if failure.experiment:
+        run = run.with_exposure(failure.experiment, fails_attempt=True)
+    result = AttemptResult(
+        execution_id=run.id,
+        attempt=run.attempt,
+        outcome=AttemptOutcome.FAILED,
+        started_us=ended_us,
+        finished_us=ended_us,
+        status_code=failure.status_code,
+        error=failure.error,
+    )
+    return ExecutionEnded(
+        execution=run,
+        job=job,
+        status=Status(failure.status),
+        reason=failure.reason,
+        completed_us=ended_us,
+        result=result if failure.error else None,
+    )

@@ -1,0 +1,162 @@
+"""Turns alerts into incidents: opens, updates and resolves them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from msgspec import structs
+
+from app.features.notifications.alerts import Alert
+from app.features.notifications.grouping import JOBS_MAX, Grouper
+from app.features.notifications.routing import with_messages
+from app.features.notifications.rules import Rule
+from app.features.notifications.tracking import (
+    RECORD_INTERVAL_US,
+    RECURRENCE_WINDOW_US,
+    TRACKED_KINDS,
+    downgraded,
+    recently_ended,
+    upgraded,
+    with_failures,
+    with_recoveries,
+)
+from engine.core.containment import report_item_failure
+from engine.core.ids import Instant, incident_id
+from engine.model.incident import TRACKING_LEVEL, AlertKind, Incident
+from engine.state.view import View
+
+GROUP_WAIT_US: Final = 2_000_000
+"""How long a new incident collects jobs before its first message."""
+ENDED_US: Final = 3_600_000_000
+"""Time after its resolution at which an incident stops producing messages."""
+
+
+def plan(
+    view: View,
+    rules: Sequence[Rule],
+    alerts: Sequence[Alert],
+    now: Instant,
+    *,
+    incidents: Iterable[Incident] | None = None,
+    level: int = TRACKING_LEVEL,
+) -> list[Incident]:
+    """Return the incidents that are new or have changed, with the messages to send.
+
+    Args:
+        view: the cluster state, with incidents, jobs and channels.
+        rules: the enabled alert rules.
+        alerts: the new alerts, and all ongoing ones.
+        now: the current time, in microseconds UTC.
+        incidents: the existing incidents, to use instead of those in `view`.
+        level: the log format level that all nodes support.
+    """
+    existing = view.incidents() if incidents is None else incidents
+    latest_by_key = {
+        incident.key: incident for incident in existing
+    }  # the latest incident for each cause
+    causes: dict[str, list[Alert]] = defaultdict(list)
+    for alert in Grouper(view, latest_by_key, now).assign(alerts):
+        causes[alert.key].append(alert)
+    changed = []
+    for key in latest_by_key | causes:
+        before, key_alerts = latest_by_key.get(key), causes.get(key, [])
+        try:
+            incident = _with_alerts(before and upgraded(view, before), key_alerts, now)
+            incident = _advance(view, incident, rules, key_alerts, now)
+        except Exception as error:
+            report_item_failure("incident", key, error)
+            continue
+        if incident is not before and level < TRACKING_LEVEL:
+            incident = downgraded(incident)
+        if incident != before:
+            changed.append(incident)
+    return changed
+
+
+def _advance(
+    view: View, incident: Incident, rules: Sequence[Rule], alerts: list[Alert], now: Instant
+) -> Incident:
+    """Add the messages that are due to an incident, and resolve it if it is over."""
+    if not incident.is_open:
+        is_recent = now - incident.resolved_us < ENDED_US
+        return with_messages(view, incident, rules, now) if is_recent else incident
+    if now - incident.opened_us < GROUP_WAIT_US:
+        return incident
+    incident = with_recoveries(view, incident, {alert.job_id for alert in alerts}, now)
+    notified = with_messages(view, incident, rules, now)
+    if notified is incident and not alerts and _is_over(incident, now):
+        return with_messages(view, structs.replace(incident, resolved_us=now), rules, now)
+    return notified
+
+
+def _is_over(incident: Incident, now: Instant) -> bool:
+    """Return whether an incident that has no current alert can be resolved."""
+    is_flapping = incident.openings > 1 and now - incident.last_us < RECURRENCE_WINDOW_US
+    if incident.kind in TRACKED_KINDS and is_flapping:
+        return False
+    return all(job.recovered_us for job in incident.affected.values())
+
+
+def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -> Incident:
+    """Return an incident updated with alerts, or the same object if they add nothing."""
+    if existing is not None and not existing.is_open:
+        alerts = [
+            alert
+            for alert in alerts
+            if alert.seen > existing.resolved_us
+            or (alert.group and alert.job_id not in existing.jobs)
+        ]
+    if existing is not None and not alerts:
+        return existing
+    latest = alerts[-1]
+    incident = (
+        existing
+        if existing is not None and existing.is_open
+        else _open_incident(existing, latest, now)
+    )
+    jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
+    last_us = max(alert.at for alert in alerts)
+    if incident.kind in TRACKED_KINDS:
+        incident = with_failures(incident, alerts, now)
+        last_us = max(last_us, incident.last_us)
+    if (
+        incident is existing
+        and len(jobs) == len(existing.jobs)
+        and last_us - existing.last_us < RECORD_INTERVAL_US
+    ):
+        return existing
+    return structs.replace(
+        incident,
+        jobs=jobs[:JOBS_MAX],
+        jobs_total=len(jobs),
+        last_us=last_us,
+        cause=latest.cause,
+        execution_id=latest.execution_id,
+    )
+
+
+def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Incident:
+    """Reopen a recently resolved incident, or open a new one. It has no jobs yet."""
+    # A forecast incident covers one day's batch, however much later it changes.
+    is_same = alert.kind is AlertKind.FORECAST
+    if resolved is not None and (is_same or now - resolved.resolved_us < RECURRENCE_WINDOW_US):
+        return structs.replace(
+            resolved,
+            title=alert.title,
+            jobs=(),
+            affected=recently_ended(resolved, now),
+            openings=resolved.openings + 1,
+            resolved_us=0,
+            acknowledged_us=0,
+        )
+    return Incident(
+        id=incident_id(alert.key, now),
+        key=alert.key,
+        kind=alert.kind,
+        title=alert.title,
+        cause=alert.cause,
+        opened_us=now,
+        last_us=alert.at,
+    )

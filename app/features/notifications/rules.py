@@ -1,0 +1,79 @@
+"""The alert rules in effect: those that users defined, plus a built-in default rule."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from engine.core.containment import contained
+from engine.core.ids import Instant
+from engine.model.incident import AlertKind
+from engine.model.jobs.job import Job
+from engine.model.kinds.rule import RuleSpec, minute_of
+from engine.model.resource import key_of
+from engine.state.view import View
+from engine.timing.local_days import DAY_US, first_instant_showing, wall_at
+from engine.timing.zones import find_zone
+
+DEFAULT: Final = key_of("rule", "default", "default")
+"""Key of the default alert rule. Unless a user defines it, it covers all jobs and channels."""
+
+
+_MINUTE_US: Final = 60_000_000
+
+
+class Rule(NamedTuple):
+    """An alert rule. `overrides` are rules that take precedence over it; see `applies_to`."""
+
+    key: str
+    namespace: str
+    spec: RuleSpec
+    overrides: tuple[RuleSpec, ...] = ()
+
+    def applies_to(self, job: Job, kind: AlertKind) -> bool:
+        """Return whether the alert rule reports this kind of alert for a job.
+
+        A rule named `default` yields to other rules that name the job, but only for the kinds of
+        alert that they report. A deadline for a job therefore does not silence its failures.
+        """
+        return self.spec.covers(job) and not any(
+            _reports(override, kind) and override.covers(job) for override in self.overrides
+        )
+
+
+def _reports(spec: RuleSpec, kind: AlertKind) -> bool:
+    thresholds = {
+        AlertKind.LONG: spec.longer_than,
+        AlertKind.NOT_DONE: spec.done_by,
+        AlertKind.BUDGET: spec.objective,
+    }
+    return kind in spec.on and bool(thresholds.get(kind, True))
+
+
+def rules_of(view: View) -> list[Rule]:
+    """Return all enabled alert rules, including the built-in default if it applies."""
+    written = []
+    for rule in view.resources("rule"):
+        if view.suspension(rule.key):
+            continue
+        with contained("alert rule", rule.key):
+            written.append(Rule(rule.key, rule.namespace, RuleSpec.model_validate(rule.body)))
+    enabled = [rule for rule in written if rule.spec.enabled]
+    if all(rule.key != DEFAULT for rule in written):
+        return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
+    other_specs = (rule.spec for rule in enabled if rule.key != DEFAULT)
+    specific = tuple(spec for spec in other_specs if spec.jobs or spec.tags)
+    return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]
+
+
+def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:
+    """Return an alert rule's last two `done_by` deadlines that have passed, and its next."""
+    zone = find_zone(spec.timezone)
+    wall = wall_at(zone, now)
+    due = wall // DAY_US * DAY_US + minute_of(spec.done_by) * _MINUTE_US
+    if due > wall:
+        due -= DAY_US
+    return (
+        first_instant_showing(zone, due - DAY_US),
+        first_instant_showing(zone, due),
+        first_instant_showing(zone, due + DAY_US),
+    )

@@ -1,0 +1,58 @@
+"""API models for incidents, their notifications and their acknowledgements."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from engine.model.incident import AlertKind
+
+
+class SentMessage(Shape):
+    """A notification about an incident that was sent to a channel."""
+
+    id: str
+    channel: str = Field(description="As namespace/name.")
+    event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
+    state: Literal["waiting", "delivered", "undelivered"]
+    made_at: str
+    delivered_at: str | None
+    attempts: int
+    error: str = Field(description="Why the last delivery attempt failed.")
+
+
+class Incident(Shape):
+    """An incident: one problem, together with all of the jobs that it affects."""
+
+    id: str
+    kind: AlertKind
+    state: Literal["open", "acknowledged", "resolved"]
+    title: str
+    cause: str
+    jobs: list[str] = Field(description="The first of the affected jobs, each as namespace/name.")
+    jobs_total: int
+    recovered: list[str] = Field([], description="The entries of `jobs` that have recovered.")
+    execution_id: str
+    opened_at: str
+    last_at: str
+    acknowledged_at: str | None
+    resolved_at: str | None
+    by: str
+    note: str
+    messages: list[SentMessage]
+
+
+class Incidents(Shape):
+    """A list of incidents, newest first."""
+
+    incidents: list[Incident]
+    total: int
+
+
+class Sent(Shape):
+    """Confirmation that a notification channel accepted a message."""
+
+    channel: str
+    delivered: bool

@@ -1,0 +1,370 @@
+"""Renders the notifications for incidents, and sends them through channel backends."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final, NamedTuple, TypeVar
+from urllib.parse import urlencode, urlsplit
+
+import structlog
+from msgspec import structs
+
+from app.features.notifications.acknowledgement_links import acknowledgement_path
+from app.features.notifications.excerpts import output_tail, printable
+from app.features.notifications.grouping import is_shared
+from app.node.keyring import Keyring
+from engine.core.clock import rfc3339
+from engine.core.errors import ChronosError
+from engine.core.ids import ExecutionId, Instant, JobId, incident_id
+from engine.core.registry import Registry
+from engine.dispatch.egress import Egress, Route
+from engine.dispatch.http.outbound import HostRefused, HttpSettings
+from engine.dispatch.secrets.redactor import redact
+from engine.model.incident import AlertKind, Incident, Message, NotificationReason
+from engine.model.jobs.job import Document
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
+from engine.model.ownership import SUSPENSION_ALARM
+from engine.state.view import View
+
+JOBS_SHOWN: Final = 10
+CAUSE_SHOWN: Final = 500
+OUTPUT_HEADING: Final = "\n\nOutput:\n"
+TITLE_PREFIXES: Final = {
+    NotificationReason.OPENED: "",
+    NotificationReason.UPDATED: "More jobs affected: ",
+    NotificationReason.REMINDER: "Still open: ",
+    NotificationReason.ESCALATED: "Nobody answered: ",
+    NotificationReason.RESOLVED: "Over: ",
+}
+log = structlog.get_logger(__name__)
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+
+class Undelivered(ChronosError):
+    """A notification was not delivered. `is_final` means that retrying cannot help."""
+
+    def __init__(self, reason: str, *, is_final: bool = False):
+        super().__init__(reason)
+        self.is_final = is_final
+
+
+class Note(NamedTuple):
+    """A rendered notification: text for people, and `document` for programs.
+
+    Attributes:
+        id: the message ID, which stays the same on retries.
+        thread: an ID shared by all messages about one incident.
+        link: the incident's URL in the console, or else in the REST API.
+        answer: the REST API path that acknowledges the open incident without an API key.
+        command: the Slack command that acknowledges the open incident, if a Slack chat is set up.
+        output: the end of the run's output or response, which `text` also ends with. It is
+            untrusted, so a channel that renders markup must escape it.
+        is_shared: further jobs may join the incident.
+        links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
+            come from users and targets and must be escaped.
+    """
+
+    id: str
+    thread: str
+    news: NotificationReason
+    title: str
+    text: str
+    link: str
+    document: Document
+    answer: str = ""
+    command: str = ""
+    output: str = ""
+    is_shared: bool = False
+    links: tuple[str, ...] = ()
+
+    @property
+    def summary(self) -> str:
+        """The notification's text without the run's output."""
+        return self.text.removesuffix(OUTPUT_HEADING + self.output)
+
+
+ChannelBackend = Callable[[str, Note], None]
+"""Delivers a notification to an address over `current_route`.
+
+Raises `Undelivered` or a network error on failure.
+"""
+
+_route: Final[ContextVar[Route]] = ContextVar("route")
+"""The current network route. Not an argument of `ChannelBackend`, which other packages implement."""
+
+
+def current_route() -> Route:
+    """Return the network route of the channel being sent to, or a default route if none."""
+    return _route.get(None) or Route()
+
+
+@contextmanager
+def using_route(route: Route) -> Iterator[None]:
+    """Use a network route for all notifications sent within this context."""
+    token = _route.set(route)
+    try:
+        yield
+    finally:
+        _route.reset(token)
+
+
+CHANNEL_BACKENDS: Final[Registry[ChannelBackend]] = Registry(
+    "channel", package="app.notify.channels", group="chronos.channels"
+)
+"""Registry of channel backends, by the URL scheme of their addresses."""
+FALLBACK_BACKEND: Final = "apprise"
+"""The backend for all address schemes that have no backend of their own."""
+
+
+class Sender:
+    """Renders and sends the messages of incidents.
+
+    Args:
+        view: the cluster state, with channels and jobs.
+        keyring: decrypts channel addresses.
+        console: the console's URL, for links. Empty if it is not configured.
+        api: the REST API's URL as recipients reach it. Empty if it is not configured.
+        successes: returns when each job last succeeded.
+        trace: returns the URL of a run's trace, or "" if there is none.
+        output: returns the recorded output or response of a run, with secrets already redacted.
+        node_url: the URL of this node's API, for links when no other URL is configured.
+        egress: provides network routes. The default uses the proxies of the environment.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        keyring: Keyring,
+        console: str = "",
+        api: str = "",
+        successes: Callable[[Collection[JobId]], Mapping[JobId, Instant]] = lambda _: {},
+        trace: Callable[[ExecutionId], str] = lambda _: "",
+        output: Callable[[ExecutionId], str] = lambda _: "",
+        node_url: str = "",
+        egress: Egress | None = None,
+    ):
+        self._view = view
+        self._keyring = keyring
+        self._console = console
+        self._api = api.rstrip("/")
+        self._successes = successes
+        self._trace = trace
+        self._output = output
+        self._node_url = node_url
+        self._egress = egress or Egress(HttpSettings(), view.reach)
+
+    def send(self, incident: Incident, message: Message) -> None:
+        """Send one message of an incident, and return once its channel has accepted it.
+
+        Raises:
+            Undelivered: the channel did not accept it, or no longer exists.
+        """
+        note = self.note(incident, message)
+        if incident.kind is AlertKind.ALARM and incident.title == SUSPENSION_ALARM:
+            # even if the channel is suspended, or alerts could stop unnoticed
+            self._deliver(message.channel, note)
+        else:
+            self.carry(message.channel, note)
+
+    def has(self, channel: str) -> bool:
+        """Return whether a channel with this key exists."""
+        return self._view.resource(channel) is not None
+
+    def carry(self, channel: str, note: Note) -> None:
+        """Send a notification to the channel with this key. Raises the same errors as `send`."""
+        if reason := self._view.suspension(channel):
+            raise Undelivered(f"the channel is {reason}")
+        self._deliver(channel, note)
+
+    def _deliver(self, channel: str, note: Note) -> None:
+        resource = self._view.resource(channel)
+        if resource is None:
+            raise Undelivered("the channel was deleted", is_final=True)
+        address = self._keyring.open(resource.sealed["address"], f"{channel}.address")
+        try:
+            with using_route(self._egress.route(resource.namespace)):
+                backend_for(address)(address, note)
+        except Exception as error:  # a server's error may quote the secret address
+            reason = redact(str(error) or type(error).__name__, _sensitive_parts(address))
+            is_final = (
+                error.is_final if isinstance(error, Undelivered) else isinstance(error, HostRefused)
+            )
+            raise Undelivered(reason, is_final=is_final) from None
+
+    def test(self, channel: str, actor: str, now: Instant) -> None:
+        """Send a test message to a channel. Raises the same errors as `send`."""
+        cause = f"{actor} sent a test message to this channel"
+        incident = Incident(
+            id=incident_id(f"test:{actor}", now),
+            key="test",
+            kind=AlertKind.ALARM,
+            title="Chronos can reach you here",
+            cause=cause,
+            opened_us=now,
+            last_us=now,
+            resolved_us=now,  # so that no service pages anyone
+        )
+        note = self.note(incident, incident.message(channel, NotificationReason.RESOLVED, now))
+        self.carry(channel, note._replace(title=incident.title, text=cause))
+
+    def note(self, incident: Incident, message: Message) -> Note:
+        """Render a message of an incident. Blocks while it reads the history."""
+        names = self._names(incident, message)
+        jobs = list(names.values())[:JOBS_SHOWN]
+        omitted = incident.jobs_total - len(jobs)
+        omitted_text = f" and {omitted} more" if omitted > 0 else ""
+        incident = _focused(incident, message)
+        is_over = message.news is NotificationReason.RESOLVED
+        # An incident of an earlier release may be about a run in another namespace.
+        has_run = not is_over and bool(incident.execution_id) and len(names) == len(incident.jobs)
+        run = incident.execution_id if has_run else ""
+        output = output_tail(_optional(self._output, run) or "") if run else ""
+        link = self._page("notifications", incident=incident.id)
+        link = link or self._resource(f"incidents/{incident.id}")
+        answer = (
+            acknowledgement_path(self._keyring, incident, message.channel)
+            if incident.is_open
+            else ""
+        )
+        joined = [names[job] for job in message.jobs if job in names]
+        recovered = [name for job, name in names.items() if incident.recovered_us(job)][:JOBS_SHOWN]
+        help_lines = [] if is_over else list(self._troubleshooting_lines(incident, run, answer))
+        lines = [
+            printable(incident.cause)[:CAUSE_SHOWN],
+            f"Newly affected: {', '.join(joined)}"
+            if message.news is NotificationReason.UPDATED
+            else "",
+            f"Jobs: {', '.join(jobs)}{omitted_text}" if jobs else "",
+            f"Recovered: {', '.join(recovered)}" if recovered and not is_over else "",
+            f"Since {_to_the_second(incident.opened_us)}",
+            f"Resolved at {_to_the_second(incident.resolved_us)}" if incident.resolved_us else "",
+            *help_lines,
+            link,
+        ]
+        text = "\n".join(line for line in lines if line)
+        document = incident_document(incident, jobs) | {
+            "event": f"incident.{message.news}",
+            "message_id": message.id,
+            "link": link,
+            "output": output,
+        }
+        chats = self._view.resources("chat") if incident.is_open else ()
+        has_slack = any(chat.body["service"] == "slack" for chat in chats)
+        return Note(
+            id=message.id,
+            thread=incident.id,
+            news=message.news,
+            title=TITLE_PREFIXES[message.news] + incident.title,
+            text=f"{text}{OUTPUT_HEADING}{output}" if output else text,
+            link=link,
+            document=document,
+            answer=answer,
+            command=f"ack {incident.id}" if has_slack else "",
+            output=output,
+            is_shared=is_shared(incident),
+            links=(link, *(word for line in help_lines for word in line.split() if "://" in word)),
+        )
+
+    def _troubleshooting_lines(
+        self, incident: Incident, run: ExecutionId, answer: str
+    ) -> Iterator[str]:
+        """Yield lines that help a responder: the last successful run, and related links."""
+        successes = _optional(self._successes, incident.jobs) if incident.jobs_total == 1 else None
+        if successes and (success_us := successes.get(incident.jobs[0])):
+            yield f"Last successful run: {_to_the_second(success_us)}"
+        if run and self._console:
+            yield f"The run: {self._page('execution', id=run)}"
+            yield f"Step by step: {self._page('replay', id=run)}"
+            yield f"Run it again: {self._page('again', id=run)}"
+        elif run and (resource := self._resource(f"executions/{run}")):
+            yield f"The run: {resource}"
+        if run and incident.kind is AlertKind.FAILED and (trace := self._trace(run)):
+            yield f"Its trace: {trace}"
+        if self._api and answer:
+            yield f"Acknowledge: {self._api}{answer}"
+
+    def _page(self, name: str, **query: str) -> str:
+        return console_page_url(self._console, name, **query)
+
+    def _resource(self, path: str) -> str:
+        """Return a REST API URL, for use when the console's address is unknown."""
+        base = self._api or self._node_url
+        return f"{base}/api/v1/{path}" if base else ""
+
+    def _names(self, incident: Incident, message: Message) -> dict[JobId, str]:
+        """Return the names of an incident's jobs, starting with those in the message.
+
+        If the jobs are in several namespaces, a channel gets only those of its own.
+        """
+        namespace = message.channel.split("/")[1]
+        jobs = {key: self._view.job(key) for key in (*message.jobs, *incident.jobs)}
+        if (
+            len({job.namespace for job in jobs.values() if job}) > 1
+            and namespace != GLOBAL_CHANNEL_NAMESPACE
+        ):
+            jobs = {key: job for key, job in jobs.items() if job and job.namespace == namespace}
+        return {key: f"{job.namespace}/{job.name}" if job else key for key, job in jobs.items()}
+
+
+def _focused(incident: Incident, message: Message) -> Incident:
+    """Return a shared incident with the cause and run of the message's first job."""
+    job = incident.affected.get(message.jobs[0]) if message.jobs else None
+    if job is None or not job.cause or incident.jobs_total == 1:
+        return incident
+    return structs.replace(incident, cause=job.cause, execution_id=job.execution_id)
+
+
+def _optional(query: Callable[[K], V], key: K) -> V | None:
+    """Run a history query, returning None on error so that it cannot block a notification."""
+    try:
+        return query(key)
+    except Exception as error:
+        log.warning("notification sent without history details", error=str(error))
+        return None
+
+
+def _to_the_second(instant: Instant) -> str | None:
+    return rfc3339(instant - instant % 1_000_000)
+
+
+def console_page_url(console: str, name: str, **asked: str) -> str:
+    """Return the URL of a console page, or "" if the console's URL is not configured."""
+    return f"{console.rstrip('/')}/{name}?{urlencode(asked)}" if console else ""
+
+
+def _sensitive_parts(address: str) -> Iterator[str]:
+    """Yield the parts of a channel's address to redact. The path often contains the key."""
+    url, _, key = address.partition("#")
+    parts = urlsplit(url)
+    yield from (address, url, f"{parts.path}?{parts.query}", parts.path, parts.query, key)
+    yield parts.password or ""
+
+
+def backend_for(address: str) -> ChannelBackend:
+    """Return the channel backend that delivers to an address."""
+    scheme = urlsplit(address).scheme.lower()
+    return CHANNEL_BACKENDS.get(scheme if scheme in CHANNEL_BACKENDS.names() else FALLBACK_BACKEND)
+
+
+def incident_document(incident: Incident, jobs: list[str]) -> Document:
+    """Return the public JSON form of an incident, with the names of its first jobs."""
+    return {
+        "id": incident.id,
+        "kind": incident.kind.value,
+        "state": incident.state,
+        "title": incident.title,
+        "cause": incident.cause,
+        "jobs": jobs,
+        "jobs_total": incident.jobs_total,
+        "execution_id": incident.execution_id,
+        "opened_at": rfc3339(incident.opened_us),
+        "last_at": rfc3339(incident.last_us),
+        "acknowledged_at": rfc3339(incident.acknowledged_us or None),
+        "resolved_at": rfc3339(incident.resolved_us or None),
+        "by": incident.by,
+        "note": incident.note,
+    }

@@ -1,0 +1,154 @@
+"""Tracks each job of an incident about failed or missed runs until it has recovered."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from msgspec import structs
+
+from app.features.notifications.alerts import FRESH_US, Alert
+from app.features.notifications.grouping import is_shared
+from engine.core.ids import Instant, JobId
+from engine.model.incident import AffectedJob, AlertKind, Incident, NotificationReason
+from engine.model.runs.execution import Status
+from engine.model.workflows.workflow import graph_of, is_step, workflow_id
+from engine.state.view import View
+
+TRACKED_KINDS: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
+RECURRENCE_WINDOW_US: Final = 600_000_000
+"""A problem that returns within this time counts as the same problem."""
+RECORD_INTERVAL_US: Final = 60_000_000
+"""Minimum interval between writes of a repeated failure to the Raft log."""
+CAUSE_MAX: Final = 300
+
+
+def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> Incident:
+    """Mark the alerts' jobs as failing in an incident. Return it as is if they already are."""
+    changes, members = {}, set(incident.jobs)
+    for alert in alerts:
+        old = incident.affected.get(alert.job_id) if alert.job_id in members else None
+        if old is not None and not _is_change(old, alert):
+            continue
+        job = AffectedJob(
+            fire_us=alert.at,
+            joined_us=now,
+            cause=alert.cause[:CAUSE_MAX],
+            execution_id=alert.execution_id,
+            runs_disabled=alert.runs_disabled,
+            workflows=alert.workflows,
+        )
+        step = incident.affected.get(alert.failed_step.job_id) if alert.failed_step else None
+        if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
+            job = structs.replace(job, notified=step.notified)
+        # A flapping job is not announced again: the channels still consider it failing.
+        if old is not None and (
+            not old.recovered_us or now - old.recovered_us < RECURRENCE_WINDOW_US
+        ):
+            workflows = (*dict.fromkeys((*old.workflows, *alert.workflows)),)
+            job = structs.replace(
+                job, joined_us=old.joined_us, notified=old.notified, workflows=workflows
+            )
+        changes[alert.job_id] = job
+    if not changes:
+        return incident
+    affected = incident.affected | changes
+    return structs.replace(incident, affected=affected, namespace=alerts[-1].namespace)
+
+
+def _is_change(job: AffectedJob, alert: Alert) -> bool:
+    if job.recovered_us:
+        return alert.seen > job.recovered_us
+    if not set(alert.workflows).issubset(job.workflows):
+        return True
+    # Whether a step has recovered depends on the exact run in which it failed.
+    interval_us = 1 if is_step(alert.job_id) else RECORD_INTERVAL_US
+    return alert.at - job.fire_us >= interval_us or alert.runs_disabled != job.runs_disabled
+
+
+def with_recoveries(
+    view: View, incident: Incident, failing: Collection[JobId], now: Instant
+) -> Incident:
+    """Record in an incident which jobs have recovered, except those that are `failing` now."""
+    recovered = {
+        job_id: structs.replace(job, recovered_us=now)
+        for job_id, job in incident.affected.items()
+        if not job.recovered_us and job_id not in failing and _has_recovered(view, incident, job_id)
+    }
+    if not recovered:
+        return incident
+    return structs.replace(incident, affected=incident.affected | recovered)
+
+
+def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
+    """Return whether a job has succeeded since it failed, or was deleted, disabled or moved."""
+    job, failure = view.job(job_id), incident.affected[job_id]
+    if job is None or not (job.enabled or failure.runs_disabled):
+        return True
+    if job.namespace != incident.namespace and is_shared(incident):
+        return True
+    last = view.last_run(workflow_id(job_id))  # steps have no record of their own
+    if last is not None and incident.kind is not AlertKind.EXPERIMENT:
+        last = last.real
+    # The region that has handled a later run reports the job's failures from now on.
+    if last and last.scheduled_us > failure.fire_us and view.whereabouts.other_runners(job):
+        return True
+    if last is None or last.status is not Status.SUCCESS or _is_workflow_open(view, failure):
+        return False
+    if last.scheduled_us == failure.fire_us and is_step(job_id):
+        # The run in which the step failed succeeded: it retried the step, or handled the failure.
+        workflow = view.job(workflow_id(job_id))
+        return not (workflow and graph_of(workflow).handles_failure(job_id.partition(".")[2]))
+    return last.scheduled_us >= failure.fire_us
+
+
+def _is_workflow_open(view: View, failure: AffectedJob) -> bool:
+    """Return whether a workflow run that may contain a job's failure is still open.
+
+    Until it ends, a success of the job can be another entry of the same fan-out.
+    """
+    runs = (run for workflow in failure.workflows for run in view.open_executions(workflow))
+    return any(run.scheduled_us <= failure.fire_us for run in runs)
+
+
+def recently_ended(resolved: Incident, now: Instant) -> dict[JobId, AffectedJob]:
+    """Return the job records that an incident keeps when it is reopened.
+
+    They stop a new leader from repeating the alerts of those jobs.
+    """
+    return {
+        job_id: AffectedJob(fire_us=job.fire_us, joined_us=job.joined_us, recovered_us=ended_us)
+        for job_id, job in resolved.affected.items()
+        if now - (ended_us := job.recovered_us or resolved.resolved_us) <= FRESH_US
+    }
+
+
+def upgraded(view: View, incident: Incident) -> Incident:
+    """Estimate `affected` for an open incident that an older release recorded without it."""
+    if incident.affected or not incident.is_open or incident.kind not in TRACKED_KINDS:
+        return incident
+    notified = tuple(
+        message.channel
+        for message in incident.messages
+        if message.id == incident.message(message.channel, NotificationReason.OPENED, 0).id
+    )
+    affected = {
+        job_id: AffectedJob(
+            fire_us=incident.last_us,
+            joined_us=incident.opened_us,
+            runs_disabled=bool(job and not job.enabled and job.updated_at <= incident.last_us),
+            notified=notified,
+        )
+        for job_id, job in zip(incident.jobs, map(view.job, incident.jobs), strict=True)
+    }
+    return structs.replace(incident, affected=affected)
+
+
+def downgraded(incident: Incident) -> Incident:
+    """Remove the fields and messages that older releases cannot read from an incident."""
+    messages = tuple(
+        structs.replace(message, jobs=())
+        for message in incident.messages
+        if message.news not in (NotificationReason.UPDATED, NotificationReason.REMINDER)
+    )
+    return structs.replace(incident, affected={}, namespace="", messages=messages)

@@ -1,0 +1,24 @@
+"""Acknowledges and resolves incidents."""
+
+from __future__ import annotations
+
+from app.writes.proposer import Proposer
+from engine.state.messages.incidents import AnswerIncident
+
+
+class Incidents:
+    """Write operations on incidents."""
+
+    def __init__(self, proposer: Proposer):
+        self._proposer = proposer
+
+    async def answer(
+        self, identity: str, note: str, *, is_over: bool, actor: str, request_id: str
+    ) -> None:
+        """Acknowledge an incident, or resolve it if `is_over` is true.
+
+        Raises:
+            Refused: the incident does not exist.
+        """
+        command = AnswerIncident(id=identity, is_over=is_over, note=note)
+        await self._proposer.propose(command, actor, request_id)

@@ -1,0 +1,59 @@
+"""The cluster overview: recently finished runs, open runs and upcoming runs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.current_runs import count_open, upcoming_runs
+from app.api.deps import confirm_read, services_of, window_us
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.overview.schemas import Overview
+
+router = ApiRouter(
+    prefix="/api/v1",
+    needs="execution:read",
+    tags=["overview"],
+    dependencies=[Depends(confirm_read)],
+)
+
+UP_NEXT_MAX: Final = 8
+
+
+@router.get("/overview", responses=documents(200, Envelope[Overview], 400))
+async def overview(
+    request: Request,
+    window: str = "1h",
+    timeline: Annotated[
+        bool,
+        Query(
+            description=(
+                "Include the latest runs of the busiest jobs. If false, that list is empty."
+            )
+        ),
+    ] = True,
+) -> Response:
+    """Summarize the cluster's runs in a window that ends now, from 1m to 31d long."""
+    services = services_of(request)
+    view = services.view
+    span = window_us(window)
+    now = services.clock.now_us()
+    past = await run_in_threadpool(services.queries.overview, span, now, bars=timeline)
+    running, pending = count_open(view)
+    total, enabled = await run_in_threadpool(view.count_jobs)
+    data = {
+        **past,
+        "window": window,
+        "running": running,
+        "pending": pending,
+        "up_next": await run_in_threadpool(upcoming_runs, view, UP_NEXT_MAX),
+        "jobs_total": total,
+        "jobs_enabled": enabled,
+    }
+    return fetched(request, data)

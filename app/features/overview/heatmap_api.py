@@ -1,0 +1,58 @@
+"""The calendar heatmap: run counts, failures and durations by day and by hour of the week."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+from zoneinfo import ZoneInfo
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.overview.schemas import Calendar
+from engine.core.clock import to_datetime
+from engine.core.errors import InvalidDocument, Problem
+from engine.history.queries.calendar import CalendarScope
+from engine.timing.zones import find_zone
+
+router = ApiRouter(
+    prefix="/api/v1", needs="execution:read", tags=["views"], dependencies=[Depends(confirm_read)]
+)
+
+
+@router.get("/calendar", responses=documents(200, Envelope[Calendar], 400))
+async def read_year(
+    request: Request,
+    year: Annotated[
+        int | None,
+        Query(ge=1971, le=2399, description=("The year to show. Defaults to the current year.")),
+    ] = None,
+    zone: Annotated[str, Query(description="IANA time zone that defines days and hours.")] = "UTC",
+    job_id: Annotated[
+        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+    ] = None,
+    namespace: str | None = None,
+) -> Response:
+    """Count a year's runs by day and by hour of the week, in a given time zone."""
+    services = services_of(request)
+    try:
+        find_zone(zone)
+    except InvalidDocument as error:
+        problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
+        raise InvalidDocument(problems) from None
+    now: datetime = to_datetime(services.clock.now_us()).astimezone(ZoneInfo(zone))
+    job = services.view.job(job_id) if job_id else None
+    selection = CalendarScope(
+        year=year or now.year,
+        zone=zone,
+        job_id=job.id if job else job_id,
+        namespace=namespace,
+    )
+    counts = await run_in_threadpool(services.queries.calendar, selection)
+    return fetched(request, {"year": selection.year, "zone": zone, **counts})

@@ -1,0 +1,116 @@
+"""API models for the cluster overview, timeline, calendar heatmap and event feed."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class Overview(Shape):
+    """A summary of the cluster's jobs and runs in a time window."""
+
+    window: str
+    counts: dict[str, int]
+    runs_per_minute: float
+    success_rate: float | None
+    running: int
+    pending: int
+    lateness_ms: dict[str, float | None]
+    series: list[dict[str, Any]]
+    attention: list[dict[str, Any]]
+    up_next: list[dict[str, Any]]
+    timeline: list[dict[str, Any]]
+    jobs_total: int
+    jobs_enabled: int
+
+
+class Mark(Shape):
+    """A bar in a timeline lane: finished runs, a run in progress, or an upcoming fire time.
+
+    Several finished runs may be merged into one mark.
+    """
+
+    kind: Literal["run", "open", "planned"]
+    runs: int
+    status: str
+    counts: dict[str, int]
+    fire: str | None
+    from_: str | None = Field(alias="from")
+    to: str | None
+    lateness_ms: float | None
+    execution_id: str | None
+    job_id: str
+    job_name: str
+
+
+class Lane(Shape):
+    """A row of the timeline.
+
+    `cell_s` is the number of seconds that a merged mark covers, or 0 if marks are not merged.
+    """
+
+    key: str
+    label: str
+    runs: int
+    failed: int
+    cell_s: float
+    planned_more: bool
+    marks: list[Mark]
+
+
+class Timeline(Shape):
+    """The runs in a time window, arranged in lanes for a Gantt chart."""
+
+    since: str
+    until: str
+    now: str
+    by: str
+    lanes: list[Lane]
+    lanes_total: int
+    open_more: int
+
+
+class Calendar(Shape):
+    """A year's run counts by day and by hour of the week, in a given time zone.
+
+    The week starts at 0 on Monday.
+    """
+
+    year: int
+    zone: str
+    runs: int
+    failed: int
+    skipped: int
+    days: list[dict[str, Any]]
+    hours: list[dict[str, Any]]
+
+
+class EventDocument(Shape):
+    """One event from the Raft log. Its ID is its log position, the same on every node."""
+
+    id: str
+    at: str
+    kind: str
+    namespace: str
+    job_id: str
+    job_name: str
+    execution_id: str
+    status: str
+    attempt: int | None
+    node_id: str
+    actor: str
+    text: str
+
+
+class Events(Shape):
+    """The latest cluster events, newest first.
+
+    `missed` is true if some events after the `after` cursor are no longer available.
+    """
+
+    events: list[EventDocument]
+    newest: str
+    missed: bool

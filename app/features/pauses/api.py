@@ -1,0 +1,63 @@
+"""REST routes for pauses, which temporarily stop a set of jobs from running."""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, actor_of, confirm_read, pause_response, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer, fetched
+from app.api.routing import ApiRouter, needs
+from app.features.pauses.schemas import Pause, PauseRequest, Pauses
+
+router = ApiRouter(
+    prefix="/api/v1/pauses",
+    needs="job:read",
+    tags=["pauses"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("", responses=documents(200, Envelope[Pauses]))
+async def list_pauses(request: Request, past: bool = False) -> Response:
+    """List active and planned pauses, newest first.
+
+    Set `past` to include pauses that have ended.
+    """
+    services = services_of(request)
+    pauses = [pause_response(services, pause) for pause in reversed(services.view.pauses())]
+    listed = [pause for pause in pauses if past or pause["state"] != "over"]
+    return fetched(request, {"pauses": listed, "total": len(listed)})
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(201, Envelope[Pause], 400, 404, 409, 503),
+    openapi_extra=json_body(PauseRequest),
+)
+@needs("pause:create")
+async def pause_jobs(request: Request, key: Key) -> Response:
+    """Pause one job, all jobs with a tag, a namespace, or every job.
+
+    The pause starts now or at a later time.
+    """
+    services = services_of(request)
+    document = await read_object(request)
+    pause = await services.gate.pauses.pause(document, actor=actor_of(request), request_id=key)
+    return answer(pause_response(services, pause), 201)
+
+
+@router.delete("/{identity}", responses=documents(200, Envelope[Pause], 404, 503))
+@needs("pause:delete")
+async def end_pause(request: Request, identity: str, key: Key) -> Response:
+    """End a pause, or cancel it if it has not started yet.
+
+    The response shows the pause as it was before this request.
+    """
+    services = services_of(request)
+    ended = await services.gate.pauses.resume(identity, actor=actor_of(request), request_id=key)
+    return answer(pause_response(services, ended))

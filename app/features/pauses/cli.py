@@ -1,0 +1,88 @@
+"""Commands that pause and resume jobs, and explain why a job did or did not run."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected
+from app.cli.times import TIME
+
+COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note")
+_SCOPE_PREFIXES: Final = ("job:", "tag:", "namespace:", "all")
+
+
+def pause(
+    context: typer.Context,
+    scope: Annotated[
+        str,
+        typer.Argument(help="What to pause: a job, tag:NAME:VALUE, namespace:NAME, or all."),
+    ],
+    length: Annotated[
+        str,
+        typer.Option(
+            "--for", help=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
+        ),
+    ] = "",
+    until: Annotated[str, typer.Option(help="When the pause ends.", **TIME)] = "",
+    start: Annotated[
+        str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
+    ] = "",
+    note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Pause jobs. Their fire times during the pause are recorded as skipped."""
+    written = {"for": length, "until": until, "from": start, "note": note}
+    document: dict[str, Any] = {name: text for name, text in written.items() if text}
+    document["scope"] = scope if scope.startswith(_SCOPE_PREFIXES) else f"job:{scope}"
+    with connected(context) as client:
+        data = client.pause_jobs(document)
+    show(data, output, rows([data], COLUMNS))
+
+
+def resume(
+    context: typer.Context,
+    identity: Annotated[str, typer.Argument(metavar="PAUSE", help="ID of the pause.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """End a pause now, or cancel it if it has not started yet."""
+    with connected(context) as client:
+        data = client.resume_jobs(identity)
+    show(data, output, [f"{data['id']} ({data['scope']}) is over"])
+
+
+def pauses(
+    context: typer.Context,
+    past: Annotated[bool, typer.Option("--past", help="Include pauses that have ended.")] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List pauses, newest first."""
+    with connected(context) as client:
+        data = client.pauses(past=past)
+    show(data, output, rows(data["pauses"], COLUMNS))
+
+
+def why(
+    context: typer.Context,
+    ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
+    at: Annotated[
+        str,
+        typer.Argument(
+            help=("The time to explain. Defaults to the job's latest fire time."), **TIME
+        ),
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Explain why a job did or did not run at a given time, or whether it will.
+
+    The explanation is based on recorded events.
+    """
+    with connected(context) as client:
+        data = client.job_why(ref, at)
+    lines = [f"{data['at']}: {data['words']}"]
+    lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
+    around = [data["before"] or "none", data["after"] or "none"]
+    lines.append(f"fire times around it: {around[0]} before, {around[1]} after")
+    show(data, output, lines)

@@ -1,0 +1,348 @@
+"""Explains why a job did or did not run at a given time.
+
+Past decisions come from the history, the job's definition at that time from its recorded changes,
+and future fire times from the cluster state. Nothing is guessed: if no record exists, the
+explanation says so.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final
+
+from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.guard.policy.runs import Denial
+from engine.history.queries.fire_times import (
+    FireTimeDecision,
+    JobChange,
+    changes_around,
+    fire_time_decisions,
+)
+from engine.history.readable import Readable
+from engine.model.jobs.document import document_timing
+from engine.model.pause import Pause
+from engine.model.pause_document import describe_pause
+from engine.model.resource import SEMAPHORE
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.scheduler.backlog import runs_backlog_serially
+from engine.state.view import View
+from engine.timing.cron import SECOND_US
+from engine.timing.parse import schedule_of
+from engine.timing.schedule import Schedule
+from engine.timing.zones import find_zone
+
+DAY_SECONDS: Final = 86_400
+HOLDERS_SHOWN_MAX: Final = 5
+
+
+class Verdict(StrEnum):
+    """What happened, or will happen, to a job at a given time."""
+
+    RAN = "ran"
+    OPEN = "open"
+    SKIPPED = "skipped"
+    PLANNED = "planned"
+    PAUSED = "paused"
+    DISABLED = "disabled"
+    NO_FIRE_TIME = "no_fire_time"
+    CLOSED = "closed"
+    NOT_CREATED = "not_created"
+    DELETED = "deleted"
+    SUPERSEDED = "superseded"
+    UNDECIDED = "undecided"
+    UNRECORDED = "unrecorded"
+
+
+@dataclass(frozen=True, slots=True)
+class Fact:
+    """A recorded event that supports an explanation, with its time."""
+
+    at_us: Instant
+    words: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FireTimeExplanation:
+    """The explanation of whether and why a job ran at a given time.
+
+    Attributes:
+        at_us: the time in question, in microseconds UTC.
+        verdict: what happened or will happen at that time.
+        words: a one-sentence explanation.
+        execution_id: the ID of the run, if there is one.
+        facts: the supporting records, in chronological order.
+        before_us, after_us: the neighboring fire times, according to the schedule at that time.
+    """
+
+    at_us: Instant
+    verdict: Verdict
+    words: str
+    execution_id: ExecutionId = ""
+    facts: tuple[Fact, ...] = ()
+    before_us: Instant | None = None
+    after_us: Instant | None = None
+
+
+@dataclass(slots=True)
+class _Evidence:
+    """The records about a job at a given time, from which an explanation is built."""
+
+    job_id: JobId
+    at_us: Instant
+    now_us: Instant
+    view: View
+    decided: Sequence[FireTimeDecision]
+    then: JobChange | None
+    following: JobChange | None
+    facts: list[Fact] = field(default_factory=list)
+    schedule: Schedule | None = None
+
+    def says(
+        self, verdict: Verdict, words: str, execution_id: ExecutionId = ""
+    ) -> FireTimeExplanation:
+        schedule = self.schedule
+        return FireTimeExplanation(
+            at_us=self.at_us,
+            verdict=verdict,
+            words=words,
+            execution_id=execution_id,
+            facts=tuple(sorted(self.facts, key=lambda fact: fact.at_us)),
+            before_us=schedule.last_before(self.at_us) if schedule else None,
+            after_us=schedule.next_after(self.at_us) if schedule else None,
+        )
+
+
+def explain_fire_time(
+    view: View, history: Readable, job_id: JobId, at_us: Instant, now_us: Instant
+) -> FireTimeExplanation:
+    """Explain why a job did or did not run at a past time, or whether it will in future.
+
+    Args:
+        view: the current cluster state.
+        history: the finished runs and the job's earlier versions.
+        job_id: the ID of an existing or deleted job.
+        at_us: the time in question, in microseconds UTC.
+        now_us: the current time, in microseconds UTC.
+    """
+    changes = changes_around(history, job_id, at_us)
+    upto = [change for change in changes if change.at_us <= at_us]
+    later = [change for change in changes if change.at_us > at_us]
+    case = _Evidence(
+        job_id=job_id,
+        at_us=at_us,
+        now_us=now_us,
+        view=view,
+        decided=fire_time_decisions(history, job_id, at_us),
+        then=upto[0] if upto else None,
+        following=later[-1] if later else None,
+    )
+    if case.then is not None:
+        case.facts.append(Fact(case.then.at_us, _describe_change(case.then)))
+        case.schedule = _schedule(view, case.then, job_id)
+    return (
+        _explain_recorded(case)
+        or _explain_unfinished(case)
+        or _explain_not_scheduled(case)
+        or _explain_future(case)
+        or _explain_unrecorded(case)
+    )
+
+
+def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
+    try:
+        return view.fires_of(document_timing(change.config), job_id)
+    except InvalidDocument:
+        return None  # written by a release with schedule syntax that this one does not support
+
+
+def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
+    by_backfill = [row for row in case.decided if row.trigger == "backfill"]
+    by_schedule = [
+        row for row in case.decided if row.trigger == "schedule" and _covers_moment(case, row)
+    ]
+    for run in by_backfill:
+        case.facts.append(Fact(run.completed_us, f"run by a backfill: {run.status}"))
+    if not by_schedule:
+        return None
+    decision = by_schedule[0]
+    case.facts.append(Fact(decision.completed_us, f"recorded as {decision.status}"))
+    if decision.status == Status.SKIPPED or (
+        decision.status == Status.FAILED and not decision.attempts
+    ):
+        message = f"Did not run: {decision.reason}"
+        if decision.fires > 1:
+            span = f"{rfc3339(decision.scheduled_us)} to {rfc3339(decision.until_us)}"
+            message += f" (one of {decision.fires:,} fire times, {span})"
+        if by_backfill:
+            message += f"; a backfill ran it later: {by_backfill[0].status}"
+        is_superseded = decision.reason.startswith("superseded:")
+        verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
+        return case.says(verdict, message, decision.id)
+    late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)
+    attempts = f"{decision.attempts} attempt{'s' if decision.attempts != 1 else ''}"
+    why_ended = decision.reason or decision.error
+    message = f"Ran{late}, {attempts} on {decision.node or 'no node'}: {decision.status}"
+    return case.says(Verdict.RAN, f"{message}: {why_ended}" if why_ended else message, decision.id)
+
+
+def _covers_moment(case: _Evidence, row: FireTimeDecision) -> bool:
+    """Return whether a history row is for the time in question or a range that skipped it."""
+    if row.scheduled_us == case.at_us:
+        return True
+    return case.schedule is not None and case.schedule.next_after(case.at_us - 1) == case.at_us
+
+
+def _explain_unfinished(case: _Evidence) -> FireTimeExplanation | None:
+    for execution in case.view.open_executions(case.job_id):
+        if execution.scheduled_us == case.at_us and execution.trigger is Trigger.SCHEDULE:
+            case.facts += _permit_holders(case.view, execution)
+            return case.says(Verdict.OPEN, _describe_unfinished(execution), execution.id)
+    return None
+
+
+def _permit_holders(view: View, execution: Execution) -> Iterator[Fact]:
+    """Yield the runs that hold the semaphore permits for which a run is waiting."""
+    for key in execution.permits if execution.in_line else ():
+        for holder in view.use_of(key, HOLDERS_SHOWN_MAX).holders:
+            job = view.job(holder.job_id)
+            if job is not None and key.startswith(SEMAPHORE):
+                name = key.partition("/")[2]
+                message = f"{job.namespace}/{job.name} holds a permit of {name} ({holder.id})"
+                yield Fact(holder.started_us, message)
+
+
+def _describe_unfinished(execution: Execution) -> str:
+    if execution.status is Status.RUNNING:
+        started = rfc3339(execution.attempt_started_us)
+        return f"Running: attempt {execution.attempt} on {execution.node} since {started}"
+    if execution.awaits or execution.after:
+        return f"Waits for {execution.waited}, until {rfc3339(execution.due_us)} at the latest"
+    if execution.waits_for:
+        return f"Waits for {execution.waits_for}"
+    if execution.failures:
+        why_waits = "after a failure"
+    elif execution.attempt > 1:
+        why_waits = "the node that was running it was lost"
+    else:
+        why_waits = "its start was randomly delayed within its window"
+    return f"Waits until {rfc3339(execution.due_us)}: {why_waits}"
+
+
+def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
+    """Explain a time at which no run was scheduled, or return None if one was."""
+    then = case.then
+    if then is None:
+        first = case.following
+        creation = f": it was created at {rfc3339(first.at_us)} by {first.by}" if first else ""
+        return case.says(Verdict.NOT_CREATED, f"Did not run: the job did not exist yet{creation}")
+    since = f"since {rfc3339(then.at_us)}, by {then.by}"
+    if then.change == "deleted":
+        return case.says(Verdict.DELETED, f"Did not run: the job is deleted {since}")
+    if not then.config.get("enabled"):
+        return case.says(Verdict.DISABLED, f"Did not run: the job was disabled {since}")
+    if case.schedule is not None and case.schedule.next_after(case.at_us - 1) != case.at_us:
+        if label := _closure(case.view, then, case.job_id, case.at_us):
+            return case.says(Verdict.CLOSED, f"Did not run then: {label}")
+        message = f"Not a fire time of {then.config['schedule']} in {then.config['timezone']}"
+        return case.says(Verdict.NO_FIRE_TIME, message)
+    return None
+
+
+def _closure(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> str:
+    """Describe the calendar closure that removed a fire time, or return "" if none did."""
+    spec = document_timing(change.config)
+    calendar = view.calendar(spec.calendar)
+    if calendar is None or schedule_of(spec.timing, job_id).next_after(at_us - 1) != at_us:
+        return ""
+    zone = find_zone(spec.timezone)
+    day = (at_us // SECOND_US + zone.offset_at(at_us // SECOND_US)) // DAY_SECONDS
+    labels = [
+        closure.label for closure in calendar.closed if closure.first_day <= day <= closure.last_day
+    ]
+    labels += [
+        closure.label for closure in calendar.spans if closure.from_us <= at_us < closure.until_us
+    ]
+    label = f" ({labels[0]})" if labels else ""
+    return f"{calendar.name} is closed{label}, and the job has on_closed: {spec.on_closed}"
+
+
+def _explain_future(case: _Evidence) -> FireTimeExplanation | None:
+    if case.at_us <= case.now_us:
+        return None
+    job = case.view.job(case.job_id)
+    if job is None:
+        return case.says(Verdict.DELETED, "Will not run: the job is deleted")
+    if elsewhere := case.view.run_elsewhere(job):  # this cluster's pauses do not apply there
+        return case.says(Verdict.SKIPPED, f"Will not run in this cluster: {elsewhere}")
+    hold = case.view.held_at(job, case.at_us)
+    if hold is not None:
+        is_denied = isinstance(hold, Denial)
+        if not is_denied:
+            case.facts.append(Fact(hold.from_us, describe_pause(hold)))
+        verdict = Verdict.SKIPPED if is_denied else Verdict.PAUSED
+        return case.says(verdict, f"Will not run: {describe_hold(hold)}")
+    start = job.planned_start(case.at_us)
+    drawn = f", starting at {rfc3339(start)} within its window" if start != case.at_us else ""
+    return case.says(Verdict.PLANNED, f"Will run{drawn}")
+
+
+def describe_hold(hold: Pause) -> str:
+    """Describe the pause or policy denial that stops a job from running at a fire time."""
+    return hold.reason if isinstance(hold, Denial) else describe_pause(hold)
+
+
+def _explain_unrecorded(case: _Evidence) -> FireTimeExplanation:
+    """Explain a past fire time for which no decision is recorded."""
+    job, next_us = case.view.job(case.job_id), case.view.next_us(case.job_id)
+    if job is not None and next_us is not None and next_us <= case.at_us:
+        if elsewhere := case.view.run_elsewhere(job):
+            return case.says(Verdict.SKIPPED, f"Does not run in this cluster: {elsewhere}")
+        pause = case.view.pause_at(job, case.at_us)
+        if pause is not None:
+            return case.says(Verdict.PAUSED, f"Does not run: {describe_pause(pause)}")
+        if runs_backlog_serially(job.spec) and case.view.is_busy(job.id):
+            next_time = rfc3339(next_us)
+            message = (
+                "Queued: missed runs are made up one at a time, and the next is the one for "
+                f"{next_time}"
+            )
+            return case.says(Verdict.UNDECIDED, message)
+        leader = case.view.leader_node or "nobody"
+        message = f"Not decided yet: the leader ({leader}) has only reached {rfc3339(next_us)}"
+        return case.says(Verdict.UNDECIDED, message)
+    following = case.following
+    if following is not None and _removed_fire_time(case, following):
+        gap = format_duration(following.at_us - case.at_us)
+        message = (
+            f"Did not run: {_describe_change(following)} came {gap} later, before it was decided"
+        )
+        case.facts.append(Fact(following.at_us, _describe_change(following)))
+        return case.says(Verdict.SUPERSEDED, message)
+    message = "This node's history has no record of this fire time"
+    calendar = case.view.calendar(job.spec.calendar) if job and job.spec.calendar else None
+    if calendar is not None and calendar.updated_at > case.at_us:
+        message += f"; calendar {calendar.name} was edited since, at {rfc3339(calendar.updated_at)}"
+    return case.says(Verdict.UNRECORDED, message)
+
+
+def _removed_fire_time(case: _Evidence, change: JobChange) -> bool:
+    """Return whether a job change removed the fire time. Older logs did not record this."""
+    if change.change in ("disabled", "deleted"):
+        return True
+    schedule = _schedule(case.view, change, case.job_id)
+    return schedule is None or schedule.next_after(case.at_us - 1) != case.at_us
+
+
+def _describe_change(change: JobChange) -> str:
+    note = f" ({change.comment})" if change.comment else ""
+    version = f"version {change.version} " if change.change in ("created", "updated") else ""
+    return f"{version}{change.change} by {change.by}{note}"
+
+
+def _describe_delay(us: Instant) -> str:
+    return f" {max(0, us) / 1e6:.3f} s after its fire time"

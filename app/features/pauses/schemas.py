@@ -1,0 +1,45 @@
+"""API models for pauses, which temporarily stop jobs from running."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class PauseRequest(Shape):
+    """A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
+
+    scope: str = Field(
+        description=("The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all.")
+    )
+    note: str = ""
+    from_: str | None = Field(
+        None, alias="from", description=("Start of the pause (RFC 3339). Defaults to now.")
+    )
+    until: str | None = Field(None, description="RFC 3339.")
+    for_: str | None = Field(
+        None, alias="for", description=('Duration of the pause, such as "2h".')
+    )
+
+
+class Pause(Shape):
+    """A pause of jobs. Their fire times in the range [from, until) are skipped."""
+
+    id: str
+    scope: str
+    job_name: str
+    from_: str = Field(alias="from")
+    until: str | None
+    note: str
+    by: str
+    state: Literal["planned", "active", "over"]
+
+
+class Pauses(Shape):
+    """A list of pauses, newest first."""
+
+    pauses: list[Pause]
+    total: int

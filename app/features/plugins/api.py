@@ -1,0 +1,71 @@
+"""REST routes for uploading plugin modules and viewing plugin status and overhead."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from fastapi import Depends
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of
+from app.api.deps import confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import answer, fetched, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.plugins.protocol import MODULE_BYTES_MAX
+from app.features.plugins.schemas import PluginModule, PluginStates
+from app.features.plugins.status import merge_installed
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.resource import PLUGIN
+
+router = ApiRouter(
+    prefix="/api/v1/plugins",
+    needs="plugin:read",
+    tags=["plugins"],
+    dependencies=[Depends(confirm_read)],
+)
+
+_MODULE: Final[dict[str, Any]] = {
+    "requestBody": {
+        "required": True,
+        "description": "The compiled WebAssembly module (a .wasm file).",
+        "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
+    }
+}
+
+
+@router.get("/-/status", responses=documents(200, Envelope[PluginStates]))
+async def list_plugin_states(request: Request) -> Response:
+    """Show the status of each plugin on all nodes, and how much time it takes."""
+    gathering = node_services(request).gathering
+    nodes = await gathering.all()
+    states = gathering.states(services_of(request).view.resources(PLUGIN), nodes)
+    body = {
+        "plugins": states,
+        "total": len(states),
+        "lacking": nodes[0]["lacking"],
+        "installed": merge_installed(nodes),
+    }
+    return fetched(request, body)
+
+
+@router.post(
+    "/-/modules",
+    responses=documents(200, Envelope[PluginModule], 400, 503),
+    openapi_extra=_MODULE,
+)
+@needs("plugin:create")
+async def send_plugin_module(request: Request) -> Response:
+    """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
+
+    Uploading the same bytes again is safe. A 503 response can also mean that the module is still
+    being compiled.
+    """
+    data = await body_of(request, MODULE_BYTES_MAX)
+    if not data:
+        raise invalid("body", "is empty", "send the contents of a .wasm file")
+    module = await node_services(request).modules.take(data)
+    if module.problems:
+        raise InvalidDocument([Problem("module", text) for text in module.problems])
+    return answer({"module": module.digest, "size": module.size, "hooks": list(module.hooks)})

@@ -1,0 +1,79 @@
+"""API models for plugin modules and plugin status."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class PluginModule(Shape):
+    """A WebAssembly plugin module that was uploaded."""
+
+    module: str = Field(
+        description=("SHA-256 digest of the module, which plugins use to refer to it.")
+    )
+    size: int
+    hooks: list[str] = Field(
+        description=(
+            "The hooks that the module implements: validate, before, request, answer or after."
+        )
+    )
+
+
+class PluginCalls(Shape):
+    """Call statistics of one plugin hook since the nodes started.
+
+    Timings cover the latest 1,000 calls on each node.
+    """
+
+    calls: int
+    faults: int
+    mean_us: int
+    p50_us: int
+    p99_us: int
+    most_us: int
+    instructions: int
+
+
+class PluginState(Shape):
+    """The status of a plugin across all nodes that responded."""
+
+    name: str
+    state: str = Field(
+        description=(
+            "State of the plugin: on, off, not ready, or resting (suspended after errors)."
+        )
+    )
+    version: int
+    hooks: list[str]
+    module: str
+    size: int
+    ready_on: list[str]
+    calls: dict[str, PluginCalls]
+    counts: dict[str, float] = Field(description="Counter metrics that the plugin reports.")
+    gauges: dict[str, float] = Field(description="Gauge metrics that the plugin reports.")
+    memory: int = Field(description="Peak memory use of any instance of the plugin, in bytes.")
+    fault: str
+    fault_at: str | None
+    rests_until: str | None
+
+
+class InstalledExtension(Shape):
+    """An extension provided by an installed Python package."""
+
+    name: str
+    adds: str
+    package: str
+    version: str
+    nodes: list[str] = Field(description="The nodes on which the extension is available.")
+    problem: str = Field(description="Why the extension is unavailable on some or all nodes.")
+
+
+class PluginStates(Shape):
+    """The status of all plugins, and the extensions installed as Python packages."""
+
+    plugins: list[PluginState]
+    total: int
+    lacking: str = Field(description="Why plugins cannot run on this node. Empty if they can.")
+    installed: list[InstalledExtension]

@@ -1,0 +1,71 @@
+"""API models for policy previews and the policies bundled with Chronos."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Detail, Shape, Violation
+
+
+class BrokenThing(Shape):
+    """An existing job or resource that violates a policy."""
+
+    name: str
+    excepted_until: str | None
+    violations: list[Violation]
+
+
+class RuleCount(Shape):
+    """The number of jobs or resources that violate one policy rule."""
+
+    rule: str
+    denied: int
+
+
+class RuleAdvice(Shape):
+    """A warning that a policy rule never passes, always passes, or contradicts another."""
+
+    rule: str
+    says: Literal["never", "always", "contradicts"]
+    other: str = Field(description="The other rule that this rule contradicts.")
+
+
+class UnknownField(Shape):
+    """A field that a policy refers to, but that no object of the policy's type has."""
+
+    field: str
+    hint: str
+
+
+class PolicyPreview(Shape):
+    """The effect that a policy would have on existing jobs or resources."""
+
+    policy: str
+    type: str
+    words: str = Field(description='A summary, such as "denies 14 of 3,102 jobs".')
+    total: int
+    denied: int
+    excepted: int
+    rules: list[RuleCount]
+    first: list[BrokenThing] = Field(
+        description=(
+            "The first jobs or resources that violate a rule, including those with a policy "
+            "exception."
+        )
+    )
+    advice: list[RuleAdvice]
+    unknown_fields: list[UnknownField]
+    tests: list[Detail] = Field(
+        description=(
+            "The policy's own tests that fail. A policy with failing tests cannot be saved."
+        )
+    )
+
+
+class PolicyShelf(Shape):
+    """The policies bundled with Chronos, as documents that are ready to save."""
+
+    policies: list[dict[str, Any]]
+    total: int

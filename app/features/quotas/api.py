@@ -1,0 +1,37 @@
+"""REST routes that show namespace quota usage, and the holders and waiters of semaphores."""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.quotas.schemas import NamespacesUse, SemaphoresUse
+from app.features.quotas.usage import namespaces_in_use, semaphores_in_use
+
+router = ApiRouter(prefix="/api/v1", needs="execution:read", dependencies=[Depends(confirm_read)])
+
+
+@router.get(
+    "/namespaces/-/usage", tags=["namespaces"], responses=documents(200, Envelope[NamespacesUse])
+)
+async def use_of_namespaces(request: Request) -> Response:
+    """Show each namespace's quota usage and its number of waiting runs."""
+    services = services_of(request)
+    sizes = services.history.sizes
+    usage = await run_in_threadpool(namespaces_in_use, services.view, sizes)
+    return fetched(request, {"namespaces": usage, "total": len(usage)})
+
+
+@router.get(
+    "/semaphores/-/usage", tags=["semaphores"], responses=documents(200, Envelope[SemaphoresUse])
+)
+async def use_of_semaphores(request: Request) -> Response:
+    """Show which runs hold a permit of each semaphore, and which are waiting for one."""
+    usage = await run_in_threadpool(semaphores_in_use, services_of(request).view)
+    return fetched(request, {"semaphores": usage, "total": len(usage)})

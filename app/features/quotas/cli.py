@@ -1,0 +1,133 @@
+"""The `chronosctl quota` and `chronosctl semaphore` commands, which limit and show usage."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import commands_of
+from app.cli.session import WRONG_USAGE, connected, refuse
+from app.client.client import Client
+from app.client.errors import ApiError
+
+quotas = typer.Typer(
+    help="Manage quotas, which limit how much a namespace may use.", no_args_is_help=True
+)
+semaphores = commands_of(
+    "semaphore",
+    "semaphores",
+    ("permits", "description", "updated_by"),
+    "Manage semaphores, which limit how many runs use something at the same time.",
+)
+QUOTA_BY_COUNTER: Final = {
+    "jobs": "max_jobs",
+    "running": "max_concurrent_jobs",
+    "begun_this_minute": "max_executions_per_minute",
+    "history_bytes": "max_history_bytes",
+}
+"""The quota that limits each usage counter."""
+
+
+@quotas.command("list")
+def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List namespaces with their usage of each quota."""
+    with connected(context) as client:
+        usage = client.use_of_namespaces()
+    table = [
+        entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
+    ]
+    show(usage, output, rows(table, ("name", "owner", *QUOTA_BY_COUNTER, "waiting", "weight")))
+
+
+def _format_usage(namespace: dict[str, Any], name: str) -> str:
+    """Format a namespace's usage of one quota, such as "3 of 50"."""
+    used, most = namespace[name], namespace["quotas"].get(QUOTA_BY_COUNTER[name])
+    text = "-" if used is None else f"{used}"
+    return text if most is None else f"{text} of {most}"
+
+
+@quotas.command("set")
+def set_quotas(
+    context: typer.Context,
+    namespace: str,
+    given: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="QUOTA=NUMBER",
+            help=(
+                "Quota to set, such as max_jobs=50. An empty value, as in max_jobs=, removes the "
+                "quota."
+            ),
+        ),
+    ],
+) -> None:
+    """Set or remove quotas of a namespace, leaving its other quotas unchanged."""
+    changes: dict[str, int | None] = {}
+    for assignment in given:
+        name, mark, number = assignment.partition("=")
+        if (
+            name not in QUOTA_BY_COUNTER.values()
+            or not mark
+            or not (number.isdecimal() or not number)
+        ):
+            refuse(
+                f"{assignment} is not QUOTA=NUMBER; quotas are {', '.join(QUOTA_BY_COUNTER.values())}",
+                WRONG_USAGE,
+            )
+        changes[name] = int(number) if number else None
+    with connected(context) as client:
+        existing = _namespace_document(client, namespace)
+        quotas = {**existing.get("quotas", {}), **changes}
+        limits = {name: most for name, most in quotas.items() if most is not None}
+        saved = client.save_resource("namespaces", existing | {"name": namespace, "quotas": limits})
+    summary = ", ".join(f"{name} {most}" for name, most in saved["quotas"].items())
+    write(f"{namespace}: {summary or 'no quotas'}")
+
+
+def _namespace_document(client: Client, namespace: str) -> dict[str, Any]:
+    try:
+        return client.resource("namespaces", namespace)
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        return {}
+
+
+@semaphores.command("set")
+def set_semaphore(
+    context: typer.Context,
+    ref: Annotated[
+        str,
+        typer.Argument(metavar="SEMAPHORE", help=("The semaphore, by name or as namespace/name.")),
+    ],
+    permits: Annotated[
+        int, typer.Option(help=("Number of runs that may hold the semaphore at the same time."))
+    ] = 1,
+    description: Annotated[
+        str, typer.Option(help="What the semaphore protects from overload.")
+    ] = "",
+) -> None:
+    """Create a semaphore, or change its number of permits."""
+    namespace, _, name = ref.rpartition("/")
+    document = {"name": name, "namespace": namespace or "default", "permits": permits}
+    with connected(context) as client:
+        saved = client.save_resource("semaphores", document | {"description": description})
+    many = "1 permit" if saved["permits"] == 1 else f"{saved['permits']:,} permits"
+    write(f"{saved['namespace']}/{saved['name']} has {many}")
+
+
+@semaphores.command("who")
+def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List the runs that hold a semaphore permit, and those that are waiting for one."""
+    with connected(context) as client:
+        usage = client.use_of_semaphores()
+    table = [
+        {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
+        for semaphore in usage
+        for state, runs in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
+        for run in runs
+    ]
+    columns = ("semaphore", "state", "job", "execution_id", "scheduled_time", "started_at")
+    show(usage, output, rows(table, columns))

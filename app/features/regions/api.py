@@ -1,0 +1,65 @@
+"""REST routes that show the status of regions and the region in which each job runs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.regions.schemas import PlacedJobs, RegionStates
+from app.features.regions.status import status_of
+
+LIMIT_MAX: Final = 1_000
+
+router = ApiRouter(
+    prefix="/api/v1/regions",
+    needs="job:read",
+    tags=["regions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("/-/status", responses=documents(200, Envelope[RegionStates], 503))
+async def region_states(request: Request) -> Response:
+    """Show the status of each region and the number of jobs that it runs."""
+    services, regions = services_of(request), node_services(request).regions
+    peer_states = await regions.told()
+    status = await run_in_threadpool(
+        status_of, services.view, regions.atlas, peer_states, services.clock
+    )
+    return fetched(request, status)
+
+
+@router.get("/-/jobs", responses=documents(200, Envelope[PlacedJobs]))
+async def placed_jobs(
+    request: Request,
+    job: Annotated[str, Query(description="Only this job, given as namespace/name.")] = "",
+    q: Annotated[str, Query(description="Only jobs whose namespace/name contains this text.")] = "",
+    region: Annotated[
+        str,
+        Query(
+            description=(
+                "Only jobs that run in this region. Use `-` for jobs that run in no region."
+            )
+        ),
+    ] = "",
+    owner: Annotated[
+        str, Query(description=("Only jobs owned by this region, wherever they currently run."))
+    ] = "",
+    limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
+    offset: Annotated[int, Query(ge=0)] = 0,
+) -> Response:
+    """List the region in which each job runs, and the reason for that placement."""
+    view, atlas = services_of(request).view, node_services(request).regions.atlas
+    placements = await run_in_threadpool(
+        atlas.search, view, job, words=q, region=region, owner=owner
+    )
+    jobs = [placement.document() for placement in placements[offset : offset + limit]]
+    return fetched(request, {"jobs": jobs, "total": len(placements)})

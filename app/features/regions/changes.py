@@ -1,0 +1,132 @@
+"""Works out how a local job or resource changes when another region sends its version."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+from app.features.regions.editions import LocalVersion, replica_of
+from app.features.regions.sharing import (
+    DEFAULT_PLACING,
+    Sharing,
+    generation_of,
+    tags_of,
+    without_internal_fields,
+)
+from engine.core.ids import Instant
+from engine.federation.merging import Edition, Overruled, apply_edit, merge_editions
+from engine.federation.region_choice import EffectivePlacement
+from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, ReplicationUpdate
+
+
+class RemoteDocument(NamedTuple):
+    """Another region's version of a job or resource."""
+
+    key: str
+    edition: Edition
+    generation: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class IncomingChange:
+    """A local job or resource, the remote version `told`, and the result of merging them.
+
+    `generation` is a job's generation in all regions. `notes` are stored together with the write.
+    """
+
+    key: str
+    present: LocalVersion
+    told: Edition
+    edition: Edition
+    generation: int
+    rule: EffectivePlacement
+    notes: ReplicationUpdate
+
+    @property
+    def is_new(self) -> bool:
+        """Whether no job or resource with this name exists in this region yet."""
+        return self.present.thing is None and self.edition.body is not None
+
+    @property
+    def is_same(self) -> bool:
+        """Whether the local document already equals the merged one."""
+        local_body = self.present.edition.body if self.present.edition else None
+        is_equal = self.generation == generation_of(self.present.thing)
+        return is_equal and local_body == self.edition.body
+
+    @property
+    def is_job(self) -> bool:
+        """Whether the change is to a job, which includes workflows."""
+        return self.key.startswith(f"{JOB}/")
+
+    def made(self, edition: Edition, *lost: Overruled) -> IncomingChange:
+        """Return this change with a locally created version, and the edits that it overrules."""
+        notes = _notes(self.key, self.present, edition, self.rule, lost)
+        return replace(self, edition=edition, notes=notes)
+
+    def resolve_by_latest(self, now_us: Instant, region: str) -> IncomingChange | None:
+        """Resolve a merge that gives an invalid document by letting the later version win.
+
+        The winner is recorded as an edit of all fields. Return None if there is only one version.
+        """
+        local = self.present.edition
+        if local is None or self.edition.body in (local.body, self.told.body):
+            return None
+        lost, winner = sorted((local, self.told), key=lambda candidate: max(candidate.stamp.ranks))
+        edition = apply_edit(Edition(self.edition.stamp, None), winner.body, now_us, region)
+        return self.made(edition, Overruled(max(lost.stamp.ranks), lost.body))
+
+
+def change_of(
+    remote: RemoteDocument, present: LocalVersion, sharing: Sharing
+) -> IncomingChange | None:
+    """Merge a remote version with the local one, and return the resulting change.
+
+    Return None if the remote version is already known, or if this region does not share it.
+    """
+    key, edition, generation = remote
+    tags = edition.body.get("tags") if edition.body else tags_of(present.thing)
+    rule = sharing.rule(key, tags)
+    if rule is None and (edition.body is not None or present.thing is not None):
+        return None
+    local_generation, lost = generation_of(present.thing), tuple[Overruled, ...]()
+    if present.edition is not None:
+        is_known = present.is_noted and present.edition.stamp.knows(edition.stamp)
+        if is_known and generation <= local_generation:
+            return None
+        edition, lost = merge_editions(present.edition, edition)
+    rule = rule or DEFAULT_PLACING
+    notes = _notes(key, present, edition, rule, lost)
+    return IncomingChange(
+        key, present, remote.edition, edition, max(generation, local_generation), rule, notes
+    )
+
+
+def _notes(
+    key: str,
+    present: LocalVersion,
+    edition: Edition,
+    rule: EffectivePlacement,
+    lost: Iterable[Overruled],
+) -> ReplicationUpdate:
+    state = OPEN if rule.conflicts == "manual" else SETTLED
+    return ReplicationUpdate(
+        things={key: replica_of(edition.stamp)},
+        before={key: present.mark},
+        conflicts=tuple(
+            Conflict(thing=key, region=rank.region, at=rank.at, body=body, state=state)
+            for rank, body in lost
+            if without_internal_fields(body) != without_internal_fields(edition.body)
+        ),
+    )
+
+
+def merge_notes(parts: Iterable[ReplicationUpdate]) -> ReplicationUpdate:
+    """Combine several sets of replication notes into one."""
+    notes = [*parts]
+    return ReplicationUpdate(
+        things={key: replica for note in notes for key, replica in note.things.items()},
+        before={key: mark for note in notes for key, mark in note.before.items()},
+        conflicts=tuple(conflict for note in notes for conflict in note.conflicts),
+    )

@@ -1,0 +1,139 @@
+"""The `chronosctl region` and `placement` commands, for sharing jobs between clusters."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.kind_options import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import commands_of
+from app.cli.session import connected
+
+app = commands_of(
+    "region",
+    "regions",
+    ("connection", "country", "capacity", "updated_by"),
+    "Manage regions: clusters that share jobs, so that each fire time runs in one of them.",
+)
+placements = commands_of(
+    "placement",
+    "placements",
+    ("mode", "runs", "routing", "updated_by"),
+    "Manage placements, which decide which jobs are shared and which region runs each.",
+)
+COLUMNS: Final = ("region", "state", "country", "jobs", "load", "elsewhere", "heard_at", "why")
+CONFLICT_COLUMNS: Final = ("conflict", "state", "region", "edited_at", "fields")
+JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
+
+
+@app.command()
+def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """Show each region's status, its number of jobs, and which regions took over its jobs."""
+    with connected(context) as client:
+        states = client.region_states()
+    notes = []
+    if not states["runs_jobs"]:
+        notes.append(
+            f"{states['region']} cannot reach a majority of regions, so it runs no shared job"
+        )
+    notes += [
+        f"{region['region']} is not responding, and no other region has taken over its jobs"
+        for region in states["regions"]
+        if region["state"] in ("active", "returned") and region.get("is_responding") is False
+    ]
+    if count := states["unplaced_jobs"]:
+        run = "1 job runs" if count == 1 else f"{count:,} jobs run"
+        notes.append(f"{run} nowhere: see chronosctl region jobs --in -")
+    show(states, output, [*notes, *rows(states["regions"], COLUMNS, whole=["why"])])
+
+
+@app.command()
+def jobs(
+    context: typer.Context,
+    job: Annotated[str, typer.Argument(help="Only this job, given as namespace/name.")] = "",
+    words: Annotated[
+        str,
+        typer.Option("--search", "-q", help=("Only jobs whose namespace/name contains this text.")),
+    ] = "",
+    region: Annotated[
+        str,
+        typer.Option(
+            "--in",
+            help=("Only jobs that run in this region. Use - for jobs that run in no region."),
+        ),
+    ] = "",
+    owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",
+    limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
+    offset: Annotated[int, typer.Option(min=0)] = 0,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show the region in which each job runs, and the reason."""
+    with connected(context) as client:
+        page = client.placed_jobs(
+            job=job, q=words, region=region, owner=owner, limit=limit, offset=offset
+        )
+    lines = [
+        placed | {"regions": ", ".join(placed["regions"]) or "nowhere"} for placed in page["jobs"]
+    ]
+    show(page, output, rows(lines, JOB_COLUMNS, whole=["why"]))
+    if output is Output.TABLE and page["total"] > offset + len(lines):
+        typer.echo(f"{len(lines)} of {page['total']}: see --limit and --offset", err=True)
+
+
+@app.command()
+def conflicts(
+    context: typer.Context,
+    limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List conflicts between concurrent edits, and what differs between regions."""
+    with connected(context) as client:
+        page = client.region_conflicts(limit=limit)
+    lines = [
+        conflict | {"fields": ", ".join(field["field"] for field in conflict["fields"])}
+        for conflict in page["conflicts"]
+    ]
+    errors = [{"thing": key, "fault": error} for key, error in page["faults"].items()]
+    extra = ["", "not the same in all regions:", *rows(errors, ("thing", "fault"), whole=["fault"])]
+    show(page, output, [*rows(lines, CONFLICT_COLUMNS), *(extra if errors else ())])
+
+
+@app.command()
+def resolve(
+    context: typer.Context,
+    conflict: Annotated[str, typer.Argument(help="ID of the conflict, as listed by `conflicts`.")],
+    take: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "Version to use in all regions: present (the current document) or edit (the "
+                "overruled edit)."
+            )
+        ),
+    ] = "present",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Resolve an edit conflict in all regions."""
+    with connected(context) as client:
+        response = client.decide_conflict(conflict, take)
+    show(response, output, [f"{conflict} is decided"])
+
+
+@app.command("set")
+@with_fields_of("region")
+def set_region(context: typer.Context, name: str, **given: Any) -> None:
+    """Add a region to this cluster, or update the given fields of an existing one."""
+    with connected(context) as client:
+        saved = client.set_resource("regions", name, fields_from_options("region", given))
+    write(f"{saved['name']} saved; check it with: chronosctl region status")
+
+
+@placements.command("set")
+@with_fields_of("placement")
+def set_placement(context: typer.Context, name: str, **given: Any) -> None:
+    """Create a placement, which shares jobs between regions, or update the given fields."""
+    with connected(context) as client:
+        saved = client.set_resource("placements", name, fields_from_options("placement", given))
+    write(f"{saved['name']} saved; where jobs run: chronosctl region jobs")

@@ -1,0 +1,101 @@
+"""Lists and resolves conflicts: edits that a concurrent edit in another region overruled."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from app.features.regions.sharing import (
+    HoldsSecret,
+    body_of,
+    calendar_in,
+    job_in,
+    without_internal_fields,
+)
+from app.writes.gate import Gate
+from app.writes.refused import Refused
+from engine.core.clock import rfc3339
+from engine.core.ids import sub_request_id
+from engine.federation.merging import leaf_fields
+from engine.model.jobs.job import Document, Job
+from engine.model.kinds import KINDS
+from engine.model.resource import Resource
+from engine.state.replicas import CALENDAR, JOB, OPEN, Conflict
+from engine.state.view import View
+
+
+def conflicts_of(view: View) -> list[Document]:
+    """Return all replication conflicts, unresolved ones first and then the most recent."""
+    conflicts = sorted(
+        view.replicated.conflicts(), key=lambda conflict: (conflict.state != OPEN, -conflict.at)
+    )
+    return [_conflict_document(view, conflict) for conflict in conflicts]
+
+
+def _conflict_document(view: View, conflict: Conflict) -> Document:
+    resource = view.replicated.thing(conflict.thing)
+    try:
+        now = without_internal_fields(body_of(resource)) if resource is not None else None
+    except HoldsSecret:
+        now = {}
+    edit = without_internal_fields(conflict.body)
+    return {
+        "conflict": conflict.id,
+        "thing": conflict.thing,
+        "state": conflict.state,
+        "region": conflict.region,
+        "edited_at": rfc3339(conflict.at),
+        "edit": edit,
+        "present": now,
+        "fields": [*_differences(now, edit)] if now is not None and edit is not None else [],
+    }
+
+
+def _differences(now: Document, edit: Document) -> Iterator[Document]:
+    """Yield the fields in which the current document and an overruled edit differ."""
+    current, edited = dict(leaf_fields(now)), dict(leaf_fields(edit))
+    for path in sorted({*current, *edited}):
+        if current.get(path) != edited.get(path):
+            field = path.strip("/").replace("/", ".").replace("~1", "/").replace("~0", "~")
+            yield {"field": field, "present": current.get(path), "edit": edited.get(path)}
+
+
+async def resolve_conflict(
+    view: View, gate: Gate, conflict: Conflict, *, takes_edit: bool, actor: str, request_id: str
+) -> None:
+    """Resolve a conflict in all regions, by keeping the document or applying the lost edit.
+
+    Raises:
+        ChronosError: the caller may not write the document, or the edit is no longer valid.
+    """
+    if takes_edit:
+        context = {"actor": actor, "request_id": sub_request_id(request_id, "edit")}
+        await _write(view, gate, conflict, context)
+    await gate.conflicts.decide(conflict.id, actor=actor, request_id=request_id)
+
+
+async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]) -> None:
+    resource, body = view.replicated.thing(conflict.thing), conflict.body
+    kind, _, name = conflict.thing.split("/", 2)
+    if body is None:
+        if isinstance(resource, Job):
+            await gate.jobs.delete(resource.id, **context)
+        elif isinstance(resource, Resource):
+            await gate.resources.delete(resource, **context)
+        elif resource is not None:
+            await gate.calendars.delete(name, **context)
+    elif kind == JOB:
+        document, _ = job_in(body)
+        if isinstance(resource, Job):
+            comment = f"the edit of {conflict.region}"
+            await gate.jobs.update(resource.id, document, comment=comment, **context)
+        else:
+            await gate.jobs.create([document], **context)
+    elif kind == CALENDAR:
+        await gate.calendars.save(calendar_in(body), if_version=None, **context)
+    elif kind in KINDS:
+        await gate.resources.apply([(KINDS[kind], body)], **context)
+    else:
+        raise Refused(
+            "CONFLICT", f"this node does not support the resource kind {kind}; upgrade it first"
+        )

@@ -1,0 +1,76 @@
+"""Serves this region's recorded edits and documents to the other regions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import groupby
+from operator import itemgetter
+from typing import Any, Final
+
+import msgspec
+
+from app.features.regions.sharing import HoldsSecret, body_of, generation_of
+from engine.model.jobs.job import Document
+from engine.state.replicas import edit_fingerprint
+from engine.state.view import View
+
+DOCUMENTS_PER_REQUEST_MAX: Final = 500
+"""Maximum number of documents that another region may fetch in one request."""
+BYTES_MAX: Final = 3 << 20
+"""Soft limit on a response's size. It ends with the entry or document that exceeds it."""
+
+
+def edits_after(view: View, after: int) -> Document:
+    """Return the document stamps and conflicts recorded after the log entry `after`."""
+    upto, replicated = view.applied_index, view.replicated
+    noted: list[tuple[int, str, Any]] = [
+        (
+            replica.entry,
+            "edits",
+            [key, replica.at, replica.region, replica.held, replica.fields, replica.seen],
+        )
+        for key, replica in replicated.after(after)
+    ]
+    noted += [
+        (conflict.entry, "conflicts", conflict)
+        for conflict in replicated.conflicts()
+        if conflict.entry > after
+    ]
+    noted.sort(key=itemgetter(0))
+    page: dict[str, list[Any]] = {"edits": [], "conflicts": []}
+    size, last = 0, after
+    for entry, group in groupby(noted, itemgetter(0)):
+        if size > BYTES_MAX:
+            return {**page, "upto": last, "more": True}
+        for _, section, item in group:
+            if section == "edits":
+                item.append(generation_of(replicated.thing(item[0])))
+            size += len(msgspec.json.encode(item))
+            page[section].append(msgspec.to_builtins(item))
+        last = entry
+    return {**page, "upto": max(upto, last), "more": False}
+
+
+def documents_of(view: View, keys: Iterable[str]) -> Document:
+    """Return the documents for these keys with their edit stamps, up to the size limit.
+
+    Keys that have no replication record, or that changed since it was written, are listed as
+    `unknown`.
+    """
+    documents, unknown, size, replicated = [], [], 0, view.replicated
+    for key in keys:
+        if size > BYTES_MAX:
+            break
+        resource, replica = replicated.thing(key), replicated.replica(key)
+        try:
+            if replica is None or edit_fingerprint(resource) != replica.mark:
+                unknown.append(key)
+                continue
+            body = body_of(resource) if resource is not None else None
+        except HoldsSecret:
+            unknown.append(key)
+            continue
+        stamp = [replica.at, replica.region, replica.held, replica.fields, replica.seen]
+        size += len(msgspec.json.encode(body))
+        documents.append([key, [msgspec.to_builtins(stamp), body], generation_of(resource)])
+    return {"documents": documents, "unknown": unknown}

@@ -1,0 +1,107 @@
+"""API models for replicating edits between regions and resolving their conflicts."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class RegionEdits(Shape):
+    """The edits that this region recorded after a given entry of its Raft log."""
+
+    now_us: int = Field(description="This region's current time, in microseconds since 1970.")
+    upto: int = Field(description="Cursor to send as `after` in the next request.")
+    more: bool = Field(description="Whether more edits are already available.")
+    edits: list[list[Any]] = Field(
+        description=(
+            "One entry per job or resource: its key, the edits that it consists of, and a "
+            "generation number."
+        )
+    )
+    conflicts: list[dict[str, Any]]
+
+
+class DifferingField(Shape):
+    """A document field whose current value differs from its value in a conflicting edit."""
+
+    field: str
+    present: Any
+    edit: Any
+
+
+class RegionConflict(Shape):
+    """An edit that was overruled by a concurrent edit made in another region."""
+
+    conflict: str
+    thing: str = Field(
+        description=("Key of the affected job or resource, such as job/default/backup.")
+    )
+    state: str = Field(
+        description=("State of the conflict: open (a user must resolve it), settled or decided.")
+    )
+    region: str = Field(description="The region in which the overruled edit was made.")
+    edited_at: str | None
+    edit: dict[str, Any] | None = Field(
+        description=("The document according to the overruled edit. Null if that edit deleted it.")
+    )
+    present: dict[str, Any] | None = Field(
+        description=("The document as it currently is in this region.")
+    )
+    fields: list[DifferingField] = Field(
+        description=("The fields that differ, if both versions of the document exist.")
+    )
+
+
+class RegionConflicts(Shape):
+    """Edit conflicts between regions, unresolved ones first, and replication errors."""
+
+    conflicts: list[RegionConflict]
+    total: int
+    open: int
+    faults: dict[str, str] = Field(
+        description=(
+            "Why a job or resource is not the same in all regions, by key. At most 1,000 entries."
+        )
+    )
+
+
+class Decision(Shape):
+    """A user's resolution of an edit conflict between regions."""
+
+    conflict: str
+    take: Literal["present", "edit"] = Field(
+        description=(
+            "Which version to use in all regions: the current one (present) or the overruled one "
+            "(edit)."
+        )
+    )
+
+
+class DecidedConflict(Shape):
+    """An edit conflict between regions that has been resolved."""
+
+    conflict: str
+    state: str
+
+
+class Things(Shape):
+    """The shared jobs and resources that another region requests."""
+
+    things: list[str] = Field(description="Up to 500 keys, such as job/default/backup.")
+
+
+class SharedDocuments(Shape):
+    """The current documents of shared jobs and resources in this region."""
+
+    documents: list[list[Any]] = Field(
+        description=(
+            "One entry per job or resource: its key, its edits and document, and a generation "
+            "number."
+        )
+    )
+    unknown: list[str] = Field(
+        description=("Requested keys that this region does not currently share.")
+    )

@@ -1,0 +1,100 @@
+"""Region monitoring: metrics that the leader exports, and alarms."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from app.features.regions.locator import JobLocator
+from engine.core.clock import SECOND_US
+from engine.federation.members import AWAY, Member
+from engine.federation.peer import LOST_US, Peer
+from engine.state.view import View
+
+SILENT_US: Final = 15 * SECOND_US
+"""Silence after which a region raises an alarm. A majority would have marked it away by then."""
+
+
+def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
+    """Yield alarms for regions that are away or do not respond.
+
+    `peer` is this region's participant in the membership protocol, which only the leader has.
+    """
+    members = view.register.value.members
+    for member in members:
+        if member.state == AWAY:
+            yield (
+                f"the region {member.name} is away: run chronosctl region jobs --of "
+                f"{member.name} to see where its jobs run"
+            )
+    if peer is None or len(members) < 2:
+        return
+    active = {member.name for member in members if member.state != AWAY} - {peer.name}
+    silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
+    if silent:
+        consequence = (
+            "no region can take over their jobs"
+            if peer.holds
+            else ("no shared job runs in this region")
+        )
+        yield f"no response from {' and '.join(silent)}: without a majority, {consequence}"
+
+
+class RegionMetrics(Collector):
+    """Prometheus collector for the state of regions and their job counts.
+
+    Args:
+        view: the cluster state, with the agreed region membership.
+        atlas: determines where jobs run.
+        leads: returns whether this node is the leader.
+        peer: returns this region's participant in the membership protocol.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        atlas: JobLocator,
+        leads: Callable[[], bool],
+        peer: Callable[[], Peer | None],
+    ):
+        self._peer = peer
+        self._view = view
+        self._atlas = atlas
+        self._leads = leads
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the availability and job count of each region, on the leader only."""
+        up = GaugeMetricFamily(
+            "chronos_region_up",
+            "1 while the region responds to the other regions.",
+            labels=("region",),
+        )
+        jobs = GaugeMetricFamily(
+            "chronos_region_jobs",
+            "Number of enabled jobs that the region runs.",
+            labels=("region",),
+        )
+        members = self._view.register.value.members
+        if len(members) > 1 and self._leads():
+            runs = self._atlas.counts(self._view.jobs()).runs
+            for member in members:
+                up.add_metric((member.name,), float(self._is_up(member)))
+                jobs.add_metric((member.name,), runs[member.name])
+        yield from (up, jobs)
+
+    def _is_up(self, member: Member) -> bool:
+        """Return whether a region is neither marked as away nor unresponsive.
+
+        Both are checked because, without a majority, an unresponsive region is never marked as
+        away.
+        """
+        peer = self._peer()
+        is_silent = peer and peer.name != member.name and peer.silence_us(member.name) >= LOST_US
+        return member.state != AWAY and not is_silent
+
+    def describe(self) -> Iterator[Metric]:
+        """Describe no metrics, so that registration does not query the node before it starts."""
+        return iter(())

@@ -1,0 +1,91 @@
+"""Calls other regions through their REST API, on whichever of their nodes responds."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+import msgspec
+
+from app.node.remote_clusters import ClusterClient, ClusterConnector, ClusterRequestError
+from engine.federation.members import Membership
+from engine.federation.peer import Beat, Promise, Reply
+from engine.federation.register import Ballot
+from engine.model.resource import REGION, key_of
+from engine.state.view import View
+
+if TYPE_CHECKING:
+    from engine.federation.reports import Cursor, ReportPage
+
+HEARTBEAT_TIMEOUT_S: Final = 2.0
+"""Seconds that another region may take to respond to a heartbeat."""
+CONSENSUS_TIMEOUT_S: Final = 4.0
+"""Seconds that another region may take for a request that writes to its Raft log."""
+
+T = TypeVar("T")
+
+
+class RegionClient:
+    """Implements `RegionTransport`, the calls of the membership protocol, over the regions' REST APIs.
+
+    Args:
+        view: the cluster state, with the regions and their connections.
+        dialer: opens connections to their APIs.
+    """
+
+    def __init__(self, view: View, dialer: ClusterConnector):
+        self._view = view
+        self._dialer = dialer
+        self._open: dict[str, tuple[int, ClusterClient]] = {}
+
+    async def close(self) -> None:
+        """Close the connections to all other regions."""
+        for _, calls in self._open.values():
+            await calls.__aexit__()
+        self._open.clear()
+
+    async def beat(self, region: str, beat: Beat) -> Reply:
+        """Send a heartbeat to a region, and return its reply."""
+        return await self._ask(region, "beat", beat, Reply, HEARTBEAT_TIMEOUT_S)
+
+    async def prepare(self, region: str, ballot: Ballot) -> Promise:
+        """Ask a region to promise a ballot, the first phase of agreeing on the membership."""
+        return await self._ask(region, "prepare", ballot, Promise, CONSENSUS_TIMEOUT_S)
+
+    async def accept(self, region: str, ballot: Ballot, value: Membership) -> bool:
+        """Ask a region to accept a membership under a ballot, and return whether it did."""
+        return await self._ask(region, "accept", (ballot, value), bool, CONSENSUS_TIMEOUT_S)
+
+    async def reports(self, region: str, after: Cursor) -> ReportPage:
+        """Request the next page of a region's reports on shared jobs."""
+        from engine.federation.reports import ReportPage
+
+        return await self._ask(region, "reports", after, ReportPage, CONSENSUS_TIMEOUT_S)
+
+    async def _ask(
+        self, region: str, operation: str, document: Any, response_type: type[T], most_s: float
+    ) -> T:
+        try:
+            async with asyncio.timeout(most_s):
+                calls = await self._calls(region)
+                path, payload = f"/api/v1/regions/-/{operation}", msgspec.to_builtins(document)
+                response = await calls.ask("POST", path, {"said": payload}, silent_s=most_s)
+            return msgspec.convert(response, response_type)
+        except TimeoutError:
+            raise ClusterRequestError(f"no response within {most_s:g} s") from None
+        except (ValueError, msgspec.ValidationError) as error:
+            raise ClusterRequestError(f"its response cannot be parsed: {error}") from None
+
+    async def _calls(self, region: str) -> ClusterClient:
+        """Return the API client for a region, reopening it after any resource has changed."""
+        resource = self._view.resource(key_of(REGION, "", region))
+        if resource is None or not resource.body.get("connection"):
+            raise ClusterRequestError("this cluster has no connection configured for it")
+        changes = self._view.resource_changes
+        cached = self._open.get(region)
+        if cached is None or cached[0] != changes:
+            if cached is not None:
+                del self._open[region]
+                await cached[1].__aexit__()
+            self._open[region] = cached = (changes, await self._dialer.calls(resource))
+        return cached[1]

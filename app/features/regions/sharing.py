@@ -1,0 +1,196 @@
+"""Decides which jobs and resources are shared between regions, and in what form."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from fnmatch import fnmatchcase
+from typing import Any, Final
+from zlib import crc32
+
+import msgspec
+from msgspec import structs
+
+from engine.core.errors import ChronosError, InvalidDocument
+from engine.federation.region_choice import EffectivePlacement, Placements, choose_regions
+from engine.model.calendar import Calendar
+from engine.model.credentials.redaction import redacted_body
+from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.kinds import KINDS
+from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
+from engine.model.runs.public_request import redacted_options
+from engine.state.replicas import CALENDAR, JOB, SHARED, ReplicatedDocument
+from engine.state.view import View
+
+REGION_LOCAL_KINDS: Final = (CONNECTION, SECRET, "exception")
+"""Resource kinds that are never shared: each region has its own access and permissions."""
+SCHEDULE_FIELDS: Final = (
+    *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),
+)
+"""The fields that determine when a job fires."""
+REGION_LOCAL_FIELDS: Final = frozenset(
+    {"version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
+)
+"""The fields of a job document that differ between regions."""
+INTERNAL_FIELDS: Final = ("id", "written", "ping")
+"""The fields of a replicated job document that users neither read nor write."""
+DEFAULT_PLACING: Final = EffectivePlacement()
+"""The sharing rule for everything other than jobs."""
+ALL_CLUSTERS: Final = "all_clusters"
+_PARTS: Final = 1 << 20
+
+
+class HoldsSecret(ChronosError):
+    """A document contains a secret value, and so is not replicated to other regions."""
+
+
+class Sharing:
+    """A snapshot of the placements, which decides what this cluster shares with other regions.
+
+    Args:
+        view: the cluster state, with the placements and the membership that determines ownership.
+    """
+
+    def __init__(self, view: View):
+        self._whereabouts = view.whereabouts
+        self.here = self._whereabouts.region
+        self._members = view.register.value.members
+        placements = view.resources(PLACEMENT)
+        self._placements = Placements(placements)
+        self._namespaces = [placement.body.get("namespaces", ("*",)) for placement in placements]
+        self.is_any = bool(self.here and placements)
+        self.scope = self.here, {placement.name: placement.body for placement in placements}
+        """A value that changes whenever other resources may have become shared."""
+
+    def rule(self, key: str, tags: Mapping[str, str] | None = None) -> EffectivePlacement | None:
+        """Return the sharing rule for a resource, or None if it is not shared.
+
+        `tags` are the tags of a job.
+        """
+        kind, namespace, _ = key.split("/", 2)
+        if not self.here:
+            return None
+        if kind == JOB:
+            spec = JobSpec(name="-", schedule="-", namespace=namespace, tags=dict(tags or {}))
+            return self._placements.placing_of(spec)
+        if kind == PLACEMENT or (kind == CALENDAR and self.is_any):
+            return DEFAULT_PLACING
+        resource_kind = KINDS.get(kind)
+        if (
+            resource_kind is None
+            or resource_kind.is_global
+            or resource_kind.guard
+            or kind in REGION_LOCAL_KINDS
+        ):
+            return None
+        is_shared = any(
+            fnmatchcase(namespace, pattern) for patterns in self._namespaces for pattern in patterns
+        )
+        return DEFAULT_PLACING if is_shared else None
+
+    def wants_copy(self, rule: EffectivePlacement) -> bool:
+        """Return whether this region takes a copy of a shared job that it does not have yet."""
+        return not rule.regions or any(fnmatchcase(self.here, name) for name in rule.regions)
+
+    def part(self, rule: EffectivePlacement) -> int:
+        """Return this region's offset to the generation of a job that runs in every region.
+
+        The offset gives the run of a fire time a different ID in each region.
+        """
+        return (crc32(self.here.encode()) % _PARTS + 1) * SHARED if rule.runs == ALL_CLUSTERS else 0
+
+    def is_owner(
+        self, key: str, resource: ReplicatedDocument | None, rule: EffectivePlacement
+    ) -> bool:
+        """Return whether this region owns a job. For a deleted job, go by its placement."""
+        choice = self._whereabouts.choice(resource) if isinstance(resource, Job) else None
+        choice = choice or choose_regions(rule, key.partition("/")[2], self._members)
+        return choice.owner == self.here
+
+
+def tags_of(resource: ReplicatedDocument | None) -> Mapping[str, str]:
+    """Return a job's tags, or an empty mapping for any other resource."""
+    return resource.spec.tags if isinstance(resource, Job) else {}
+
+
+def generation_of(resource: ReplicatedDocument | None) -> int:
+    """Return the part of a job's generation that all regions share; 0 for other resources."""
+    return resource.generation % SHARED if isinstance(resource, Job) else 0
+
+
+def body_of(resource: ReplicatedDocument) -> Document:
+    """Return a resource's document as JSON values, without its region-specific fields.
+
+    Raises:
+        HoldsSecret: the document contains a secret.
+    """
+    if isinstance(resource, Job):
+        body = job_document(resource)
+        _check_secrets(resource, body)
+        body = {name: value for name, value in body.items() if name not in REGION_LOCAL_FIELDS}
+        if resource.spec.written:
+            body["written"] = resource.spec.written
+        if resource.ping_key:  # under the name of a read-only field, which earlier releases ignore
+            body["ping"] = resource.ping_key
+    elif isinstance(resource, Resource):
+        if resource.sealed:
+            raise HoldsSecret(f"holds a secret: {', '.join(resource.sealed)}")
+        body = as_written(resource)
+    else:
+        body = msgspec.to_builtins(resource)
+        for name in ("version", "updated_at", "updated_by"):
+            del body[name]
+    normalized: Document = msgspec.json.decode(msgspec.json.encode(body))
+    return normalized
+
+
+def _check_secrets(job: Job, document: Document) -> None:
+    """Check that a job's document is complete, with no secret value redacted from it.
+
+    Raises:
+        HoldsSecret: the job contains a secret value.
+    """
+    try:
+        spec, _ = parse_job(document)
+    except InvalidDocument as error:
+        raise HoldsSecret(f"holds a secret: {error.problems[0].field}") from None
+    if structs.replace(spec, written=job.spec.written) != job.spec:
+        raise HoldsSecret("holds a secret in its URL or headers")
+    for part in job.spec.parts:
+        if redacted_body(part.webhook.body) != part.webhook.body:
+            raise HoldsSecret("holds a secret in its body")
+        options = part.target.options if part.target else {}
+        if redacted_options(options) != options:
+            raise HoldsSecret(f"holds a secret in its {part.protocol}")
+
+
+def without_internal_fields(body: Document | None) -> Document | None:
+    """Return a document without the fields that are only used for replication."""
+    return body and {name: value for name, value in body.items() if name not in INTERNAL_FIELDS}
+
+
+def calendar_in(body: Document) -> Calendar:
+    """Parse a calendar that another region sent."""
+    return msgspec.convert(body, Calendar)
+
+
+def job_in(body: Document) -> tuple[Document, tuple[str, ...]]:
+    """Split a job that another region sent into its document and its user-set field names."""
+    document: dict[str, Any] = {name: value for name, value in body.items() if name != "written"}
+    return document, tuple(body.get("written", ()))
+
+
+def matches_key(key: str, body: Document | None) -> bool:
+    """Return whether a document's name and namespace match the key that it was sent under.
+
+    Only the key has been checked against the sharing rules.
+    """
+    if body is None:
+        return True
+    kind = key.partition("/")[0]
+    return key == f"{kind}/{body.get('namespace') or ''}/{body.get('name')}"
+
+
+def has_different_schedule(first: Document, second: Document) -> bool:
+    """Return whether two job documents differ in any field that affects their fire times."""
+    return any(first.get(name) != second.get(name) for name in SCHEDULE_FIELDS)

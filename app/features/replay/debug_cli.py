@@ -1,0 +1,73 @@
+"""The `chronosctl debug` command, which steps through recorded runs in an editor."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from app.cli.logins import token_of
+from app.cli.output import write
+from app.cli.session import print_notice, refuse
+from app.client.client import Client
+from app.config.environment import client_environment
+from app.features.replay.debugger.extension import write_extension
+from app.features.replay.debugger.serving import HOST, DebugServer, serve_debug_session
+
+
+def debug(
+    context: typer.Context,
+    port: Annotated[
+        int | None,
+        typer.Option(min=0, max=65535, help="Listen for editors on this port, on localhost only."),
+    ] = None,
+    vscode: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE.vsix", help=("Write the VS Code extension to this file and exit.")
+        ),
+    ] = None,
+) -> None:
+    """Step forward and backward through recorded runs in an editor.
+
+    The editor starts this command and talks to it over standard input and output, using the Debug
+    Adapter Protocol.
+    """
+    if vscode is not None:
+        try:
+            write(f"code --install-extension {write_extension(vscode)}")
+        except OSError as error:
+            refuse(f"{vscode} cannot be written: {error.strerror}")
+        return
+    root = context.find_root()
+    usual, _, confirmed = root.obj
+    key = root.params["api_key"] or client_environment()[1]
+
+    def connect(url: str) -> Client:
+        """Create a client, sending the API key only to the node that it was configured for.
+
+        An editor's folder settings must not be able to redirect the key to another URL.
+        """
+        node_url = url or usual
+        node_key = key if node_url == usual else None
+        return Client(node_url, node_key or token_of(node_url), confirmed=confirmed)
+
+    if port is None:
+        if sys.stdin.isatty():
+            print_notice(
+                "waiting for an editor (editors normally start this command themselves); "
+                "press Ctrl+C to stop"
+            )
+        serve_debug_session(sys.stdin.buffer, sys.stdout.buffer, connect)
+        return
+    try:
+        server = DebugServer(port, connect)
+    except OSError as error:
+        refuse(f"cannot listen on port {port}: {error.strerror}")
+    with server:
+        print_notice(
+            f"listening for editors at {HOST}:{server.server_address[1]}; press Ctrl+C to stop"
+        )
+        server.serve_forever()

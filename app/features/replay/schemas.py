@@ -1,0 +1,119 @@
+"""API models for stepping through a recorded run and for comparing two runs."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from app.features.executions.schemas import Step
+
+
+class ReplayStep(Step):
+    """One recorded step of a run, numbered across all of its attempts.
+
+    `state` is the run's accumulated state after this step.
+    """
+
+    number: int
+    attempt: int
+    elapsed_ms: float
+    state: dict[str, Any] = Field(
+        description=("The run's state after this step. `request` and `response` hold step numbers.")
+    )
+
+
+class ReplayRecording(Shape):
+    """A run as one sequence of recorded steps, with secrets redacted."""
+
+    execution: dict[str, Any]
+    attempts: list[dict[str, Any]]
+    steps: list[ReplayStep]
+    total: int
+
+
+class ReplayStepShort(Shape):
+    """A summary of a recorded step, as shown in a timeline."""
+
+    number: int
+    attempt: int
+    kind: str
+    offset_ms: float
+    failed: bool = Field(
+        description=("Whether the step records an error or a response with status 400 or higher.")
+    )
+
+
+class ReplayChange(Shape):
+    """A state field that the latest replay step changed, other than time and step type."""
+
+    name: str
+    before: Any
+    after: Any
+
+
+class ReplayQuestion(Shape):
+    """The position of a replay session and the move to make from there.
+
+    Identify the recording with exactly one of `execution_id`, `session` and `recording`.
+    """
+
+    execution_id: str | None = None
+    session: dict[str, Any] | None = Field(
+        None, description=("A replay session that was exported earlier.")
+    )
+    recording: str | None = Field(
+        None,
+        description=("The recording name that the server returned for a session sent earlier."),
+    )
+    cursor: int = Field(
+        0, description=("Number of steps taken so far. 0 is the position before the first step.")
+    )
+    breakpoints: list[str] = Field(
+        [],
+        description=(
+            "Breakpoints, each a step number such as `5`, `kind response`, `error`, or a condition."
+        ),
+    )
+    watches: list[str] = Field([])
+    move: Literal["forward", "back", "goto", "continue", "restart"] | None = None
+    to: int | None = Field(
+        None,
+        description=("The target step of `goto`, or the furthest step that `continue` may reach."),
+    )
+    around: int = Field(0, description="Number of steps to list around the cursor, at most 200.")
+
+
+class ReplayPlace(Shape):
+    """The full state of a replay session at its cursor."""
+
+    execution: dict[str, Any]
+    recording: str | None = Field(
+        description=(
+            "Recording name to use in later requests instead of sending the session again."
+        )
+    )
+    cursor: int
+    total: int
+    status: Literal["initialized", "running", "paused", "at_breakpoint", "completed"]
+    step: dict[str, Any] | None
+    state: dict[str, Any]
+    changes: list[ReplayChange]
+    stopped_by: list[dict[str, Any]]
+    breakpoints: list[str]
+    watches: list[dict[str, Any]]
+    around: list[ReplayStepShort]
+
+
+class ExecutionsCompared(Shape):
+    """A side-by-side comparison of two runs.
+
+    `first_difference` is null if both runs behaved the same.
+    """
+
+    left: dict[str, Any]
+    right: dict[str, Any]
+    rows: list[dict[str, Any]]
+    first_difference: dict[str, Any] | None
+    differing: int

@@ -1,0 +1,38 @@
+"""API models for applying job and resource documents of several kinds in one request."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class DocumentsToApply(Shape):
+    """The desired state of jobs and resources, each identified by kind, namespace and name."""
+
+    documents: list[dict[str, Any]] = Field(
+        min_length=1,
+        max_length=1000,
+        description=("The documents to apply. A document without `kind` is a job."),
+    )
+
+
+class AppliedDocument(Shape):
+    """The result of applying one job or resource document.
+
+    `before` and `after` are set only if it changes, and only if `detail` was requested.
+    """
+
+    kind: str
+    name: str
+    result: Literal["created", "updated", "unchanged"]
+    before: dict[str, Any] | None = None
+    after: dict[str, Any] | None = None
+
+
+class AppliedDocuments(Shape):
+    """The result of applying each job or resource document, in request order."""
+
+    documents: list[AppliedDocument]

@@ -1,0 +1,228 @@
+"""The generic commands `chronosctl apply`, `diff`, `get`, `delete` and `explain`.
+
+They work on jobs and on all kinds of resources.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+from pydantic import BaseModel
+
+from app.cli.differences import difference
+from app.cli.documents import job_ref, read_documents
+from app.cli.field_help import UnknownKindOrField, describe_field_path
+from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
+from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
+from app.features.calendars.schemas import CalendarRequest
+from app.features.jobs.schemas import JobDocument
+from app.features.sql.schemas import QueryRequest
+from app.features.templates.schemas import TemplateDocument
+from app.features.workflows.schemas import WorkflowDocument
+from app.formats.workflow_text import workflow_source_text
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job_references import creation_order
+from engine.model.kinds import KINDS
+from engine.model.validation.reader import one_of
+
+SUFFIXES: Final = (".yaml", ".yml", ".json")
+BATCH_SIZE: Final = 500
+JOB: Final = ("job", "jobs")
+WORKFLOW: Final = ("workflow", "workflows")
+DOCUMENT_MODELS: Final[dict[str, type[BaseModel]]] = {
+    "job": JobDocument,
+    "calendar": CalendarRequest,
+    "query": QueryRequest,
+    "template": TemplateDocument,
+    "workflow": WorkflowDocument,
+}
+"""Models of the documents that users write, other than the resource kinds."""
+
+Kind = Annotated[
+    str, typer.Argument(metavar="KIND", help=("Kind of the object, such as job, channel or rota."))
+]
+Ref = Annotated[
+    str, typer.Argument(metavar="NAME", help=("The job or resource, by name or as namespace/name."))
+]
+Files = Annotated[
+    list[Path],
+    typer.Option(
+        "--file", "-f", help=("A YAML or JSON file, a directory of them, or - for standard input.")
+    ),
+]
+
+
+def apply(
+    context: typer.Context,
+    file: Files,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Create or update jobs and resources from documents.
+
+    A field such as `kind: rota` gives each document's kind. With --dry-run, exits with code 1 if
+    anything would change.
+    """
+    with connected(context) as client:
+        done = [
+            result
+            for batch in _batches(file)
+            for result in client.apply_documents(batch, dry_run=dry_run)
+        ]
+    show(done, output, rows(done, ("kind", "name", "result")))
+    if dry_run and any(result["result"] != "unchanged" for result in done):
+        raise typer.Exit(REFUSED)
+
+
+def diff(context: typer.Context, file: Files) -> None:
+    """Show a line diff of what `apply` would change. Exits with code 1 if there is any."""
+    differs = False
+    with connected(context) as client:
+        for batch in _batches(file):
+            for result in client.apply_documents(batch, dry_run=True, detail=True):
+                if result["result"] == "unchanged":
+                    continue
+                differs = True
+                name = f"{result['kind']} {result['name']}"
+                write("\n".join(difference(name, result["before"], result["after"])))
+    if differs:
+        raise typer.Exit(REFUSED)
+
+
+def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
+    """Read the documents in files, and split them into batches that fit in one request."""
+    documents = [document for path in _files(files) for document in read_documents(path, "thing")]
+    # Send referenced objects first, because the documents that use them may be in a later request.
+    job_kinds = ("job", "workflow")
+    jobs = [document for document in documents if document.get("kind", "job") in job_kinds]
+    if len(documents) > BATCH_SIZE:
+        jobs = [jobs[index] for index in creation_order(jobs)]
+    documents = [item for item in documents if item.get("kind", "job") not in job_kinds] + jobs
+    for first in range(0, len(documents), BATCH_SIZE):
+        yield documents[first : first + BATCH_SIZE]
+
+
+def _files(paths: Iterable[Path]) -> Iterator[Path]:
+    for path in paths:
+        if not path.is_dir():
+            yield path
+            continue
+        files = sorted(file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
+        if not files:
+            raise InvalidDocument([Problem(str(path), "contains no documents", "*.yaml or *.json")])
+        yield from files
+
+
+def get(
+    context: typer.Context,
+    kind: Kind,
+    ref: Annotated[str | None, typer.Argument(metavar="[NAME]")] = None,
+    output: Annotated[
+        Output | None,
+        typer.Option(
+            "-o",
+            "--output",
+            help=("Output format. Defaults to yaml for one object and table for a list."),
+        ),
+    ] = None,
+) -> None:
+    """Show a job or resource as a document that you can edit and apply.
+
+    Without a name, list all objects of the kind.
+    """
+    plural = plural_of(kind)
+    with connected(context) as client:
+        if ref is None:
+            columns = ["namespace", "name", "version", "updated_by"]
+            if plural in JOB:
+                items = client.jobs()["jobs"]
+            elif plural in WORKFLOW:
+                items = client.workflows(limit=1000)["workflows"]
+            else:
+                items = client.resources(plural)
+                about = next(
+                    candidate for candidate in KINDS.values() if candidate.plural == plural
+                )
+                scope = [] if about.is_global else ["namespace"]
+                identity = [about.identity] if about.identity != "name" else []
+                columns = [*scope, *identity, *columns[1:]]
+            show(items, output or Output.TABLE, rows(items, columns))
+            return
+        if plural in WORKFLOW:
+            item = client.workflow(job_ref(ref))
+            if output is None:
+                sys.stdout.write(workflow_source_text(item))
+                return
+        else:
+            item = client.job(job_ref(ref)) if plural in JOB else client.resource(plural, ref)
+    show(item, output or Output.YAML, fields(item))
+
+
+def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
+    """Delete a job or resource, provided that nothing else refers to it."""
+    plural = plural_of(kind)
+    with connected(context) as client:
+        if plural in (*JOB, *WORKFLOW):
+            client.delete_job(job_ref(ref))
+        else:
+            client.delete_resource(plural, ref)
+    write(f"{ref} deleted")
+
+
+def explain(
+    kind: Annotated[str | None, typer.Argument(metavar="[KIND[.FIELD[.FIELD]...]]")] = None,
+) -> None:
+    """List the kinds of documents, or describe a kind or one of its fields.
+
+    For example: job.dispatch.nats.subject
+    """
+    try:
+        write("\n".join(explanation(kind)))
+    except UnknownKindOrField as error:
+        refuse(str(error), WRONG_USAGE)
+
+
+def explanation(kind: str | None) -> list[str]:
+    """Return the lines that list all kinds, or that describe one kind or field.
+
+    Raises:
+        UnknownKindOrField: there is no such kind or field.
+    """
+    models = DOCUMENT_MODELS | {name: declared.spec for name, declared in KINDS.items()}
+    if not kind:
+        lines = [[name, (models[name].__doc__ or "").partition("\n")[0]] for name in sorted(models)]
+        return columns_of(lines)
+    name, *path = kind.split(".")
+    plurals: dict[str, type[BaseModel]] = {
+        declared.plural: declared.spec for declared in KINDS.values()
+    }
+    plurals |= {"jobs": JobDocument, "workflows": WorkflowDocument}
+    if (spec := (models | plurals).get(name)) is None:
+        raise UnknownKindOrField(f"{name} is not a kind: {one_of(name, models)}")
+    return describe_field_path(spec.model_json_schema(), name, path)
+
+
+def plural_of(kind: str) -> str:
+    """Return the plural of a kind given in singular or plural, exiting if it is unknown."""
+    try:
+        return find_plural(kind)
+    except UnknownKindOrField as error:
+        refuse(str(error), WRONG_USAGE)
+
+
+def find_plural(kind: str) -> str:
+    """Return the plural of a kind given in singular or plural.
+
+    Raises:
+        UnknownKindOrField: there is no such kind.
+    """
+    names = {name: declared.plural for name, declared in KINDS.items()} | dict([JOB, WORKFLOW])
+    if kind not in (*names, *names.values()):
+        raise UnknownKindOrField(f"{kind} is not a kind: {one_of(kind, names)}")
+    return names.get(kind, kind)

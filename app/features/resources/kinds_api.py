@@ -1,0 +1,41 @@
+"""Lists the resource kinds that users can define, with the schema of each."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from fastapi import Depends
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.resource_schemas import Kinds
+from app.api.routing import ApiRouter
+from engine.model.kinds import KINDS
+
+router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
+
+
+@router.get("/kinds", responses=documents(200, Envelope[Kinds]))
+async def list_kinds(request: Request) -> Response:
+    """List the resource kinds, each with the JSON Schema of its fields.
+
+    Kinds that only newer nodes support are listed under `unknown`. Their resources are kept, and
+    can be viewed on those nodes.
+    """
+    totals = Counter(resource.kind for resource in services_of(request).view.resources())
+    kinds = [
+        {
+            "name": kind.name,
+            "plural": kind.plural,
+            "about": kind.about,
+            "is_global": kind.is_global,
+            "total": totals.pop(kind.name, 0),
+            "schema": kind.spec.model_json_schema(),
+        }
+        for kind in sorted(KINDS.values(), key=lambda kind: kind.plural)
+    ]
+    unknown = [{"name": name, "total": total} for name, total in sorted(totals.items())]
+    return fetched(request, {"kinds": kinds, "unknown": unknown})

@@ -1,0 +1,79 @@
+"""The `chronosctl history` and `rollback` commands, for jobs and all resource kinds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Annotated, Any
+
+import typer
+
+from app.cli.differences import difference
+from app.cli.documents import job_ref
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.session import connected
+from app.features.resources.cli import JOB, Kind, Ref, plural_of
+
+
+def history(
+    context: typer.Context,
+    kind: Kind,
+    ref: Ref,
+    patch: Annotated[
+        bool, typer.Option("--patch", "-p", help="Show what each version changed.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the versions of a job or resource with author, time and comment, newest first.
+
+    This also works after the job or resource has been deleted.
+    """
+    plural = plural_of(kind)
+    with connected(context) as client:
+        if plural in JOB:
+            data = client.job_versions(job_ref(ref))
+        else:
+            data = client.resource_versions(plural, ref)
+    columns = ["version", "created_at", "created_by", "comment"]
+    if patch:
+        show(data, output, _patches(f"{kind} {ref}", data["versions"]))
+        return
+    versions = [
+        version | {"fields": ", ".join(version.get("fields", ()))} for version in data["versions"]
+    ]
+    if plural not in JOB:
+        columns.append("fields")
+    show(data, output, rows(versions, columns))
+    if output is Output.TABLE and (deletion := data.get("deleted")):
+        write(
+            f"deleted by {deletion['by']} at {deletion['at']}" + f" {deletion['comment']}".rstrip()
+        )
+
+
+def _patches(name: str, versions: Sequence[dict[str, Any]]) -> Iterator[str]:
+    """Yield the diff between each version and its predecessor, newest first."""
+    for version, before in zip(versions, [*versions[1:], None], strict=True):
+        yield f"version {version['version']}, {version['created_at']} by {version['created_by']}"
+        if version["comment"]:
+            yield f"    {version['comment']}"
+        sides = (
+            f"version {before['version']}" if before else "none",
+            f"version {version['version']}",
+        )
+        yield from difference(name, before and before["config"], version["config"], sides)
+        yield ""
+
+
+def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None:
+    """Restore an earlier version of a job or resource as its newest version.
+
+    This also restores a resource that was deleted.
+    """
+    plural = plural_of(kind)
+    with connected(context) as client:
+        if plural in JOB:
+            done = client.rollback_job(job_ref(ref), version)
+        else:
+            done = client.roll_back_resource(plural, ref, version)
+    write(f"{kind} {ref} is now version {done['new_version']}, as version {version} was")
+    if secrets := done.get("kept"):
+        write(f"{', '.join(secrets)} not rolled back: earlier secret values are not stored")

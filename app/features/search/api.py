@@ -1,0 +1,83 @@
+"""REST routes for keyword and semantic search, and for reading the manual.
+
+Search covers jobs, runs, anomalies, templates, the manual, console pages and actions.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched, invalid, not_found
+from app.api.routing import ApiRouter
+from app.features.search.manual import pages
+from app.features.search.results import SearchScope
+from app.features.search.schemas import Found, ManualPage
+from engine.guard.caller import access_of
+
+router = ApiRouter(
+    prefix="/api/v1", needs="", tags=["search"], dependencies=[Depends(confirm_read)]
+)
+
+QUESTION_MAX: Final = 200
+RESULTS_MAX: Final = 50
+
+
+@router.get("/search", responses=documents(200, Envelope[Found], 400))
+async def search(
+    request: Request,
+    q: Annotated[
+        str,
+        Query(
+            description=(
+                "Search terms and filters, such as `failing nightly backups of team shop`, "
+                "or an execution ID or its prefix."
+            )
+        ),
+    ] = "",
+    limit: Annotated[int, Query(ge=1, le=RESULTS_MAX)] = 20,
+) -> Response:
+    """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
+
+    Searching never performs an action. An action result links to the page where the user confirms
+    it.
+    """
+    if len(q) > QUESTION_MAX:
+        raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
+    services = services_of(request)
+    scope = SearchScope(services.view, services.queries, access_of(actor_of(request)))
+    outcome = await run_in_threadpool(services.finder.find, q, scope, limit)
+    query, results = outcome.asked, outcome.results
+    return fetched(
+        request,
+        {
+            "results": [result.document for result in results],
+            "total": len(results),
+            "filters": [
+                {
+                    "key": query_filter.key,
+                    "value": query_filter.value,
+                    "text": query_filter.text,
+                    "without": query.without(query_filter),
+                }
+                for query_filter in query.filters
+            ],
+            "note": outcome.note,
+        },
+    )
+
+
+@router.get("/manual/{name:path}", responses=documents(200, Envelope[ManualPage], 404))
+async def read_manual(request: Request, name: str) -> Response:
+    """Return a page of the manual as Markdown."""
+    file = pages().get(name)
+    if file is None:
+        raise not_found("page", name, "use a page name returned by GET /api/v1/search")
+    text = await run_in_threadpool(file.read_text, "utf-8")
+    return fetched(request, {"name": name, "text": text})

@@ -1,0 +1,69 @@
+"""The search service: parses a query, finds matches and ranks them."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from app.features.search.embeddings import EmbeddingStore
+from app.features.search.filters import SearchQuery, parse_search_query
+from app.features.search.jobs import JobIndex
+from app.features.search.library import Library
+from app.features.search.results import SCORE_MIN, Search, SearchResult, SearchScope
+from app.features.search.words import query_words
+from engine.state.view import View
+
+INDEXING_NOTE: Final = "some jobs are missing because they are still being indexed"
+
+
+class SearchResponse(NamedTuple):
+    """A parsed search query and its best results. `note` explains any limitation."""
+
+    asked: SearchQuery
+    results: list[SearchResult]
+    note: str
+
+
+class Finder:
+    """Thread-safe search over jobs, runs, anomalies, templates, pages and the manual.
+
+    Args:
+        view: the unfiltered cluster state.
+        meanings: the embeddings of texts and queries.
+    """
+
+    def __init__(self, view: View, meanings: EmbeddingStore):
+        self.jobs = JobIndex(view, meanings)
+        self.library = Library(view, meanings)
+        self._meanings = meanings
+
+    def refresh(self) -> None:
+        """Update the search indexes ahead of the next query."""
+        self.library.current_index()
+        self.jobs.read()
+
+    def find(self, question: str, scope: SearchScope, limit: int) -> SearchResponse:
+        """Return the best results that a caller may see. An empty query lists pages and actions."""
+        query = self._parse_query(question, scope)
+        likeness, note = self._meanings.similarities(query.words)
+        search = Search(query, likeness, scope, limit)
+        results = [*search.in_library(self.library.current_index())]
+        if query_words(question):
+            with self.jobs.table() as table:
+                results += search.in_jobs(table)
+                note = note if self.jobs.is_whole else INDEXING_NOTE
+            results += search.in_history()
+        unique = dict[tuple[str, ...], SearchResult]()
+        for result in sorted(results, key=lambda result: -result.score):
+            unique.setdefault(result.key, result)
+        best = [*unique.values()][:limit]
+        least = max(SCORE_MIN, best[0].score / 2) if best and query.name else 0.0
+        return SearchResponse(query, [result for result in best if result.score >= least], note)
+
+    def _parse_query(self, question: str, scope: SearchScope) -> SearchQuery:
+        namespaces = scope.access.where("job:read")
+
+        def known(key: str, value: str) -> bool:
+            with self.jobs.table() as table:
+                return bool((table.having(key, value) & table.in_namespaces(namespaces)).any())
+
+        return parse_search_query(question, known, scope.view.now_us)

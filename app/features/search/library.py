@@ -1,0 +1,108 @@
+"""Search index of console pages and actions, job templates, and the manual."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from threading import Lock
+from typing import NamedTuple
+
+from app.features.search.destinations import PaletteDestination, palette_destinations
+from app.features.search.embeddings import EmbeddingStore
+from app.features.search.index import TextIndex
+from app.features.search.manual import Section, sections
+from app.features.templates.marketplace import BUILT_IN, CatalogEntry, catalogue
+from engine.model.templates.template import PublishedTemplate
+from engine.state.view import View
+
+
+class LibraryEntry(NamedTuple):
+    """A searchable page, action, template or manual section.
+
+    A caller must have the permission `needs` and access to `namespace` to see it.
+    """
+
+    kind: str
+    title: str
+    detail: str
+    page: str
+    params: dict[str, str]
+    needs: str = ""
+    namespace: str = BUILT_IN
+
+
+class LibraryIndex:
+    """All searchable pages, actions, templates and manual sections, with their text index."""
+
+    def __init__(self, published: Sequence[Sequence[PublishedTemplate]], meanings: EmbeddingStore):
+        self.texts = TextIndex(meanings)
+        self.entries: list[LibraryEntry] = []
+        for destination in palette_destinations():
+            self._add(
+                _entry_for_destination(destination), f"{destination.detail} {destination.words}"
+            )
+        for shelf in catalogue(published):
+            newest = shelf.newest
+            tags = " ".join(newest.tags)
+            self._add(
+                _entry_for_template(shelf), f"template {newest.ref} {tags} {newest.description}"
+            )
+        for section in sections():
+            self._add(_entry_for_section(section), section.text)
+
+    def _add(self, entry: LibraryEntry, body: str) -> None:
+        self.texts.add(entry.title, body)
+        self.entries.append(entry)
+
+
+class Library:
+    """Caches the index of pages, templates and the manual until the templates change.
+
+    Args:
+        view: the unfiltered cluster state, which has all templates.
+        meanings: the embeddings of the entries' texts.
+    """
+
+    def __init__(self, view: View, meanings: EmbeddingStore):
+        self._view = view
+        self._meanings = meanings
+        self._lock = Lock()
+        self._cached: tuple[Sequence[Sequence[PublishedTemplate]], LibraryIndex] | None = None
+
+    def current_index(self) -> LibraryIndex:
+        """Return the current library index, rebuilding it if the templates have changed."""
+        published = self._view.templates()
+        with self._lock:
+            if self._cached is not None and self._cached[0] == published:
+                return self._cached[1]
+            former, shelves = self._cached, LibraryIndex(published, self._meanings)
+            self._cached = published, shelves
+            if former is not None:
+                former[1].texts.close()
+            return shelves
+
+
+def _entry_for_destination(destination: PaletteDestination) -> LibraryEntry:
+    return LibraryEntry(
+        destination.kind,
+        destination.title,
+        destination.detail,
+        destination.page,
+        destination.params,
+        destination.needs,
+    )
+
+
+def _entry_for_template(shelf: CatalogEntry) -> LibraryEntry:
+    params = {"ref": shelf.newest.ref}
+    if shelf.namespace != BUILT_IN:
+        params["namespace"] = shelf.namespace
+    newest = shelf.newest
+    return LibraryEntry(
+        "template", newest.title, newest.ref, "template", params, namespace=shelf.namespace
+    )
+
+
+def _entry_for_section(section: Section) -> LibraryEntry:
+    is_whole = section.title == section.page
+    title = section.page if is_whole else f"{section.page}: {section.title}"
+    return LibraryEntry("manual", title, section.name, "manual", {"topic": section.name})

@@ -1,0 +1,268 @@
+"""Finds and scores search results among the jobs, runs and anomalies a caller may see.
+
+Results that the caller may not see, or that fail a filter, are removed before ranking.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass
+from typing import Final
+
+import numpy as np
+
+from analytics.anomaly_detection import describe_detector as finding_words
+from app.features.search.embeddings import Floats
+from app.features.search.filters import SearchQuery
+from app.features.search.index import Flags, top_indexes
+from app.features.search.jobs import DYNAMIC_FILTERS, JobTable
+from app.features.search.library import LibraryEntry, LibraryIndex
+from app.features.search.moments import instant_of
+from app.features.search.words import STOP_WORDS, WHOLE, query_words, score, significant_words
+from app.features.templates.marketplace import BUILT_IN
+from engine.core.ids import JobId
+from engine.guard.access import Access
+from engine.history.queries.history import Queries
+from engine.model.jobs.job import Document, Job
+from engine.state.view import View
+
+SCORE_MIN: Final = 0.15
+"""The minimum score for a search result to be shown."""
+JOB_ONLY_FILTERS: Final = frozenset({"namespace", "team", "tag", "target"})
+"""Search filters that only jobs, and their runs and anomalies, can match."""
+MANUAL_WEIGHT: Final = 0.8
+"""Weight of manual results unless the query asks for them, as the manual matches a lot."""
+LIBRARY_OVERFETCH: Final = 4
+"""How many times more entries are ranked than shown, as a manual page has many sections."""
+STATE_CHECKS_MAX: Final = 5_000
+"""The maximum number of best-matching jobs whose state is checked against the filters."""
+FAILING: Final = ("failing", "failed")
+"""State filters that are equivalent for jobs. "failed" also asks for their runs."""
+RUN_SEARCH_JOBS_MAX: Final = 50
+"""The number of best-matching jobs whose runs are searched."""
+FAILED: Final = ("failed", "unknown")
+INCIDENTAL_RUN_WEIGHT: Final = 0.8
+"""The weight of a run in the results when the query may be asking for its job."""
+REQUESTED_RUN_WEIGHT: Final = 1.1
+"""The weight of a run in the results when the query asks for runs."""
+ACTIONS: Final = {
+    "job": {"run", "trigger", "start", "execute", "pause", "disable", "stop", "enable", "resume"},
+    "editor": {"edit", "change"},
+}
+"""The console pages that act on a job, and the leading verbs in a query that open each."""
+CONFIRMED: Final = "confirm on the next page"
+
+
+@dataclass(frozen=True, slots=True)
+class SearchResult:
+    """A search result, which opens the console page `page` with `params`."""
+
+    kind: str
+    title: str
+    detail: str
+    page: str
+    params: dict[str, str]
+    score: float
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        """The result's destination. Of results with the same one, only the best is shown."""
+        return self.kind, self.title * (self.kind != "manual"), self.page, *self.params.values()
+
+    @property
+    def document(self) -> Document:
+        """The search result in the format of API responses."""
+        return {**asdict(self), "score": round(self.score, 3)}
+
+
+@dataclass(frozen=True, slots=True)
+class SearchScope:
+    """The cluster state, history and permissions of the caller who is searching."""
+
+    view: View
+    queries: Queries
+    access: Access
+
+
+class Search:
+    """The evaluation of one search query for one caller.
+
+    Args:
+        query: the parsed query.
+        likeness: each embedding's similarity to the query, or None for keyword search only.
+        scope: the data that the caller may see.
+        limit: the maximum number of results of each kind.
+    """
+
+    def __init__(self, query: SearchQuery, likeness: Floats | None, scope: SearchScope, limit: int):
+        self._query = query
+        self._likeness = likeness
+        self._scope = scope
+        self._limit = limit
+        self._kind = query.value("kind")
+        self._state = query.value("state")
+        since = query.value("since")
+        self._since_us = instant_of(since) if since else None
+        self._about: dict[JobId, float] = {}
+        self._is_bounded = False
+
+    def in_library(self, shelves: LibraryIndex) -> Iterator[SearchResult]:
+        """Yield matching pages and actions, plus templates and manual sections for keywords."""
+        query, view, access = self._query, self._scope.view, self._scope.access
+        if any(query_filter.key in JOB_ONLY_FILTERS for query_filter in query.filters):
+            return
+        words = significant_words(query.name)
+        counts = {self._kind: 1.0} if self._kind else {"page": 1.0, "action": 1.0}
+        if words and not self._kind:
+            counts |= {"template": 1.0, "manual": MANUAL_WEIGHT}
+        namespaces = {BUILT_IN, *(versions[0].namespace for versions in view.templates())}
+        needs = {entry.needs for entry in shelves.entries}
+        permitted = {
+            permission for permission in needs if not permission or access.where(permission)
+        }
+        entries = shelves.entries
+        visible = np.array(
+            [entry.namespace in namespaces and entry.needs in permitted for entry in entries]
+        )
+        values = np.array([counts.get(entry.kind, 0.0) for entry in entries], np.float32) * visible
+        if words:
+            values *= shelves.texts.answers(words, visible, self._likeness)
+        for number in top_indexes(values, LIBRARY_OVERFETCH * self._limit):
+            yield _library_result(entries[number], float(values[number]))
+
+    def in_jobs(self, table: JobTable) -> Iterator[SearchResult]:
+        """Yield matching jobs and job actions, and remember the best jobs for `in_history`."""
+        query, kind = self._query, self._kind
+        words = significant_words(query.words)
+        if query.filters and STOP_WORDS.issuperset(words):  # "what is failing"
+            words = []
+        visible = table.in_namespaces(self._scope.access.where("job:read"))
+        values = (visible & table.matching_filters(query.filters)).astype(np.float32)
+        if words:
+            values *= table.texts.answers(words, visible, self._likeness)
+        if kind in ("", "job", "workflow"):
+            yield from self._jobs(table, values, len(words))
+            yield from self._jobs_by_name(table, visible)
+        if kind in ("", "action"):
+            yield from self._actions(table, visible)
+        best = top_indexes(values, RUN_SEARCH_JOBS_MAX)
+        self._about = {table.jobs[number].id: float(values[number]) for number in best}
+        self._is_bounded = bool(
+            words
+            or {query_filter.key for query_filter in query.filters} - {"kind", *DYNAMIC_FILTERS}
+        )
+
+    def in_history(self) -> Iterator[SearchResult]:
+        """Yield the matching runs and anomalies of the jobs that `in_jobs` found."""
+        if self._kind in ("", "execution"):
+            yield from self._runs()
+        if self._kind in ("", "finding"):
+            yield from self._anomalies()
+
+    def _jobs(self, table: JobTable, values: Floats, word_count: int) -> Iterator[SearchResult]:
+        """Yield the best jobs in the requested state. Each filter scores like a matched word."""
+        filters = sum(query_filter.key != "kind" for query_filter in self._query.filters)
+        share = word_count / (word_count + filters or 1)
+        count, least = 0, 0.0
+        for number in top_indexes(values, STATE_CHECKS_MAX if word_count else len(values)):
+            value, job = float(values[number]), table.jobs[number]
+            if count == self._limit or value < least:
+                return
+            if self._matches_state(job):
+                count, least = count + 1, max(least, value / 2)
+                yield self._job_result(job, share * value + 1 - share)
+
+    def _matches_state(self, job: Job) -> bool:
+        """Return whether a job matches the query's `state` and `since` filters."""
+        state, since, view = self._state, self._since_us, self._scope.view
+        if not state and not since:
+            return True
+        if state in FAILING and not job.enabled:
+            return False
+        last = view.last_run(job.id)
+        if since and (last is None or last.scheduled_us < since):
+            return False
+        if state == "running":
+            return view.is_busy(job.id)
+        if state in FAILING and (last is None or not last.failures):
+            return False
+        is_paused = not job.enabled or view.pause_at(job, view.now_us) is not None
+        return not state or is_paused is (state == "paused")
+
+    def _jobs_by_name(self, table: JobTable, visible: Flags) -> Iterator[SearchResult]:
+        """Yield jobs whose names contain all query words, even words that were read as filters."""
+        if self._query.filters and self._query.name:
+            words = significant_words(self._query.name)
+            values = table.texts.answers(words, visible & table.texts.title_matches(words))
+            for number in top_indexes(values, self._limit):
+                yield self._job_result(table.jobs[number], float(values[number]))
+
+    def _job_result(self, job: Job, value: float) -> SearchResult:
+        spec, last = job.spec, self._scope.view.last_run(job.id)
+        state = "paused" if not job.enabled else "failing" if last and last.failures else ""
+        detail = " · ".join(filter(None, (spec.namespace, spec.schedule, state)))
+        kind = "workflow" if spec.is_workflow else "job"
+        return SearchResult(kind, spec.name, detail, kind, {"id": job.id}, value)
+
+    def _actions(self, table: JobTable, visible: Flags) -> Iterator[SearchResult]:
+        """Yield actions for a query such as `run nightly`: a verb followed by a job name."""
+        verb, *rest = query_words(self._query.question) or [""]
+        rest = [word for word in rest if word not in STOP_WORDS]
+        page = next((page for page, verbs in ACTIONS.items() if verb in verbs), "")
+        if not page or not rest:
+            return
+        values = table.texts.answers(rest, visible & table.texts.title_matches(rest))
+        for number in top_indexes(values, self._limit):
+            job = table.jobs[number]
+            title, detail = f"{verb.capitalize()} {job.name}", f"{job.namespace} · {CONFIRMED}"
+            yield SearchResult(
+                "action", title, detail, page, {"id": job.id}, float(values[number]) + 1
+            )
+
+    def _runs(self) -> Iterator[SearchResult]:
+        """Yield runs that match an ID or ID prefix, or the matching jobs' runs if requested."""
+        words, queries = self._query.words, self._scope.queries
+        if words.startswith("exe_"):
+            exact = queries.execution(words)
+            rows = (
+                [exact]
+                if exact
+                else queries.executions(status=FAILED, limit=RUN_SEARCH_JOBS_MAX)[0]
+            )
+            yield from (_run_result(row, 2.0) for row in rows if row["id"].startswith(words))
+            return
+        is_asked = bool(self._kind) or self._state == "failed"
+        if not is_asked and not self._since_us:
+            return
+        share = REQUESTED_RUN_WEIGHT if is_asked else INCIDENTAL_RUN_WEIGHT
+        rows, _, _ = queries.executions(
+            job_ids=list(self._about) if self._is_bounded else None,
+            status=FAILED if self._state in FAILING or not self._kind else None,
+            since_us=self._since_us,
+            limit=self._limit,
+        )
+        for row in rows:
+            yield _run_result(row, share * self._about.get(row["job_id"], 1.0))
+
+    def _anomalies(self) -> Iterator[SearchResult]:
+        """Yield anomalies that match by title, or by job if the query asks for anomalies."""
+        words = significant_words(self._query.name)
+        for finding in self._scope.view.findings():
+            title, _ = finding_words(finding.detector)
+            job = self._scope.view.job(finding.job_id)
+            name = job.name if job else finding.job_name
+            value = score(words, title, name) / (WHOLE * len(words)) if words else 0.0
+            if self._kind:
+                value = max(value, self._about.get(finding.job_id, 0.0))
+            if value:
+                detail, params = f"{name} · {finding.state.value}", {"finding": finding.id}
+                yield SearchResult("finding", title, detail, "anomalies", params, value)
+
+
+def _library_result(entry: LibraryEntry, value: float) -> SearchResult:
+    return SearchResult(entry.kind, entry.title, entry.detail, entry.page, entry.params, value)
+
+
+def _run_result(row: Document, value: float) -> SearchResult:
+    detail = f"{row['status']} · {row['scheduled_time'][:19].replace('T', ' ')} UTC"
+    return SearchResult("execution", row["job_name"], detail, "execution", {"id": row["id"]}, value)

@@ -1,0 +1,80 @@
+"""Moves secrets that are written inline in jobs to the secret store."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fastapi import Depends
+from pydantic import Field
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
+from app.api.envelope import Envelope, Shape, documents, json_body
+from app.api.problems import answer, invalid
+from app.api.routing import ApiRouter
+from engine.model.credentials.references import replace_spec_secrets
+from engine.model.jobs.job import Job
+from engine.state.view import View
+
+router = ApiRouter(
+    prefix="/api/v1/secrets",
+    needs="secret:create",
+    tags=["secrets"],
+    dependencies=[Depends(confirm_read)],
+)
+
+JOBS_MAX: Final = 1_000
+
+
+class JobsToMove(Shape):
+    """The jobs whose inline secrets should be moved to the secret store."""
+
+    jobs: list[str] = Field(
+        [], description=("Job IDs or namespace/name references. If empty, all jobs.")
+    )
+
+
+class MovedSecret(Shape):
+    """A secret moved out of a job: the field that contained it, and its new name."""
+
+    job: str
+    field: str
+    secret: str
+
+
+class MovedSecretList(Shape):
+    """The secrets that were or would be moved. `more` is true if other jobs still have some."""
+
+    moved: list[MovedSecret]
+    more: bool
+
+
+@router.post(
+    "/-/move",
+    responses=documents(200, Envelope[MovedSecretList], 400, 404, 409, 503),
+    openapi_extra=json_body(JobsToMove),
+)
+async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Move inline secrets from jobs to the secret store, replacing them with references."""
+    services = services_of(request)
+    refs = (await read_object(request)).get("jobs") or []
+    if not isinstance(refs, list) or len(refs) > JOBS_MAX:
+        raise invalid("jobs", f"is not a list of at most {JOBS_MAX} jobs", '["default/backup"]')
+    jobs = [find_job(services, str(ref)) for ref in refs]
+    jobs = jobs or await run_in_threadpool(_jobs_with_inline_secrets, services.view)
+    moved = await services.gate.moved_secrets.move(
+        jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
+    )
+    return answer({"moved": [secret._asdict() for secret in moved], "more": len(jobs) > JOBS_MAX})
+
+
+def _jobs_with_inline_secrets(view: View) -> list[Job]:
+    """Return the jobs that contain inline secrets."""
+    return [
+        job
+        for job in view.jobs()
+        if replace_spec_secrets(job.spec, lambda _name, _value: "") is not job.spec
+    ]

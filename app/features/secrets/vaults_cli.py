@@ -1,0 +1,49 @@
+"""Commands that manage vaults: external secret stores that jobs can read secrets from."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+import typer
+
+from app.cli.kind_options import fields_from_options, with_fields_of
+from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import commands_of
+from app.cli.session import REFUSED, connected
+
+app = commands_of(
+    "vault",
+    "vaults",
+    ("provider", "url", "description", "updated_by"),
+    "Manage vaults: external secret stores that jobs can read secrets from.",
+)
+
+
+@app.command("set")
+@with_fields_of("vault")
+def set_vault(
+    context: typer.Context,
+    ref: Annotated[str, typer.Argument(metavar="VAULT", help="Name of the vault.")],
+    **given: Any,
+) -> None:
+    """Create a vault, or update the given fields and leave the others unchanged."""
+    with connected(context) as client:
+        saved = client.set_resource("vaults", ref, fields_from_options("vault", given))
+    write(f"{saved['name']} saved; try it: chronosctl vault test {saved['name']}")
+
+
+@app.command("test")
+def ask_vaults(
+    context: typer.Context,
+    name: Annotated[
+        str, typer.Argument(metavar="[VAULT]", help=("The vault to test. Defaults to all."))
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
+    with connected(context) as client:
+        results = client.vault_answers(name)
+    lines = [result | {"answer": result["fault"] or "login succeeded"} for result in results]
+    show({"vaults": results}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
+    if any(result["fault"] for result in results):
+        raise typer.Exit(REFUSED)

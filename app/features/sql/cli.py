@@ -1,0 +1,258 @@
+"""The `chronosctl sql` and `chronosctl query` commands, for SQL on the run history."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Annotated, Any, Final, TypeVar
+
+import typer
+
+from app.cli.documents import read_documents
+from app.cli.files import read_text, text_or_file
+from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, write
+from app.cli.session import connected, print_notice, refuse
+from app.client.client import Client
+from app.client.errors import ApiError
+from app.client.sql import MEDIA
+from app.formats.document import write_yaml
+from app.formats.text import STDIN
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_query_id
+from engine.model.jobs.job import Document
+
+app = typer.Typer(
+    help="Manage saved SQL queries, and list or cancel running ones.", no_args_is_help=True
+)
+
+COLUMNS: Final = ("name", "version", "title", "owner", "description")
+T = TypeVar("T")
+HTTP_NOT_FOUND: Final = 404
+INTERRUPTED: Final = 130
+
+Name = Annotated[str, typer.Argument(help="Name of the saved query.")]
+Param = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--param",
+        help=(
+            "Value for the parameter $name, as name=value or name:type=value, such as day:date=..."
+        ),
+    ),
+]
+Limit = Annotated[int, typer.Option(min=1, max=100_000)]
+File = Annotated[
+    Path | None,
+    typer.Option("--file", "-f", help="Write the rows to this file: .csv, .arrow or .parquet."),
+]
+Explain = Annotated[
+    bool, typer.Option("--explain", help=("Show the query plan without running the query."))
+]
+Analyze = Annotated[
+    bool, typer.Option("--analyze", help=("Run the query and show where the time was spent."))
+]
+
+
+def sql(
+    context: typer.Context,
+    statement: Annotated[str, typer.Argument(help="One SELECT, or @FILE; - is standard input.")],
+    limit: Limit = 1000,
+    param: Param = None,
+    explain: Explain = False,
+    analyze: Analyze = False,
+    file: File = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Query the run history with read-only SQL. Ctrl+C cancels the query on the node."""
+    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    with connected(context) as client:
+        text = read_text(STDIN) if statement == "-" else text_or_file(statement)
+        options["parameters"] = parameters_of(param)
+        if file is not None:
+            _write_rows(client, text, options, file)
+            return
+        show_sql_result(
+            _cancellable(client, lambda key: client.sql(text, id=key, **options)), output
+        )
+
+
+@app.command("list")
+def list_queries(
+    context: typer.Context,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only saved queries that match these words.")
+    ] = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List saved queries, with user-defined queries before the built-in ones."""
+    with connected(context) as client:
+        queries = client.saved_queries(q)["queries"]
+    show(queries, output, rows(queries, COLUMNS))
+
+
+@app.command("show")
+def show_query(context: typer.Context, name: Name, output: OutputOption = Output.YAML) -> None:
+    """Show a saved query in a form that you can edit and save again."""
+    with connected(context) as client:
+        data = client.saved_query(name)
+    show(data, output, write_yaml(data).splitlines())
+
+
+@app.command()
+def save(
+    context: typer.Context,
+    file: Annotated[
+        Path,
+        typer.Option("-f", "--file", help=("YAML file with the query. Use - for standard input.")),
+    ],
+) -> None:
+    """Create or update a saved query.
+
+    Include `version` in the file to avoid overwriting someone else's edit.
+    """
+    with connected(context) as client:
+        for document in read_documents(file, "query", "name:, sql:"):
+            data = _save(client, document)
+            write(f"{data['name']} saved, version {data['version']}")
+
+
+@app.command()
+def run(
+    context: typer.Context,
+    name: Name,
+    limit: Limit = 1000,
+    param: Param = None,
+    explain: Explain = False,
+    analyze: Analyze = False,
+    file: File = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Run a saved query; Ctrl+C cancels it on the node."""
+    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    with connected(context) as client:
+        options["parameters"] = parameters_of(param)
+        if file is not None:
+            _write_rows(client, client.saved_query(name)["sql"], options, file)
+            return
+        show_sql_result(
+            _cancellable(client, lambda key: client.run_query(name, id=key, **options)), output
+        )
+
+
+@app.command()
+def delete(context: typer.Context, name: Name) -> None:
+    """Delete a saved query."""
+    with connected(context) as client:
+        client.delete_query(name)
+    write(f"{name} deleted")
+
+
+@app.command()
+def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List the SQL queries that are running on the node."""
+    with connected(context) as client:
+        queries = client.sql_running()["queries"]
+    show(queries, output, rows(queries, ("id", "started_at", "sql")))
+
+
+@app.command()
+def cancel(
+    context: typer.Context,
+    identity: Annotated[str, typer.Argument(help=("ID of the running query."))],
+) -> None:
+    """Cancel a running SQL query."""
+    with connected(context) as client:
+        client.cancel_sql(identity)
+    write(f"{identity} cancelled")
+
+
+def parameters_of(pairs: list[str] | None) -> Document:
+    """Parse `name=value` and `name:type=value` arguments into query parameters.
+
+    >>> parameters_of(["n=3", "job:text=7"])
+    {'n': 3, 'job': {'type': 'text', 'value': '7'}}
+    """
+    parameters: Document = {}
+    for pair in pairs or ():
+        key, mark, value = pair.partition("=")
+        name, _, kind = key.partition(":")
+        if not mark or not name:
+            raise InvalidDocument([Problem("--param", "is not name=value", "--param days=30")])
+        parameters[name] = {"type": kind, "value": value} if kind else _parse_value(value)
+    return parameters
+
+
+def _parse_value(text: str) -> Any:
+    for read in (int, float):
+        try:
+            return read(text)
+        except ValueError:
+            continue
+    return {"true": True, "false": False}.get(text, text)
+
+
+def _cancellable(client: Client, run_query: Callable[[str], T]) -> T:
+    """Run a query so that Ctrl+C cancels it on the node, instead of only ending the wait."""
+    key = new_query_id()
+    try:
+        return run_query(key)
+    except KeyboardInterrupt:
+        try:
+            client.cancel_sql(key)
+        except ApiError:
+            refuse("the query had already finished", INTERRUPTED)
+        refuse("cancelled", INTERRUPTED)
+
+
+def _write_rows(client: Client, text: str, options: Document, file: Path) -> None:
+    form = file.suffix.removeprefix(".")
+    if form not in MEDIA or options["explain"] or options["analyze"]:
+        hint = (
+            "use a file name that ends in .csv, .arrow or .parquet, without --explain and --analyze"
+        )
+        raise InvalidDocument(
+            [Problem("--file", f"the result cannot be written to {file.name}", hint)]
+        )
+    limit, parameters = options["limit"], options["parameters"]
+    result = _cancellable(
+        client, lambda key: client.sql_bytes(text, limit, form, id=key, parameters=parameters)
+    )
+    try:
+        file.write_bytes(result.data)
+    except OSError as error:
+        reason = error.strerror or "cannot be written"
+        raise InvalidDocument(
+            [Problem(str(file), reason, "choose a file in an existing directory")]
+        ) from None
+    print_notice(f"{len(result.data):,} bytes in {file}")
+    if result.truncated:
+        _warn_truncated(limit)
+
+
+def show_sql_result(data: Document, output: Output) -> None:
+    """Print the rows of a query result, or its plan."""
+    if data["plan"] is not None:
+        show(data["plan"], output, data["plan"]["text"].splitlines())
+        return
+    head = [column["name"] for column in data["columns"]]
+    lines = columns_of([head, *([cell(value) for value in row] for row in data["rows"])])
+    records = [dict(zip(head, row, strict=True)) for row in data["rows"]]
+    show(records, output, lines)
+    if data["truncated"]:
+        _warn_truncated(len(records))
+
+
+def _warn_truncated(count: int) -> None:
+    print_notice(f"there are more than {count} rows; raise --limit or narrow the query")
+
+
+def _save(client: Client, document: Document) -> Document:
+    if document.get("version"):
+        return client.update_query(document)
+    try:
+        client.saved_query(str(document.get("name", "")) or "?")
+    except ApiError as error:
+        if error.status == HTTP_NOT_FOUND:
+            return client.create_query(document)
+        raise
+    return client.update_query(document)

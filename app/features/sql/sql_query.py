@@ -1,0 +1,129 @@
+"""Parses SQL query requests and returns their results in the requested format."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any, Final
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import services_of
+from app.api.problems import answer
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_query_id
+from engine.history.sandbox.pool import Explain, Format
+from engine.model.jobs.job import Document
+from engine.model.query_document import sql_field_problems
+
+LIMIT_DEFAULT: Final = 1000
+LIMIT_MAX: Final = 100_000
+FORMATS: Final[dict[str, Format]] = {
+    "text/csv": "csv",
+    "application/vnd.apache.arrow.stream": "arrow",
+    "application/vnd.apache.parquet": "parquet",
+}
+QUERY_OPTIONS: Final = ("limit", "parameters", "id", "explain", "analyze")
+_ID: Final = re.compile(r"[A-Za-z0-9._-]{1,80}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SqlQuery:
+    """A SQL query with its parameters, row limit, ID and explain mode."""
+
+    sql: str
+    limit: int
+    parameters: Document
+    id: str
+    explain: Explain
+
+
+def parse_sql_query(document: Document) -> SqlQuery:
+    """Parse a request body of the form `{sql, limit, parameters, id, explain, analyze}`.
+
+    Raises:
+        InvalidDocument: the body is invalid. Lists every invalid field.
+    """
+    problems = [
+        Problem(str(name)[:60], "is not a known field", 'send {"sql": "SELECT ...", "limit": 1000}')
+        for name in document
+        if name not in ("sql", *QUERY_OPTIONS)
+    ]
+    sql = document.get("sql")
+    problems += sql_field_problems(document)
+    limit = document.get("limit", LIMIT_DEFAULT)
+    if not isinstance(limit, int) or isinstance(limit, bool) or not 1 <= limit <= LIMIT_MAX:
+        hint = f"a whole number from 1 to {LIMIT_MAX}"
+        problems.append(Problem("limit", f"{str(limit)[:60]!r} is not {hint}", hint))
+    parameters = document.get("parameters", {})
+    if not isinstance(parameters, dict):
+        problems.append(Problem("parameters", "is not an object", '{"since": "2026-01-31"}'))
+    identity = document.get("id", "") or new_query_id()
+    if not isinstance(identity, str) or not _ID.fullmatch(identity):
+        problems.append(
+            Problem(
+                "id",
+                "is not a valid query id",
+                "use up to 80 letters, digits, dots, underscores and hyphens",
+            )
+        )
+    for name in ("explain", "analyze"):
+        if not isinstance(document.get(name, False), bool):
+            problems.append(Problem(name, "is not a boolean", "true or false"))
+    if problems or not isinstance(sql, str) or not isinstance(limit, int):
+        raise InvalidDocument(problems)
+    explain: Explain = "analyze" if document.get("analyze") else ""
+    if document.get("explain") and not explain:
+        explain = "plan"
+    return SqlQuery(sql=sql, limit=limit, parameters=parameters, id=identity, explain=explain)
+
+
+async def run_sql_query(request: Request, question: SqlQuery) -> Response:
+    """Run a SQL query. The `Accept` header selects JSON, CSV, Arrow or Parquet output."""
+    sandbox = services_of(request).sandbox
+    media = _negotiate_media_type(request.headers.get("accept", ""))
+    form: Format = "json" if question.explain else FORMATS.get(media, "json")
+
+    def ask() -> Any:
+        return sandbox.query(
+            question.sql,
+            question.limit,
+            form,
+            parameters=question.parameters,
+            explain=question.explain,
+            query_id=question.id,
+        )
+
+    result = await run_in_threadpool(ask)
+    as_of = rfc3339(result.as_of_us or None)
+    if form != "json":
+        headers = {
+            "X-Chronos-Truncated": str(result.truncated).lower(),
+            "X-Chronos-As-Of": as_of or "",
+            "X-Chronos-Query": question.id,
+        }
+        return Response(result.data, headers=headers, media_type=media)
+    return answer(
+        {
+            "id": question.id,
+            "columns": result.columns,
+            "rows": result.rows or [],
+            "row_count": result.row_count,
+            "truncated": result.truncated,
+            "elapsed_ms": result.elapsed_ms,
+            "as_of": as_of,
+            "plan": result.plan,
+        }
+    )
+
+
+def _negotiate_media_type(header: str) -> str:
+    """Return the first supported media type in an `Accept` header, or else JSON."""
+    for part in header.split(","):
+        media = part.partition(";")[0].strip().lower()
+        if media in FORMATS or media in ("application/json", "*/*"):
+            return media
+    return "application/json"

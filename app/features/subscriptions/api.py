@@ -1,0 +1,120 @@
+"""REST routes for the delivery status of event subscriptions, and for redelivery."""
+
+from __future__ import annotations
+
+import orjson
+from fastapi import Depends
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, Limit, actor_of, confirm_read, instant, node_services, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer, fetched
+from app.api.resources import find_resource
+from app.api.routing import ApiRouter, needs
+from app.features.jobs.versions_api import catch_up
+from app.features.subscriptions.schemas import Resend, SubscriptionStates, SubscriptionStatus
+from app.node.services import Services
+from engine.core.clock import SECOND_US, rfc3339
+from engine.history.queries.journal import UndeliveredEvent, entry_before, latest_undelivered
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.resource import Resource
+
+router = ApiRouter(
+    prefix="/api/v1/subscriptions",
+    needs="subscription:read",
+    tags=["subscriptions"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("/-/status", responses=documents(200, Envelope[SubscriptionStates]))
+async def list_subscription_states(request: Request) -> Response:
+    """Show the delivery status of every event subscription."""
+    services = services_of(request)
+    statuses = [
+        _status_document(services, subscription)
+        for subscription in services.view.resources("subscription")
+    ]
+    return fetched(request, {"subscriptions": statuses, "total": len(statuses)})
+
+
+@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[SubscriptionStatus], 404))
+async def subscription_status(request: Request, ref: str, limit: Limit = 20) -> Response:
+    """Show a subscription's delivery status and the events that could not be delivered."""
+    services = services_of(request)
+    subscription = find_resource(services, KINDS["subscription"], ref)
+    await catch_up(request)
+    lost = await run_in_threadpool(
+        latest_undelivered,
+        services.history,
+        subscription.namespace,
+        subscription.name,
+        progress.again if (progress := services.view.delivered(subscription.key)) else 0,
+        limit,
+    )
+    return fetched(
+        request,
+        {
+            **_status_document(services, subscription),
+            "undelivered": [*map(_undelivered_document, lost)],
+        },
+    )
+
+
+def _status_document(services: Services, subscription: Resource) -> Document:
+    progress = services.view.delivered(subscription.key)
+    since_us = progress.waits_since_us if progress else 0
+    lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
+    error = services.view.suspension(subscription.key) or (progress.fault if progress else "")
+    if not subscription.body.get("enabled", True):
+        state = "off"
+    elif error:
+        state = "failing"
+    else:
+        state = "behind" if since_us else "delivered"
+    return {
+        "subscription": f"{subscription.namespace}/{subscription.name}",
+        "state": state,
+        "waits_since": rfc3339(since_us or None),
+        "lag_s": lag_us / SECOND_US,
+        "fault": error,
+        "again": progress is not None and progress.again < progress.again_upto,
+    }
+
+
+def _undelivered_document(undelivered: UndeliveredEvent) -> Document:
+    return {
+        "at": rfc3339(undelivered.at_us),
+        "id": undelivered.event_id,
+        "source": undelivered.source,
+        "type": undelivered.type,
+        "attempts": undelivered.attempts,
+        "status_code": undelivered.status_code,
+        "error": undelivered.error,
+        "event": orjson.loads(undelivered.event),
+    }
+
+
+@router.post(
+    "/{ref:jobref}/-/resend",
+    status_code=202,
+    responses=documents(202, Envelope[SubscriptionStatus], 400, 404),
+    openapi_extra=json_body(Resend),
+)
+@needs("subscription:update")
+async def resend_events(request: Request, ref: str, key: Key) -> Response:
+    """Redeliver a subscription's events: all since a given time, or only the failed ones."""
+    services = services_of(request)
+    subscription = find_resource(services, KINDS["subscription"], ref)
+    since, after = str((await read_object(request)).get("since") or ""), None
+    if since:
+        since_us = instant(since, "since")
+        after = await run_in_threadpool(entry_before, services.history, since_us)
+    await node_services(request).gate.subscriptions.resend(
+        subscription.key, after, actor=actor_of(request), request_id=key
+    )
+    return answer({**_status_document(services, subscription), "undelivered": []}, 202)

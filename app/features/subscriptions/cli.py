@@ -1,0 +1,66 @@
+"""The `chronosctl subscription` commands, which manage event delivery to other programs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.resources import commands_of
+from app.cli.session import connected
+from app.cli.times import TIME
+
+app = commands_of(
+    "subscription",
+    "subscriptions",
+    ("event_types", "filter", "url", "connection", "topic", "enabled"),
+    "Manage subscriptions, which deliver events to other programs.",
+)
+COLUMNS: Final = ("at", "id", "type", "attempts", "status_code", "error")
+Name = Annotated[str, typer.Argument(help="The subscription, by name or as namespace/name.")]
+
+
+@app.command()
+def status(
+    context: typer.Context,
+    name: Name,
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show a subscription's delivery status and the events that could not be delivered."""
+    with connected(context) as client:
+        state = client.subscription(name, limit)
+    lines = [
+        f"{state['state']}: {state['fault']}" if state["fault"] else state["state"],
+        *(
+            [f"an event has been waiting since {state['waits_since']}"]
+            if state["waits_since"]
+            else ()
+        ),
+        *(rows(state["undelivered"], COLUMNS) if state["undelivered"] else ("none given up",)),
+    ]
+    show(state, output, lines)
+
+
+@app.command()
+def resend(
+    context: typer.Context,
+    name: Name,
+    since: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "Redeliver all events since this time. By default, only undeliverable events are "
+                "sent."
+            ),
+            **TIME,
+        ),
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Redeliver events to a subscription."""
+    with connected(context) as client:
+        response = client.resend_events(name, since)
+    subject = f"all events since {since}" if since else "the events that were given up"
+    show(response, output, [f"{subject} are delivered to {name} again"])

@@ -1,0 +1,66 @@
+"""API models for the delivery status of event subscriptions, and for redelivery."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class GivenUp(Shape):
+    """An event whose delivery was abandoned because the subscriber rejected it too often."""
+
+    at: str
+    id: str
+    source: str
+    type: str
+    attempts: int
+    status_code: int = Field(
+        description=("HTTP status of the last response, or 0 if there was none.")
+    )
+    error: str
+    event: dict[str, Any]
+
+
+class SubscriptionState(Shape):
+    """The delivery status of an event subscription."""
+
+    subscription: str = Field(description="As namespace/name.")
+    state: str = Field(
+        description=("State of the subscription: delivered, behind, failing or off.")
+    )
+    waits_since: str | None = Field(
+        description=("Time of the oldest event that is waiting to be delivered.")
+    )
+    lag_s: float = Field(description="Age of the oldest waiting event, in seconds.")
+    fault: str = Field(description="Why events cannot currently be delivered.")
+    again: bool = Field(
+        description=("Whether events whose delivery was abandoned are being redelivered.")
+    )
+
+
+class SubscriptionStates(Shape):
+    """The delivery status of all event subscriptions."""
+
+    subscriptions: list[SubscriptionState]
+    total: int
+
+
+class SubscriptionStatus(SubscriptionState):
+    """A subscription's delivery status, with its undeliverable events, newest first."""
+
+    undelivered: list[GivenUp]
+
+
+class Resend(Shape):
+    """A request to redeliver a subscription's events."""
+
+    since: str = Field(
+        "",
+        description=(
+            "Redeliver all events since this time (RFC 3339). By default, only undeliverable "
+            "events are sent again."
+        ),
+    )

@@ -1,0 +1,125 @@
+"""Records external events for delivery to subscriptions, and requests redeliveries."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Final
+
+import orjson
+
+from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
+from app.writes.proposer import Proposer
+from app.writes.refused import Refused
+from engine.core.ids import event_mark, new_request_id
+from engine.guard.caller import access_of
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.events.event import HOPS_MAX, Event, hops_of, matches_event_type
+from engine.state.messages.subscriptions import PublishedEvent, PublishEvents, ResendEvents
+from engine.state.view import View
+
+CACHED_TYPES_MAX: Final = 10_000
+
+
+class Subscriptions:
+    """Write operations on event subscriptions. Use it from a single event loop.
+
+    Args:
+        proposer: proposes the commands.
+        view: the state with the subscriptions.
+    """
+
+    def __init__(self, proposer: Proposer, view: View):
+        self._proposer = proposer
+        self._view = view
+        self._gathering = RequestBatcher(self._propose)
+        self._edition = -1
+        self._by_namespace: dict[str, tuple[str, ...]] = {}
+        self._wanted: dict[str, tuple[str, ...]] = {}
+
+    async def publish(
+        self, events: Sequence[Event], *, actor: str, namespace: str | None = None
+    ) -> None:
+        """Publish events to the subscriptions in the namespaces where the caller may send events.
+
+        Args:
+            events: the events, as `event_of` creates them.
+            actor: the caller who sends them.
+            namespace: limits delivery to this namespace.
+
+        Raises:
+            Refused: an event is being forwarded in a loop.
+            ChronosError: there is no leader. Resending is safe, because each event is delivered
+                only once.
+        """
+        self._look()
+        if not self._by_namespace:
+            return
+        allowed = access_of(actor).where("event:create")
+        if namespace is not None:
+            allowed = allowed.within(NamespaceSet(frozenset((namespace,))))
+        published = []
+        for event in events:
+            if hops_of(event) >= HOPS_MAX:
+                message = f"event {event['id'][:80]!r} has already been forwarded {HOPS_MAX} times"
+                raise Refused("CONFLICT", f"{message}: it appears to be in a delivery loop")
+            if subscribed := [
+                candidate
+                for candidate in self._subscribed_namespaces(event["type"])
+                if candidate in allowed
+            ]:
+                text = orjson.dumps(event).decode()
+                for destination in subscribed:
+                    mark = event_mark(f"journal/{destination}", 0, event["source"], event["id"])
+                    published.append(PublishedEvent(destination, mark, text))
+        if published:
+            await self._gathering.take(published)
+
+    async def resend(
+        self, subscription: str, after: int | None, *, actor: str, request_id: str
+    ) -> None:
+        """Redeliver a subscription's events: all after log entry `after`, or the undeliverable.
+
+        Raises:
+            Refused: the subscription does not exist, or the caller may not change it.
+        """
+        command = ResendEvents(subscription=subscription, after=after)
+        await self._proposer.propose(command, actor, request_id)
+
+    def _look(self) -> None:
+        """Rebuild the index of subscribed event types by namespace, if resources have changed."""
+        if (edition := self._view.resource_changes) == self._edition:
+            return
+        types: defaultdict[str, set[str]] = defaultdict(set)
+        for subscription in self._view.resources("subscription"):
+            types[subscription.namespace].update(subscription.body["event_types"])
+        self._by_namespace = {name: tuple(sorted(patterns)) for name, patterns in types.items()}
+        self._wanted.clear()
+        self._edition = edition
+
+    def _subscribed_namespaces(self, type_: str) -> tuple[str, ...]:
+        """Return the namespaces that have a subscription to an event type."""
+        namespaces = self._wanted.get(type_)
+        if namespaces is None:
+            if len(self._wanted) >= CACHED_TYPES_MAX:
+                self._wanted.clear()
+            matching = (
+                name
+                for name, types in self._by_namespace.items()
+                if matches_event_type(type_, types)
+            )
+            namespaces = self._wanted[type_] = tuple(matching)
+        return namespaces
+
+    async def _propose(self, requests: list[list[PublishedEvent]]) -> list[None]:
+        """Write the events of several callers to the Raft log, in as few entries as fit."""
+        events = [event for batch in requests for event in batch]
+        while events:
+            size = count = 0
+            while count < min(len(events), ENTRY_EVENTS) and size <= ENTRY_BYTES:
+                size += len(events[count].event)
+                count += 1
+            command = PublishEvents(events=tuple(events[:count]))
+            await self._proposer.propose(command, "", new_request_id())
+            events = events[count:]
+        return [None] * len(requests)

@@ -1,0 +1,96 @@
+"""REST routes for the health, waiting runs and circuit breakers of targets."""
+
+from __future__ import annotations
+
+import difflib
+from typing import Annotated, Literal
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_object
+from app.api.deps import Key, actor_of, confirm_read, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer, fetched, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse
+from app.features.targets.status import SPAN_US, jobs_by_target, target_in_use, targets_in_use
+from app.node.services import Services
+from app.writes.refused import Refused
+from engine.core.clock import rfc3339
+from engine.core.errors import Problem
+from engine.dispatch.target_names import normalize_target_name
+from engine.history.queries.calls import calls_of_jobs
+from engine.model.jobs.job import Document
+
+router = ApiRouter(
+    prefix="/api/v1/targets/-",
+    needs="execution:read",
+    tags=["targets"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("/usage", responses=documents(200, Envelope[TargetsUse], 404))
+async def use_of_targets(
+    request: Request,
+    target: Annotated[
+        str, Query(description=("Show only this target, with all of the jobs that call it."))
+    ] = "",
+) -> Response:
+    """Show the health and number of waiting runs of each recently called target."""
+    targets = await run_in_threadpool(_target_usage, services_of(request), target)
+    return fetched(request, {"targets": targets, "total": len(targets)})
+
+
+@router.post(
+    "/{action}",
+    responses=documents(200, Envelope[Switched], 400, 404, 409, 503),
+    openapi_extra=json_body(SwitchRequest),
+)
+@needs("target:update", everywhere=True)
+async def switch_target(request: Request, action: Literal["open", "close"], key: Key) -> Response:
+    """Open or close a target's circuit breaker manually, for a limited time.
+
+    While it is open, runs for the target wait. While it is closed, all runs are sent even if they
+    fail.
+    """
+    services, document = services_of(request), await read_object(request)
+    name = document.get("target")
+    if isinstance(name, str) and name:
+        name = normalize_target_name(name)
+        jobs = await run_in_threadpool(_require_jobs_of_target, services, name)
+        job = services.view.job(jobs[0])
+        if job is not None and job.spec.labels:
+            reason = "workers claim these runs themselves"
+            problem = Problem("target", reason, "pause the jobs, or stop the workers")
+            raise Refused(
+                "CONFLICT", f"{name} is not called by the cluster's nodes: {reason}", (problem,)
+            )
+    switch = await services.gate.targets.switch(
+        document, is_open=action == "open", actor=actor_of(request), request_id=key
+    )
+    state = "open" if switch.is_open else "closed"
+    body = {"target": switch.target, "state": state, "reason": switch.reason, "by": switch.by}
+    return answer(body | {"until": rfc3339(switch.until_us)})
+
+
+def _target_usage(services: Services, target: str) -> list[Document]:
+    """Return the usage of all targets, or of one target with all of its jobs."""
+    calls = calls_of_jobs(services.history, services.clock.now_us() - SPAN_US)
+    target = normalize_target_name(target)
+    if not target:
+        return targets_in_use(services.view, calls)
+    return [target_in_use(services.view, calls, target, _require_jobs_of_target(services, target))]
+
+
+def _require_jobs_of_target(services: Services, target: str) -> list[str]:
+    """Return the jobs that call a target, raising NOT_FOUND if there are none."""
+    by_target = jobs_by_target(services.view)
+    if target in by_target:
+        return by_target[target]
+    near = difflib.get_close_matches(target, by_target, n=1)
+    hint = f"perhaps {near[0]}" if near else "a name of GET /api/v1/targets/-/usage"
+    raise not_found("target", target, hint)

@@ -1,0 +1,81 @@
+"""The `chronosctl target` commands, for the health and circuit breakers of targets."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.session import connected
+from app.cli.times import TIME
+
+app = typer.Typer(
+    help=("Show the health of the targets that jobs call, and control their circuit breakers."),
+    no_args_is_help=True,
+)
+COLUMNS: Final = (
+    *("target", "state", "calls", "error_rate", "p50_ms", "p99_ms"),
+    *("running", "waiting", "jobs_total", "reason"),
+)
+Name = Annotated[
+    str, typer.Argument(metavar="TARGET", help=("Name of the target, as listed by `target list`."))
+]
+Length = Annotated[
+    str,
+    typer.Option(
+        "--for",
+        help=("How long the circuit breaker stays in this state, such as 2h. Defaults to 1h."),
+    ),
+]
+Until = Annotated[str, typer.Option(help="When the manual override ends.", **TIME)]
+Reason = Annotated[
+    str, typer.Option(help=("Reason for the change, shown to everyone whose runs are waiting."))
+]
+
+
+@app.command("list")
+def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+    """List the targets called in the last 15 minutes, first those that runs are waiting for."""
+    with connected(context) as client:
+        targets = client.use_of_targets()
+    show(targets, output, rows(targets, COLUMNS))
+
+
+@app.command("show")
+def show_target(context: typer.Context, target: Name, output: OutputOption = Output.YAML) -> None:
+    """Show one target with all of the jobs that call it."""
+    with connected(context) as client:
+        (data,) = client.use_of_targets(target)
+    show(data, output, fields(data))
+
+
+@app.command("open")
+def open_target(
+    context: typer.Context,
+    target: Name,
+    length: Length = "",
+    until: Until = "",
+    reason: Reason = "",
+) -> None:
+    """Open a target's circuit breaker for a while. Its runs wait until that ends."""
+    _switch(context, "open", {"target": target, "for": length, "until": until, "reason": reason})
+
+
+@app.command("close")
+def close_target(
+    context: typer.Context,
+    target: Name,
+    length: Length = "",
+    until: Until = "",
+    reason: Reason = "",
+) -> None:
+    """Close a target's circuit breaker for a while, so that runs are sent even if they fail."""
+    _switch(context, "close", {"target": target, "for": length, "until": until, "reason": reason})
+
+
+def _switch(context: typer.Context, action: str, options: dict[str, Any]) -> None:
+    document = {name: text for name, text in options.items() if text}
+    with connected(context) as client:
+        done = client.switch_target(action, document)
+    write(f"{done['target']} is {done['state']} until {done['until']}")

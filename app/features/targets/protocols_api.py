@@ -1,0 +1,45 @@
+"""REST route that lists the protocols jobs can use to reach targets, with their options."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.envelope import Envelope, documents
+from app.api.problems import fetched
+from app.api.routing import ApiRouter
+from app.features.targets.protocols_schemas import Protocols
+from engine.core.extras import LIBRARIES, missing_extra
+from engine.model.jobs.job import Document
+from engine.model.targets import PROTOCOLS, protocol_summary
+from engine.model.targets.server import Server
+
+router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"])
+
+
+@router.get("/protocols", responses=documents(200, Envelope[Protocols]))
+async def list_protocols(request: Request) -> Response:
+    """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
+    return fetched(request, {"protocols": known_protocols()})
+
+
+@cache
+def known_protocols() -> list[Document]:
+    """Describe all protocols. The result is cached, as it is fixed for the process."""
+    protocols = []
+    for name, options in PROTOCOLS.items():
+        title, about = protocol_summary(name)
+        protocols.append(
+            {
+                "name": name,
+                "title": title,
+                "about": about,
+                "method": options.METHOD,
+                "schemes": list(options.PORTS) if issubclass(options, Server) else [],
+                "lacks": (missing_extra(name) if name in LIBRARIES else None) or "",
+                "schema": options.model_json_schema(),
+            }
+        )
+    return sorted(protocols, key=lambda protocol: str(protocol["title"]).casefold())

@@ -1,0 +1,301 @@
+"""The `chronosctl template` commands, which install, upgrade and publish job templates."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.documents import reference
+from app.cli.files import read_objects, read_text
+from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
+from app.cli.session import REFUSED, connected, refuse
+from app.formats.document import write_yaml
+from engine.core.errors import InvalidDocument, Problem
+
+app = typer.Typer(
+    help="Manage job templates: job definitions with variables to fill in.", no_args_is_help=True
+)
+
+COLUMNS: Final = ("category", "name", "version", "title", "namespace", "tags")
+INSTANCE_COLUMNS: Final = (
+    *("namespace", "job_name", "template", "version", "latest_version", "state"),
+)
+CHANGE_COLUMNS: Final = ("kind", "field", "mine", "theirs", "result")
+
+Template = Annotated[
+    str, typer.Argument(help=("The template, as category/name. See `template list`."))
+]
+Namespace = Annotated[
+    str | None,
+    typer.Option("--namespace", "-n", help=("Namespace of the job or of a custom template.")),
+]
+Version = Annotated[
+    str | None, typer.Option("--version", help=("Version of the template. Defaults to the newest."))
+]
+Set = Annotated[list[str] | None, typer.Option("--set", help="variable=value; repeat it.")]
+SetFile = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--set-file",
+        help=(
+            "Read a variable from a file, as variable=FILE. Useful for secrets. Use - for "
+            "standard input."
+        ),
+    ),
+]
+Values = Annotated[
+    Path | None,
+    typer.Option("--values", help=("YAML or JSON file of variable values. --set overrides them.")),
+]
+Name = Annotated[str | None, typer.Option("--name", help="Name of the job to create.")]
+
+
+@app.command("list")
+def list_templates(
+    context: typer.Context,
+    q: Annotated[
+        str | None, typer.Option("-q", help="Only templates that match these words.")
+    ] = None,
+    category: str | None = None,
+    tag: str | None = None,
+    namespace: Namespace = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List job templates, best match first."""
+    with connected(context) as client:
+        data = client.templates(q=q, category=category, tag=tag, namespace=namespace)
+    templates = data["templates"]
+    lines = rows(
+        [{**template, "tags": ", ".join(template["tags"])} for template in templates], COLUMNS
+    )
+    show(templates, output, lines)
+
+
+@app.command()
+def get(
+    context: typer.Context,
+    template: Template,
+    namespace: Namespace = None,
+    version: Version = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show a template's description and its variables."""
+    with connected(context) as client:
+        data = client.template(template, namespace=namespace, version=version)
+    head = {key: data[key] for key in ("title", "version", "description", "documentation")}
+    head["versions"] = ", ".join(entry["version"] for entry in data["versions"])
+    show(data, output, [*fields(head), "", *_variables(data["variables"])])
+
+
+def _variables(variables: dict[str, dict[str, Any]]) -> list[str]:
+    table = [
+        {
+            "variable": name + ("*" if variable.get("required") else ""),
+            "type": variable["type"],
+            "default": variable.get("default"),
+            "title": variable["title"],
+            "example": "" if variable["type"] == "secret" else variable.get("example"),
+        }
+        for name, variable in variables.items()
+    ]
+    return [*rows(table, ("variable", "type", "default", "title", "example")), "* must be given"]
+
+
+@app.command()
+def export(
+    context: typer.Context,
+    template: Template,
+    namespace: Namespace = None,
+    version: Version = None,
+) -> None:
+    """Print a template as YAML that you can edit and publish."""
+    with connected(context) as client:
+        sys.stdout.write(client.template_yaml(template, namespace=namespace, version=version))
+
+
+@app.command()
+def preview(
+    context: typer.Context,
+    template: Template,
+    set_values: Set = None,
+    set_files: SetFile = None,
+    values: Values = None,
+    name: Name = None,
+    namespace: Namespace = None,
+    version: Version = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Preview the job that a template would create, and its next fire times."""
+    with connected(context) as client:
+        request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        data = client.preview_template(template, request)
+    job = write_yaml(data["job"]).splitlines()
+    show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
+
+
+@app.command()
+def install(
+    context: typer.Context,
+    template: Template,
+    set_values: Set = None,
+    set_files: SetFile = None,
+    values: Values = None,
+    name: Name = None,
+    namespace: Namespace = None,
+    version: Version = None,
+    enable: Annotated[
+        bool, typer.Option("--enable", help="Enable the new job immediately.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Create a job from a template. The job is disabled unless you pass --enable."""
+    with connected(context) as client:
+        request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
+        job = client.install_template(template, {**request, "enabled": enable})
+    state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
+    show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
+
+
+@app.command()
+def instances(
+    context: typer.Context,
+    template: Annotated[
+        str | None, typer.Argument(help=("Only jobs from this template, given as category/name."))
+    ] = None,
+    namespace: Namespace = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the jobs created from templates, and whether each can be upgraded."""
+    with connected(context) as client:
+        data = client.template_instances(template=template, namespace=namespace)
+    show(data["instances"], output, rows(data["instances"], INSTANCE_COLUMNS))
+
+
+@app.command()
+def upgrade(
+    context: typer.Context,
+    ref: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    set_values: Set = None,
+    set_files: SetFile = None,
+    values: Values = None,
+    version: Version = None,
+    take: Annotated[
+        str | None,
+        typer.Option(
+            help=("Resolve all conflicts in favor of the job (mine) or the template (theirs).")
+        ),
+    ] = None,
+    resolve: Annotated[
+        list[str] | None,
+        typer.Option(help=("Resolve one conflict, as field=mine or field=theirs.")),
+    ] = None,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Upgrade a job to a later version of its template, preserving local edits.
+
+    With --dry-run, exits with code 1 if a value is missing or a conflict is unresolved.
+    """
+    with connected(context) as client:
+        variables = _collect_values(values, set_values, set_files)
+        decided = _pairs(resolve, "--resolve") | ({"*": take} if take else {})
+        data = client.upgrade_job(
+            ref, variables, version=version or "", resolve=decided, dry_run=dry_run
+        )
+    show(data, output, _upgrade_lines(data, dry_run))
+    if dry_run and (data["conflicts"] or data["needs"]):
+        refuse(_unresolved_message(data), REFUSED)
+
+
+def _upgrade_lines(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
+    verb = "would go" if dry_run else "went"
+    span = f"from {data['from_version']} to {data['to_version']}"
+    yield f"{reference(data['job'])} {verb} {span} of {data['template']}"
+    for news in data["news"]:
+        if news["changes"]:
+            yield f"  {news['version']}: {news['changes']}"
+    yield ""
+    table = [[cell(change[name]) for name in CHANGE_COLUMNS] for change in data["changes"]]
+    yield from columns_of([[name.upper() for name in CHANGE_COLUMNS], *table])
+
+
+def _unresolved_message(data: dict[str, Any]) -> str:
+    asks = [f"--set {variable['name']}=... ({variable['reason']})" for variable in data["needs"]]
+    asks += [f"--resolve {name}=mine or theirs" for name in data["conflicts"]]
+    return "still needed: " + ", ".join(asks)
+
+
+@app.command()
+def publish(
+    context: typer.Context,
+    file: Annotated[
+        Path,
+        typer.Option(
+            "-f", "--file", help=("YAML file with the template. Use - for standard input.")
+        ),
+    ],
+    namespace: Namespace = None,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help=("Validate the template without publishing it."))
+    ] = False,
+) -> None:
+    """Publish a custom template, or a new version of one, in a namespace."""
+    with connected(context) as client:
+        data = client.publish_template(read_text(file), namespace=namespace, dry_run=dry_run)
+    done = "would be published" if dry_run else "published"
+    write(f"{data['category']}/{data['name']} {data['version']} {done} in {data['namespace']}")
+
+
+@app.command()
+def withdraw(
+    context: typer.Context,
+    template: Template,
+    namespace: Namespace = None,
+    version: Annotated[
+        str | None, typer.Option("--version", help=("Withdraw only this version of the template."))
+    ] = None,
+) -> None:
+    """Withdraw a custom template. Jobs created from it are not affected."""
+    with connected(context) as client:
+        data = client.withdraw_template(template, namespace=namespace or "default", version=version)
+    write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")
+
+
+# ---- helpers ------------------------------------------------------------------------------------
+
+
+def _collect_values(
+    file: Path | None, pairs: Sequence[str] | None, files: Sequence[str] | None
+) -> dict[str, Any]:
+    """Merge values from a file, `--set` and `--set-file`. Later sources take precedence."""
+    values: dict[str, Any] = {}
+    if file is not None:
+        for document in read_objects(file, "variable: value"):
+            values |= document
+    values |= _pairs(pairs, "--set")
+    for name, path in _pairs(files, "--set-file").items():
+        values[name] = read_text(Path(path), is_secret=True).rstrip("\r\n")
+    return values
+
+
+def _pairs(pairs: Sequence[str] | None, option: str) -> dict[str, str]:
+    parsed = {}
+    for pair in pairs or ():
+        name, mark, value = pair.partition("=")
+        if not mark or not name:
+            raise InvalidDocument([Problem(option, "is not name=value", f"{option} name=value")])
+        parsed[name] = value
+    return parsed
+
+
+def _request(
+    values: dict[str, Any], name: str | None, namespace: str | None, version: str | None
+) -> dict[str, Any]:
+    named = {"name": name, "namespace": namespace, "version": version}
+    return {"values": values, **{key: text for key, text in named.items() if text}}

@@ -1,0 +1,334 @@
+"""Upgrades a job to another version of its template, preserving manual edits.
+
+This is a three-way merge by field. `base` is the old version filled with the job's original values,
+`theirs` is the new version filled in, and `mine` is the current job. A field that only one side
+changed takes that side's value. A field that both changed differently is a conflict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Literal
+
+from app.features.templates.marketplace import (
+    TAGS,
+    TemplateInstance,
+    job_from_template,
+    origin_tags,
+    parse_template_job,
+    redact_template_secrets,
+    stored_template_values,
+    template_secrets,
+    unredacted_webhook,
+)
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN, redacted_headers, redacted_url
+from engine.model.jobs.document import Defaults, job_document
+from engine.model.jobs.job import Document, Job, WebhookAuth
+from engine.model.jobs.target_document import auth_document
+from engine.model.templates.template import Template, Variable, VariableType
+from engine.model.templates.template_document import validate_template_values
+from engine.model.templates.template_rendering import recover_values
+
+Side = Literal["mine", "theirs"]
+SIDES: Final = ("mine", "theirs")
+ATOMIC_FIELDS: Final = frozenset({"webhook.auth"})
+"""Fields that are merged as a unit, because mixing two credentials would break both."""
+_NOT_COMPARED: Final = frozenset(
+    {
+        *("id", "version", "created_at", "updated_at", "updated_by", "generation"),
+        *("next_run", "last_run", "last_status", "ping", "waited_for_by", "suspended_reason"),
+        *("name", "namespace", "enabled"),  # set per job, not by the template
+    }
+)
+
+
+class _Absent:
+    """Marker for a missing field, as distinct from an explicit null."""
+
+    def __repr__(self) -> str:
+        return "absent"
+
+
+ABSENT: Final = _Absent()
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """A field that differs in a three-way merge. `result` is its merged value."""
+
+    field: str
+    base: Any
+    mine: Any
+    theirs: Any
+    result: Any
+    kind: Literal["updated", "kept", "agreed", "conflict"]
+
+
+def merge(base: Any, mine: Any, theirs: Any, path: str = "") -> tuple[Any, list[Change]]:
+    """Merge both sides' changes to `base`, and return the result and the changed fields.
+
+    A conflicting field keeps the value from `mine` until the user resolves it.
+    """
+    if _merges_by_key(base, mine, theirs, path):
+        merged: dict[str, Any] = {}
+        changes: list[Change] = []
+        for key in dict.fromkeys((*mine, *theirs, *base)):
+            b, m, t = (document.get(key, ABSENT) for document in (base, mine, theirs))
+            value, field_changes = merge(b, m, t, f"{path}.{key}" if path else str(key))
+            changes += field_changes
+            if value is not ABSENT:
+                merged[key] = value
+        return merged, changes
+    if mine == base and theirs == base:
+        return mine, []
+    if mine == theirs:
+        return mine, [Change(path, base, mine, theirs, mine, "agreed")]
+    if mine == base:
+        return theirs, [Change(path, base, mine, theirs, theirs, "updated")]
+    kind: Literal["kept", "conflict"] = "kept" if theirs == base else "conflict"
+    return mine, [Change(path, base, mine, theirs, mine, kind)]
+
+
+def _merges_by_key(base: Any, mine: Any, theirs: Any, path: str) -> bool:
+    """Return whether three values are mappings that should be merged key by key."""
+    return path not in ATOMIC_FIELDS and all(
+        isinstance(value, Mapping) for value in (base, mine, theirs)
+    )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpgradePlan:
+    """The planned result of a template upgrade. `document` has secrets: never display it."""
+
+    old: Template
+    new: Template
+    changes: list[Change] = field(default_factory=list)
+    needs: list[tuple[Variable, str]] = field(default_factory=list)
+    values: Mapping[str, Any] = field(default_factory=dict)
+    document: Document = field(default_factory=dict)
+
+    @property
+    def conflicts(self) -> list[str]:
+        """The fields that both the user and the template changed and that are unresolved."""
+        return [change.field for change in self.changes if change.kind == "conflict"]
+
+
+def plan_upgrade(
+    instance: TemplateInstance,
+    new: Template,
+    supplied: Mapping[str, Any],
+    decided: Mapping[str, Side],
+    defaults: Defaults,
+) -> UpgradePlan:
+    """Plan the upgrade of a job to the version `new` of its template.
+
+    Args:
+        instance: the job. Its template must still have the version that the job was created from.
+        new: the target version. It may be the current version, to change only the values.
+        supplied: values that cannot be recovered from the job or should change. `***` keeps the
+            current value.
+        decided: the winning side for each conflicting field. `*` covers all other conflicts.
+        defaults: the defaults that the write service applies to omitted job fields.
+
+    Raises:
+        InvalidDocument: a value or a conflict resolution is invalid.
+    """
+    assert instance.shelf is not None, "a job cannot be upgraded without its template"
+    old = instance.shelf.version(instance.version)
+    assert old is not None, "an upgrade needs the job's original template version"
+    job = instance.job
+    explicit = {key: value for key, value in supplied.items() if value not in (None, "", HIDDEN)}
+    original = _original_values(old, job)
+    needs = list(_missing_variables(old, new, original, explicit))
+    if needs:
+        return UpgradePlan(old=old, new=new, needs=needs)
+    before = validate_template_values(old, _values_for(old, {**explicit, **original}))
+    new_values = {
+        name: value for name, value in explicit.items() if name not in _removed_variables(old, new)
+    }
+    after = validate_template_values(new, {**_values_for(new, original), **new_values})
+    base = _normalized_document(old, before, job, defaults)
+    theirs = _normalized_document(new, after, job, defaults)
+    mine = _without_origin(_unredacted_document(job, job_document(job)))
+    merged, changes = merge(base, mine, theirs)
+    changes = _resolve_conflicts(merged, changes, decided)
+    merged["tags"] = {**merged.get("tags", {}), **origin_tags(new, after)}
+    merged |= {"name": job.name, "namespace": job.namespace, "enabled": job.enabled}
+    return UpgradePlan(
+        old=old, new=new, changes=changes, values={**before, **after}, document=merged
+    )
+
+
+def _original_values(old: Template, job: Job) -> dict[str, Any]:
+    """Recover the values that a job was created with, from its tags or else its fields."""
+    recovered = recover_values(old, _unredacted_document(job, job_document(job)))
+    stored = stored_template_values(job)
+    values: dict[str, Any] = {}
+    for variable in old.variables:
+        if variable.name in stored:
+            values[variable.name] = stored[variable.name]
+        elif recovered.get(variable.name) and (_is_hidden(variable) or _must_be_given(variable)):
+            values[variable.name] = recovered[variable.name]
+    return values
+
+
+def _is_hidden(variable: Variable) -> bool:
+    """Return whether a variable may hold a secret, and so may be missing from the tags."""
+    return variable.type in (VariableType.SECRET, VariableType.URL)
+
+
+def _missing_variables(
+    old: Template, new: Template, original: Mapping[str, Any], explicit: Mapping[str, Any]
+) -> Iterator[tuple[Variable, str]]:
+    """Yield the required variables that have no value, each with the reason it is needed."""
+    covered = {*original, *explicit}
+    for variable in (*new.variables, *old.variables):
+        if variable.name in covered or not _must_be_given(variable):
+            continue
+        covered.add(variable.name)
+        previous = old.variable(variable.name)
+        is_new = previous is None or not _must_be_given(previous)
+        yield (
+            variable,
+            f"is new in version {new.version}"
+            if is_new
+            else "cannot be recovered from the job; give it again",
+        )
+
+
+def _must_be_given(variable: Variable) -> bool:
+    return variable.required and variable.default in (None, "")
+
+
+def _values_for(template: Template, values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return only the values for which this template version has a variable."""
+    return {name: value for name, value in values.items() if template.variable(name) is not None}
+
+
+def _removed_variables(old: Template, new: Template) -> set[str]:
+    """Return the variables that the new version removed. Their values fill the old version."""
+    return {variable.name for variable in old.variables} - {
+        variable.name for variable in new.variables
+    }
+
+
+def _normalized_document(
+    template: Template, values: Mapping[str, Any], job: Job, defaults: Defaults
+) -> Document:
+    """Return the job definition that a template produces, with all defaults filled in."""
+    document = job_from_template(template, values, namespace=job.namespace, name=job.name)
+    spec, enabled = parse_template_job(document, template_secrets(template, values), defaults)
+    template_job = Job(
+        id=job.id,
+        spec=spec,
+        enabled=enabled,
+        version=1,
+        generation=1,
+        created_at=0,
+        updated_at=0,
+        updated_by="",
+    )
+    return _without_origin(_unredacted_document(template_job, job_document(template_job)))
+
+
+def _unredacted_document(job: Job, document: Document) -> Document:
+    """Return a job's comparable fields, with its secrets unredacted."""
+    fields = {key: value for key, value in document.items() if key not in _NOT_COMPARED}
+    if isinstance(fields.get("webhook"), Mapping):
+        fields["webhook"] = unredacted_webhook(job.spec.webhook)
+    return fields
+
+
+def _without_origin(document: Document) -> Document:
+    tags = {name: text for name, text in document.get("tags", {}).items() if name not in TAGS}
+    return {**document, "tags": tags}
+
+
+def _resolve_conflicts(
+    merged: Document, changes: list[Change], decided: Mapping[str, Side]
+) -> list[Change]:
+    """Apply the user's conflict resolutions to `merged`, and return the updated changes."""
+    names = {change.field for change in changes if change.kind == "conflict"}
+    problems = [
+        Problem(f"resolve.{name}", f"{side!r} is not a valid choice", "mine or theirs")
+        for name, side in decided.items()
+        if side not in SIDES
+    ] + [
+        Problem(f"resolve.{name}", "is not in conflict", "one of " + (", ".join(names) or "none"))
+        for name in decided
+        if name != "*" and name not in names
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return [
+        _resolve_conflict(merged, change, decided.get(change.field, decided.get("*")))
+        if change.kind == "conflict"
+        else change
+        for change in changes
+    ]
+
+
+def _resolve_conflict(merged: Document, change: Change, side: Side | None) -> Change:
+    if side == "mine":
+        return replace(change, kind="kept")
+    if side == "theirs":
+        _put(merged, change.field, change.theirs)
+        return replace(change, kind="updated", result=change.theirs)
+    return change
+
+
+def _put(document: Document, path: str, value: Any) -> None:
+    *parents, last = _path_keys(document, path)
+    for key in parents:
+        document = document[key]
+    if value is ABSENT:
+        document.pop(last, None)
+    else:
+        document[last] = value
+
+
+def _path_keys(document: Any, path: str) -> list[str]:
+    """Split a dotted path into keys, allowing for header and tag names that contain dots."""
+    for key in sorted(document, key=len, reverse=True) if isinstance(document, Mapping) else ():
+        if path.startswith(f"{key}."):
+            inner = _path_keys(document[key], path[len(key) + 1 :])
+            return [key, *inner]
+    return [path]
+
+
+# ---- redaction ----------------------------------------------------------------------------------
+
+
+def secrets_of_plan(plan: UpgradePlan) -> tuple[str, ...]:
+    """Return the secret values of both template versions, for redaction."""
+    return (*template_secrets(plan.new, plan.values), *template_secrets(plan.old, plan.values))
+
+
+def redacted_changes(plan: UpgradePlan) -> list[Document]:
+    """Return an upgrade plan's changes with secrets redacted."""
+    secrets = secrets_of_plan(plan)
+    return [
+        {
+            "field": change.field,
+            "base": _redacted_value(change.field, change.base, secrets),
+            "mine": _redacted_value(change.field, change.mine, secrets),
+            "theirs": _redacted_value(change.field, change.theirs, secrets),
+            "result": _redacted_value(change.field, change.result, secrets),
+            "kind": change.kind,
+        }
+        for change in plan.changes
+    ]
+
+
+def _redacted_value(path: str, value: Any, secrets: tuple[str, ...]) -> Any:
+    if value is ABSENT:
+        return None
+    if path == "webhook.url" and isinstance(value, str):
+        value = redacted_url(value)
+    elif path.startswith("webhook.headers.") and value:
+        value = redacted_headers({path.removeprefix("webhook.headers."): value}).popitem()[1]
+    elif path == "webhook.auth" and isinstance(value, Mapping):
+        value = auth_document(WebhookAuth(**value))
+    return redact_template_secrets(value, secrets)

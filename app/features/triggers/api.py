@@ -1,0 +1,211 @@
+"""REST routes for sending events that trigger jobs, and for viewing recent events."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Annotated, Any, Final
+
+import orjson
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of, content_type, read_json
+from app.api.deps import Key, Limit, actor_of, confirm_read, node_services, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, fetched, invalid
+from app.api.resources import find_resource
+from app.api.routing import ApiRouter
+from app.features.jobs.versions_api import catch_up
+from app.features.triggers.schemas import ReceivedEvents, SentEvent, TriggerEvents, TriggerSources
+from app.node.services import Services
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.history.queries.events import TriggerEventRecord, latest_events
+from engine.model.events.event import (
+    BATCH,
+    CLUSTER_EVENT_PREFIX,
+    EVENTS_PER_REQUEST_MAX,
+    PREFIX,
+    STRUCTURED,
+    Event,
+    binary_event,
+    event_of,
+)
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
+
+router = ApiRouter(prefix="/api/v1/events", needs="event:create", tags=["events"])
+of_triggers = ApiRouter(
+    prefix="/api/v1/triggers/{ref:jobref}/-",
+    needs="trigger:read",
+    tags=["triggers"],
+    dependencies=[Depends(confirm_read)],
+)
+
+all_triggers = ApiRouter(
+    prefix="/api/v1/triggers/-",
+    needs="trigger:read",
+    tags=["triggers"],
+    dependencies=[Depends(confirm_read)],
+)
+
+_ONE: Final = json_body(SentEvent)["requestBody"]["content"]["application/json"]
+_SEVERAL: Final = {
+    "schema": {"type": "array", "items": _ONE["schema"], "maxItems": EVENTS_PER_REQUEST_MAX}
+}
+_TAKES: Final[dict[str, Any]] = {
+    "requestBody": {
+        "required": True,
+        "content": {STRUCTURED: _ONE, BATCH: _SEVERAL, "application/json": {"schema": {}}},
+    }
+}
+
+
+@router.post(
+    "",
+    status_code=202,
+    responses=documents(
+        202, Envelope[ReceivedEvents], 400, 409, 413, 429, 503, dry_run=Envelope[ReceivedEvents]
+    ),
+    openapi_extra=_TAKES,
+)
+async def send_events(
+    request: Request,
+    key: Key,
+    namespace: Annotated[
+        str | None, Query(description=("Deliver the events only to triggers in this namespace."))
+    ] = None,
+    source: Annotated[
+        str, Query(description=("Default `source` for events that do not specify one."))
+    ] = "",
+    type_: Annotated[str, Query(alias="type", description="Likewise.")] = "",
+    dry_run: Annotated[
+        bool, Query(description=("Show what the events would trigger, without starting anything."))
+    ] = False,
+) -> Response:
+    """Send events, which start the jobs of all matching triggers.
+
+    The body can be CloudEvents in binary, structured or batched mode. Any other JSON becomes the
+    `data` of an event, unless it has `type` and `data` fields of its own. Sending the same event
+    again does not start its jobs again.
+    """
+    services = services_of(request)
+    now = rfc3339(services.clock.now_us())
+    written = await _read_events(request)
+    events, problems = [], []
+    gate, actor = node_services(request).gate, actor_of(request)
+    for number, raw_event in enumerate(written):
+        identity = str(key) if len(written) == 1 else f"{key}-{number}"
+        prefix = f"[{number}]." if len(written) > 1 else ""
+        try:
+            events.append(
+                event_of(raw_event, identity=identity, now=now, source=source, type_=type_)
+            )
+        except InvalidDocument as error:
+            problems += [
+                replace(problem, field=prefix + problem.field) for problem in error.problems
+            ]
+        else:
+            if schema_error := gate.schemas.fault(events[-1]):
+                problems.append(Problem(f"{prefix}data", schema_error))
+    if any(event["type"].startswith(CLUSTER_EVENT_PREFIX) for event in events):
+        problems.append(
+            Problem(
+                "type",
+                f"must not start with {CLUSTER_EVENT_PREFIX}, which is reserved for the cluster's own events",
+            )
+        )
+    if problems:
+        raise InvalidDocument(problems)
+    if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
+        for event in events:
+            event.setdefault(TRACEPARENT, caller)
+    if not dry_run:
+        await gate.subscriptions.publish(events, actor=actor, namespace=namespace)
+    fates = await gate.events.take(events, actor=actor, namespace=namespace, dry_run=dry_run)
+    results = [
+        {
+            "id": event["id"],
+            "source": event["source"],
+            "results": [outcome._asdict() for outcome in outcomes],
+        }
+        for event, outcomes in zip(events, fates, strict=True)
+    ]
+    return answer({"events": results}, 200 if dry_run else 202)
+
+
+async def _read_events(request: Request) -> list[Event]:
+    """Read the events from a request, before defaults and validation are applied."""
+    kind = content_type(request)
+    if f"{PREFIX}specversion" in request.headers:
+        return [binary_event(request.headers, kind, await body_of(request))]
+    value = await (_read_json_fast(request) if kind == BATCH else read_json(request))
+    if kind == BATCH or isinstance(value, list):
+        if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
+            raise invalid("body", "is not a list of events", 'send [{"id": "1", "data": {}}]')
+        if len(value) > EVENTS_PER_REQUEST_MAX:
+            message = f"the request has {len(value):,} events, but the limit is {EVENTS_PER_REQUEST_MAX:,}"
+            raise Refusal("TOO_LARGE", message)
+        return value
+    is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())
+    return [value if is_event else {"data": value}]
+
+
+async def _read_json_fast(request: Request) -> Any:
+    """Parse a machine-generated JSON body with the fast parser."""
+    try:
+        return orjson.loads(await body_of(request))
+    except orjson.JSONDecodeError:
+        return await read_json(request)  # the slower parser explains what is wrong
+
+
+@all_triggers.get("/sources", responses=documents(200, Envelope[TriggerSources], 503))
+async def list_trigger_sources(request: Request) -> Response:
+    """Show the status of the servers that triggers read, and which triggers have gone silent."""
+    view = services_of(request).view
+    all_sources = await node_services(request).node.trigger_sources()
+    sources = [source for source in all_sources if view.resource(f"trigger/{source['trigger']}")]
+    return fetched(request, {"sources": sources, "total": len(sources)})
+
+
+@of_triggers.get("/events", responses=documents(200, Envelope[TriggerEvents], 404))
+async def list_trigger_events(request: Request, ref: str, limit: Limit = 20) -> Response:
+    """List the latest events that a trigger accepted or ignored.
+
+    At most one ignored event per second is recorded.
+    """
+    services = services_of(request)
+    trigger = find_resource(services, KINDS["trigger"], ref)
+    await catch_up(request)
+    events = await run_in_threadpool(
+        latest_events, services.history, trigger.namespace, trigger.name, limit
+    )
+    listed = [_event_document(services, event) for event in events]
+    return fetched(request, {"events": listed, "total": len(listed)})
+
+
+def _event_document(services: Services, event: TriggerEventRecord) -> Document:
+    return {
+        "at": rfc3339(event.at_us),
+        "id": event.event_id,
+        "source": event.source,
+        "type": event.type,
+        "key": event.key,
+        "execution_id": event.execution_id,
+        "state": _state_of(services, event),
+        "reason": event.reason,
+        "event": orjson.loads(event.event),
+    }
+
+
+def _state_of(services: Services, event: TriggerEventRecord) -> str:
+    if not event.execution_id:
+        return "left"
+    if execution := services.view.execution(event.execution_id):
+        return execution.status.value
+    return event.status or (
+        "waiting" if services.view.event_batch(event.execution_id) else "dropped"
+    )

@@ -1,0 +1,109 @@
+"""API models for events sent to Chronos, and for how triggers handled them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class SentEvent(Shape):
+    """An event in CloudEvents 1.0 format. All fields are optional, and others are allowed."""
+
+    specversion: str = "1.0"
+    id: str = Field(
+        "",
+        description=(
+            "ID of the event. Events with the same source and ID are processed only once."
+        ),
+    )
+    source: str = Field("", description="The sender of the event, such as /shop.")
+    type: str = Field("", description="Type of the event, such as com.example.order.paid.")
+    subject: str = Field("", description="The object that the event is about.")
+    time: str = Field("", description="When, RFC 3339.")
+    data: Any = None
+
+
+class Result(Shape):
+    """How one trigger that listens for an event's type handled the event."""
+
+    trigger: str = Field(description="As namespace/name.")
+    execution_id: str = Field(
+        description=("The run that the event starts. Empty if it starts none.")
+    )
+    repeated: bool = Field(description="Whether the trigger had already accepted this event.")
+    reason: str = Field(description="Why the event did not start a run.")
+
+
+class EventResults(Shape):
+    """An event and how triggers handled it.
+
+    `results` is empty if no trigger listens for the event's type.
+    """
+
+    id: str
+    source: str
+    results: list[Result]
+
+
+class ReceivedEvents(Shape):
+    """How each sent event was handled, in request order."""
+
+    events: list[EventResults]
+
+
+class TriggerEvent(Shape):
+    """An event that a trigger accepted or ignored."""
+
+    at: str
+    id: str
+    source: str
+    type: str
+    key: str = Field(description="The correlation key that groups this event with others.")
+    execution_id: str = Field(
+        description=("The run that the event started. Empty if the event was ignored.")
+    )
+    state: str = Field(
+        description=(
+            "The status of the event's run, `waiting` before the run exists, or `left` if the "
+            "event was ignored."
+        )
+    )
+    reason: str = Field(description="Why the trigger ignored the event.")
+    event: dict[str, Any] = Field(
+        description=("The event itself. Its data is omitted if it is large.")
+    )
+
+
+class TriggerEvents(Shape):
+    """The latest events of a trigger, newest first."""
+
+    events: list[TriggerEvent]
+    total: int
+
+
+class TriggerSource(Shape):
+    """The status of a trigger's event source."""
+
+    trigger: str = Field(description="As namespace/name.")
+    up: bool | None = Field(
+        description=(
+            "Whether the trigger's server can be read. Null if the trigger reads from no server."
+        )
+    )
+    fault: str = Field(description="Why the trigger's server cannot be read.")
+    lag: int | None = Field(
+        description=("Number of messages waiting on the server, if the server reports it.")
+    )
+    silent: str = Field(
+        description=("The trigger's `silence` duration, if no event has arrived for that long.")
+    )
+
+
+class TriggerSources(Shape):
+    """The status of triggers that read from a server or have stopped receiving events."""
+
+    sources: list[TriggerSource]
+    total: int

@@ -1,0 +1,77 @@
+"""Incoming webhook URLs of triggers, authenticated by signature instead of API key."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from fastapi import APIRouter
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, Response
+
+from app.api.body import body_of
+from app.api.deps import node_services
+from app.api.envelope import Envelope, documents
+from app.api.problems import Refusal, answer, not_found
+from app.features.triggers.schemas import ReceivedEvents
+from app.writes.refused import suspended
+from engine.core.clock import rfc3339
+from engine.core.ids import new_request_id
+from engine.model.events.event import EVENT_BYTES_MAX, event_of
+from engine.model.events.hooks import SENDERS, challenge_of, hook_event
+from engine.model.events.signatures import Hook
+from engine.model.resource import key_of
+
+router = APIRouter(tags=["events"])
+_REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
+    "requestBody": {"required": True, "content": {"application/json": {"schema": {}}}}
+}
+
+
+@router.post(
+    "/hooks/{namespace}/{name}",
+    status_code=202,
+    responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
+    openapi_extra=_REQUEST_BODY_SCHEMA,
+)
+async def take_hook(request: Request, namespace: str, name: str) -> Response:
+    """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.
+
+    The trigger's `webhook` field names the sender, and its secret verifies the signature.
+    """
+    services = node_services(request)
+    key = key_of("trigger", namespace, name)
+    if services.view.resource(key) is None:
+        await services.gate.proposer.barrier()  # catch up, in case another node just created it
+    trigger = services.view.resource(key)
+    sender = trigger.body.get("webhook") if trigger else None
+    if trigger is None or not sender:
+        raise not_found(
+            "trigger", f"{namespace}/{name}", "use the name of a trigger that has a webhook"
+        )
+    length = request.headers.get("content-length", "")
+    if length.isdecimal() and int(length) > EVENT_BYTES_MAX:
+        message = (
+            f"the request body has {int(length):,} bytes, but at most {EVENT_BYTES_MAX:,} are "
+            "allowed"
+        )
+        raise Refusal("TOO_LARGE", message)
+    hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
+    secret = services.keyring.open(trigger.sealed["secret"], f"{key}.secret")
+    now = services.clock.now_us()
+    if not SENDERS[sender].is_signed(secret, hook, now):
+        reason = (
+            f"the request has no valid {sender} signature for this trigger's secret, or is too old"
+        )
+        raise Refusal("UNAUTHENTICATED", reason)
+    if suspension := services.view.suspension(key):
+        raise suspended(name, suspension)  # so that the sender can redeliver it
+    if sender == "slack" and (challenge := challenge_of(hook)):
+        return PlainTextResponse(challenge)
+    event_fields = hook_event(sender, hook)
+    if event_fields is None:
+        return answer({"events": []}, 202)
+    event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
+    (fates,) = await services.gate.events.take([event], actor="", only=key)
+    results = [fate._asdict() for fate in fates]
+    received = {"id": event["id"], "source": event["source"], "results": results}
+    return answer({"events": [received]}, 202)

@@ -1,0 +1,413 @@
+"""Matches incoming events against triggers, and starts each resulting run exactly once."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from itertools import chain, repeat
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from app.features.triggers.event_schemas import Schemas
+from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
+from app.writes.proposer import DECIDE_TRIES, Proposer
+from app.writes.refused import Refused, refused
+from engine.core.clock import SECOND_US, Clock
+from engine.core.containment import contained, describe_error, report_item_failure
+from engine.core.ids import (
+    ExecutionId,
+    Instant,
+    event_mark,
+    new_request_id,
+    started_execution_id,
+)
+from engine.guard.caller import access_of
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event
+from engine.model.events.event_batch import Intake
+from engine.model.expressions.expression import ExpressionError, as_text, evaluate
+from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
+from engine.model.resource import Resource
+from engine.state.messages import Accepted
+from engine.state.messages.events import LeftEvent, TakeEvents, TakenEvent
+from engine.state.rules.events import OWN_RUN_MARKER
+from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
+from engine.state.view import View
+
+FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
+OnInvalidEvent = Callable[[Event, Exception], None]
+IN_FLIGHT_BYTES_MAX: Final = 8 << 20
+"""Maximum size of the events that a node has in flight. A single request may exceed it."""
+CACHED_TYPES_MAX: Final = 10_000
+IGNORED_RECORD_INTERVAL_US: Final = SECOND_US
+"""Minimum interval between recording two events that the same trigger ignored."""
+_TOO_FAST: Final = (
+    "events are arriving faster than this node can process them; resend them after "
+    "Retry-After, or send them to another node"
+)
+_PART: Final = "the event was accepted as part of the trigger's sequence"
+_FILTERED: Final = "the filter is not true for it"
+
+
+class TriggerOutcome(NamedTuple):
+    """The outcome of an event at one trigger: the run it started, or why it started none.
+
+    `trigger` is `namespace/name`. `repeated` is true if the trigger had already taken the event.
+    """
+
+    trigger: str
+    execution_id: ExecutionId = ""
+    repeated: bool = False
+    reason: str = ""
+
+
+class _Listener(NamedTuple):
+    """A trigger with its parsed settings, computed once."""
+
+    resource: Resource
+    spec: TriggerSpec
+    name: str
+    job: str
+    intake: Intake
+
+
+class _Listeners:
+    """The enabled triggers at one revision of the resources. Safe to use from any thread."""
+
+    def __init__(self, view: View, edition: int):
+        self.edition = edition
+        self.noted: dict[str, Instant] = {}
+        """When an ignored event was last recorded for each trigger."""
+        self._all = tuple(_listeners(view))
+        self._by_type: dict[str, tuple[_Listener, ...]] = {}
+
+    def of(self, type_: str) -> tuple[_Listener, ...]:
+        """Return the triggers that listen to an event type."""
+        listeners = self._by_type.get(type_)
+        if listeners is None:
+            if len(self._by_type) >= CACHED_TYPES_MAX:
+                self._by_type.clear()
+            listeners = tuple(listener for listener in self._all if _listens(listener.spec, type_))
+            self._by_type[type_] = listeners
+        return listeners
+
+
+def _listeners(view: View) -> Iterator[_Listener]:
+    for resource in view.resources("trigger"):
+        with contained("trigger", f"{resource.namespace}/{resource.name}"):
+            if (listener := _listener(resource)).spec.enabled:
+                yield listener
+
+
+def _listener(trigger: Resource) -> _Listener:
+    # Skip validation: the secret is sealed, and the trigger was validated when it was saved.
+    spec = TriggerSpec.model_construct(None, **trigger.body)
+    name = f"{trigger.namespace}/{trigger.name}"
+    return _Listener(trigger, spec, name, spec.job_in(trigger.namespace), spec.intake(trigger.key))
+
+
+class _MatchedEvent(NamedTuple):
+    """An event that matched a trigger, in Raft log form. Its intake number is not set yet."""
+
+    intake: Intake
+    event: TakenEvent
+
+
+class Events:
+    """Accepts events on any node, batching thousands of them into a few Raft log entries.
+
+    Use it from a single event loop.
+
+    Args:
+        proposer: proposes the commands.
+        view: the state with the triggers, jobs and latest events.
+        clock: the cluster's clock.
+        find_taken: returns the runs of events that were taken earlier, from this node's history.
+        found_upto: as in `Executions`.
+    """
+
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        clock: Clock,
+        find_taken: FindTaken,
+        found_upto: Callable[[int], int],
+    ):
+        self._proposer = proposer
+        self._view = view
+        self._clock = clock
+        self._find_taken = find_taken
+        self._found_upto = found_upto
+        self._gathering = RequestBatcher(self._propose)
+        self._listeners = _Listeners(view, view.resource_changes)
+        self._schemas = Schemas(view)
+        self._under_way = 0
+
+    async def take(
+        self,
+        events: Sequence[Event],
+        *,
+        actor: str,
+        namespace: str | None = None,
+        only: str = "",
+        dry_run: bool = False,
+        on_unfit: OnInvalidEvent | None = None,
+    ) -> list[list[TriggerOutcome]]:
+        """Deliver events to the triggers in the namespaces where the caller may send events.
+
+        Args:
+            events: the events, as `event_of` creates them.
+            actor: the caller who sends them.
+            namespace: limits delivery to the triggers in this namespace.
+            only: limits delivery to the trigger with this key.
+            dry_run: report what would happen, without doing it.
+            on_unfit: called, in a thread, for an event that is too large or cannot be encoded. The
+                other events are taken. Without it, such an event fails the whole call.
+
+        Returns:
+            For each event, its outcome at each trigger that listens to its type.
+
+        Raises:
+            Refused: an event is too large, or too many events are waiting.
+            ChronosError: there is no leader. Resending is safe, because each event starts a run
+                only once.
+        """
+        namespaces = access_of(actor).where("event:create")
+        if namespace is not None:
+            namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
+        fates, passed, ignored = await asyncio.to_thread(
+            self._match, events, namespaces, only, on_unfit
+        )
+        if dry_run or not (passed or ignored):
+            return fates
+        size = sum(len(match.event.event) for _, _, match in passed)
+        if self._under_way and self._under_way + size > IN_FLIGHT_BYTES_MAX:
+            raise Refused("RATE_LIMITED", _TOO_FAST)
+        self._under_way += size
+        try:
+            runs = await self._gathering.take(([match for _, _, match in passed], ignored))
+        finally:
+            self._under_way -= size
+        for (number, index, _), (run, repeated) in zip(passed, runs, strict=True):
+            name = fates[number][index].trigger
+            is_part = run == PARTIAL_MATCH_MARKER
+            fates[number][index] = TriggerOutcome(
+                name, "" if is_part else run, repeated, _PART if is_part else ""
+            )
+        return fates
+
+    async def leave(self, trigger: Resource, events: Sequence[Event], reason: str) -> None:
+        """Record that a trigger cannot take the given events, and why.
+
+        Raises:
+            ChronosError: there is no leader.
+        """
+        intake = self._intake(_listener(trigger), self._clock.now_us())
+        ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
+        await self._gathering.take(([], ignored))
+
+    # ---- matching events to triggers --------------------------------------------------------
+
+    def _match(
+        self,
+        events: Sequence[Event],
+        namespaces: NamespaceSet,
+        only: str,
+        on_unfit: OnInvalidEvent | None,
+    ) -> tuple[
+        list[list[TriggerOutcome]],
+        list[tuple[int, int, _MatchedEvent]],
+        list[tuple[Intake, str, str]],
+    ]:
+        """Match events to triggers; return the outcomes, indexed matches and ignored events."""
+        fates: list[list[TriggerOutcome]] = []
+        passed: list[tuple[int, int, _MatchedEvent]] = []
+        ignored = []
+        listeners = self._listeners
+        if (edition := self._view.resource_changes) != listeners.edition:
+            listeners = self._listeners = _Listeners(self._view, edition)
+        now = self._clock.now_us()
+        intakes: dict[str, Intake] = {}
+        for number, event in enumerate(events):
+            fates.append([])
+            try:
+                text = _encode(event)
+            except (Refused, orjson.JSONEncodeError) as error:
+                if on_unfit is None:
+                    raise
+                on_unfit(event, error)
+                continue
+            for listener in listeners.of(event["type"]):
+                is_asked = (
+                    listener.resource.key == only if only else not listener.spec.has_own_source
+                )
+                if not is_asked or listener.resource.namespace not in namespaces:
+                    continue
+                try:
+                    if (intake := intakes.get(listener.name)) is None:
+                        intake = intakes[listener.name] = self._intake(listener, now)
+                    refusal = self._view.suspension(listener.resource.key) or self._schemas.fault(
+                        event
+                    )
+                    outcome = refusal or _match_trigger(listener, intake, event, text)
+                except Exception as error:
+                    report_item_failure("trigger", listener.name, error)
+                    intake, outcome = (
+                        listener.intake,
+                        f"the trigger failed: {describe_error(error)}",
+                    )
+                if isinstance(outcome, _MatchedEvent):
+                    passed.append((number, len(fates[-1]), outcome))
+                    fates[-1].append(TriggerOutcome(listener.name))
+                    continue
+                fates[-1].append(TriggerOutcome(listener.name, reason=outcome))
+                if now - listeners.noted.get(listener.name, 0) >= IGNORED_RECORD_INTERVAL_US:
+                    listeners.noted[listener.name] = now
+                    ignored.append((intake, text, outcome))
+        return fates, passed, ignored
+
+    def _intake(self, listener: _Listener, now: Instant) -> Intake:
+        job = self._view.job(listener.job)
+        return listener.intake._replace(
+            job_id=job.id if job else "", from_us=listener.spec.next_window_start(now)
+        )
+
+    # ---- writing to the Raft log ------------------------------------------------------------
+
+    async def _propose(
+        self, requests: list[tuple[list[_MatchedEvent], list[tuple[Intake, str, str]]]]
+    ) -> list[list[tuple[ExecutionId, bool]]]:
+        """Write several callers' events to the Raft log, and return each caller's results."""
+        passed = [match for matches, _ in requests for match in matches]
+        ignored = [entry for _, entries in requests for entry in entries]
+        runs: list[tuple[ExecutionId, bool]] = []
+        while passed or ignored:
+            count = _count_fitting_in_entry(passed)
+            runs += await self._write(passed[:count], ignored)
+            passed, ignored = passed[count:], []
+        results = iter(runs)
+        return [[next(results) for _ in matches] for matches, _ in requests]
+
+    async def _write(
+        self, passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]]
+    ) -> list[tuple[ExecutionId, bool]]:
+        for number in range(DECIDE_TRIES):
+            await asyncio.sleep(0.02 * number)
+            taken, upto = await asyncio.to_thread(
+                self._known, [match.event.mark for match in passed]
+            )
+            fresh = [match for match in passed if match.event.mark not in taken]
+            command = _command(fresh, ignored, upto)
+            if not (command.events or command.left):
+                return [(taken[match.event.mark], True) for match in passed]
+            result = await self._proposer.send(command, "", new_request_id())
+            if isinstance(result, Accepted):
+                results = chain.from_iterable(repeat(run, times) for run, times in result.value)
+                runs = (
+                    match.event.run if run == OWN_RUN_MARKER else run
+                    for match, run in zip(fresh, results, strict=True)
+                )
+                return [
+                    (taken[match.event.mark], True)
+                    if match.event.mark in taken
+                    else ((run := next(runs)), not run)
+                    for match in passed
+                ]
+            if result.field != "moved":
+                raise refused(result)
+        raise Refused(
+            "CONFLICT",
+            "this node's history is too far behind to detect duplicates; send the events again",
+        )
+
+    def _known(self, marks: Collection[int]) -> tuple[dict[int, ExecutionId], int]:
+        """Return the runs of events taken earlier, and the log index up to which that is known."""
+        view = self._view
+        upto, forgotten = view.applied_index, view.evicted_events_index
+        taken = dict.fromkeys(filter(view.is_event_accepted, marks), "")
+        if forgotten and marks:
+            # Runs must still start if the history cannot be written.
+            upto = self._found_upto(forgotten)
+            upto = upto if upto >= forgotten else 0
+        if taken or forgotten:
+            taken |= self._find_taken(marks if forgotten else taken)
+        return taken, upto
+
+
+def _encode(event: Event) -> str:
+    text = orjson.dumps(event).decode()
+    if len(text) > EVENT_BYTES_MAX:
+        message = f"event {event['id'][:80]!r} is larger than {EVENT_BYTES_MAX:,} bytes"
+        raise Refused("TOO_LARGE", message)
+    return text
+
+
+def _match_trigger(
+    listener: _Listener, intake: Intake, event: Event, text: str
+) -> _MatchedEvent | str:
+    """Return the event in the form that the trigger takes it, or the reason why it does not."""
+    spec, context = listener.spec, {"event": event}
+    try:
+        if spec.filter and evaluate(spec.filter, context) is not True:
+            return _FILTERED
+        key = as_text(evaluate(spec.key, context))[:KEY_MAX] if spec.key else ""
+        fits = _matching_steps(spec, context)
+    except ExpressionError as error:
+        return str(error)
+    if spec.sequence and not fits:
+        return "it is no step of the sequence"
+    if not intake.job_id:
+        return f"there is no job {listener.job}"
+    resource = listener.resource
+    mark = event_mark(resource.key, resource.created_us, event["source"], event["id"])
+    run = started_execution_id(intake.job_id, mark)
+    return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits))
+
+
+def _matching_steps(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
+    """Return a bit mask of the sequence steps that an event matches, as `TakenEvent.fits`."""
+    if not spec.sequence:
+        return 0
+    bits = [evaluate(step, context) is True for step in (*spec.sequence, spec.without or "false")]
+    return sum(1 << index for index, is_true in enumerate(bits) if is_true)
+
+
+def _listens(spec: TriggerSpec, type_: str) -> bool:
+    patterns = spec.event_types
+    if type_.startswith(CLUSTER_EVENT_PREFIX) and not spec.has_own_source:
+        # Otherwise a trigger for all events would be triggered by the runs that it starts.
+        patterns = tuple(
+            pattern for pattern in patterns if pattern.startswith(CLUSTER_EVENT_PREFIX)
+        )
+    elif not patterns:
+        return True
+    return any(fnmatchcase(type_, pattern) for pattern in patterns)
+
+
+def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
+    """Return how many of the events fit in one Raft log entry."""
+    size = 0
+    for count, match in enumerate(passed[:ENTRY_EVENTS]):
+        size += len(match.event.event)
+        if size > ENTRY_BYTES:
+            return count
+    return min(len(passed), ENTRY_EVENTS)
+
+
+def _command(
+    passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]], upto: int
+) -> TakeEvents:
+    """Build the Raft log command, listing each intake once and referring to it by number."""
+    intakes = dict.fromkeys(
+        chain((match.intake for match in passed), (entry[0] for entry in ignored))
+    )
+    numbers = {intake: number for number, intake in enumerate(intakes)}
+    return TakeEvents(
+        intakes=tuple(intakes),
+        events=tuple(match.event._replace(intake=numbers[match.intake]) for match in passed),
+        left=tuple(LeftEvent(numbers[intake], text, reason) for intake, text, reason in ignored),
+        known_upto=upto,
+    )

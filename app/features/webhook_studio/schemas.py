@@ -1,0 +1,201 @@
+"""API models for requests captured by request bins, and for operations on them."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from engine.model.events.hooks import SenderName
+
+
+class CaptureSummary(Shape):
+    """A summary of a request captured by a request bin, as shown in lists."""
+
+    id: str
+    at: str
+    node_id: str = Field(description="The node that received and stores the captured request.")
+    bin: str = Field(description="As namespace/name.")
+    method: str
+    path: str = Field(description="The part of the URL that followed the request bin's address.")
+    content_type: str
+    size: int = Field(description="Size of the request body, in bytes.")
+    client: str = Field(description="IP address of the client that sent the request.")
+    status: int | None = Field(
+        description=("HTTP status that the request bin returned. Null if it sent no response.")
+    )
+    signed: bool | None = Field(
+        description=(
+            "Whether the request has a valid signature. Null if the request bin has no secret."
+        )
+    )
+
+
+class Captures(Shape):
+    """A list of requests captured by a request bin."""
+
+    captures: list[CaptureSummary]
+    missing: list[str] = Field(
+        description=("Nodes that did not respond and may hold more captured requests.")
+    )
+
+
+class CaptureDocument(CaptureSummary):
+    """A request captured by a request bin.
+
+    Credentials are shown as `***` unless `revealed` is set.
+    """
+
+    http: str = Field(description="HTTP version of the request.")
+    headers: list[tuple[str, str]] = Field(
+        description=("Request headers in their original order, including repeated ones.")
+    )
+    body: str | None = Field(description="The request body. Null if it is not text.")
+    body_base64: str | None = Field(description="The request body in Base64, if it is not text.")
+    cut: bool = Field(
+        description=("Whether the body was truncated here. The raw bytes are available under /raw.")
+    )
+
+
+class SendRequest(Shape):
+    """A request to resend a captured request to a URL, with optional changes."""
+
+    url: str
+    method: str | None = None
+    headers: dict[str, str | None] = Field(
+        {},
+        description=(
+            "Headers to override. Other headers are unchanged, and null removes a header."
+        ),
+    )
+    body: str | None = Field(
+        None, description=("Replacement body. By default, the captured bytes are sent.")
+    )
+    sign: SenderName | None = Field(
+        None, description=("Sign the request again, using this webhook sender's signature scheme.")
+    )
+    secret: str | None = Field(
+        None, description=("Secret to sign the request with. Defaults to the request bin's secret.")
+    )
+
+
+class TestRequest(Shape):
+    """An HTTP request to send as a test."""
+
+    url: str
+    namespace: str = Field(
+        "default", description=("The test may only call URLs that jobs in this namespace may call.")
+    )
+    method: str = "GET"
+    headers: dict[str, str] = Field({})
+    body: str = ""
+    timeout: int = Field(30_000_000_000, description="Timeout in nanoseconds, at most 5 minutes.")
+    follow_redirects: bool = False
+
+
+class TestResponse(Shape):
+    """The result of a test HTTP request. Durations are in nanoseconds."""
+
+    id: str
+    status_code: int = Field(
+        description=("HTTP status of the response, or 0 if there was no response.")
+    )
+    headers: dict[str, str]
+    body: str = Field(description="The first 4 KiB of the response body.")
+    body_size: int
+    content_type: str
+    duration: int
+    dns_time: int
+    connect_time: int
+    tls_time: int
+    first_byte_time: int
+    success: bool
+    error: str
+    timestamp: str
+    request_echo: dict[str, Any] = Field(
+        description=("The request that was sent, with credentials redacted.")
+    )
+
+
+class DiagnosisRequest(Shape):
+    """The sender and secret against which to check a captured request's signature."""
+
+    sender: SenderName | None = Field(
+        None,
+        description=(
+            "Expected webhook sender. Defaults to the request bin's sender, or the one that the "
+            "headers indicate."
+        ),
+    )
+    secret: str | None = Field(
+        None, description=("Signing secret. Defaults to the secret of the request bin or trigger.")
+    )
+    trigger: str | None = Field(
+        None,
+        description=(
+            "Check the signature with the settings of this trigger, given as namespace/name."
+        ),
+    )
+    computed: str | None = Field(
+        None, description=("The signature that your own program computed, for comparison.")
+    )
+
+
+class DiagnosisReason(Shape):
+    """One problem with a webhook signature, and how to fix it."""
+
+    cause: Literal["header", "clock", "secret", "body", "program"]
+    what: str
+    remedy: str
+
+
+class SignatureDiagnosis(Shape):
+    """Whether a captured request's signature was valid on arrival and, if not, why."""
+
+    sender: str
+    title: str
+    signed: bool
+    reasons: list[DiagnosisReason]
+    expected: str | None = Field(
+        description=("The correct signature for the request, if you supplied the secret.")
+    )
+    age_s: int | None = Field(
+        description=("Age of the signature when the request arrived, in seconds.")
+    )
+
+
+class CaptureDifference(Shape):
+    """A field that differs between two captured requests. A missing value is null."""
+
+    field: str
+    left: Any
+    right: Any
+
+
+class CaptureDifferences(Shape):
+    """The differences between two captured requests."""
+
+    left: CaptureSummary
+    right: CaptureSummary
+    differences: list[CaptureDifference]
+
+
+class TurnedCapture(Shape):
+    """A captured request converted to another form, such as a job document."""
+
+    text: str
+    document: dict[str, Any] | None = Field(
+        description=(
+            "The result as a document that can be applied, if the requested form is a document."
+        )
+    )
+    left_out: list[str] = Field(
+        description=("Headers that were omitted because they hold credentials. Add them yourself.")
+    )
+
+
+class JobToAsk(Shape):
+    """The job whose request is sent to a request bin."""
+
+    job: str = Field(description="The job, by ID or as namespace/name.")

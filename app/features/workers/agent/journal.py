@@ -1,0 +1,110 @@
+"""Stores a worker's results on disk until they are delivered, so a crash loses none."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from app.features.workers.exchange import FinishedCommand
+from engine.core.errors import ChronosError
+
+FILE: Final = "ended.jsonl"
+BYTES_MAX: Final = 4 << 20
+"""The size at which the journal is compacted. It is also the size limit of a report."""
+Key = tuple[str, int]
+_decode: Final = msgspec.json.Decoder(FinishedCommand).decode
+
+
+class DataDirInUse(ChronosError):
+    """Another worker is already using the data directory."""
+
+
+class Journal:
+    """On-disk journal of the results that a worker has not yet delivered to the cluster.
+
+    Writes survive the death of the process, because the kernel has them. After a power failure the
+    latest results may be missing, and their commands run again.
+
+    Args:
+        folder: the worker's data directory, created if it does not exist.
+
+    Raises:
+        DataDirInUse: another process has the journal open.
+        OSError: the directory cannot be read or written.
+    """
+
+    def __init__(self, folder: Path):
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self._path = folder / FILE
+        self._lock = (folder / "lock").open("w")
+        try:
+            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            self._lock.close()
+            raise DataDirInUse(
+                f"another worker is using {folder}; choose a different directory with --data-dir"
+            ) from None
+        self._kept: dict[Key, bytes] = {}
+        with contextlib.suppress(FileNotFoundError):
+            for line in self._path.read_bytes().splitlines():
+                with contextlib.suppress(msgspec.DecodeError):  # the last line may be truncated
+                    self._remember(_decode(line), line)
+        self._size = 0
+        self._file = self._rewrite()
+
+    def _remember(self, ended: FinishedCommand, line: bytes) -> None:
+        self._kept[ended.execution_id, ended.attempt] = line
+
+    def undelivered(self, most: int) -> list[FinishedCommand]:
+        """Return the oldest undelivered results, as many as fit in one report."""
+        results: list[FinishedCommand] = []
+        size = 0
+        for line in islice(self._kept.values(), most):
+            size += len(line)
+            if results and size > BYTES_MAX:
+                break
+            results.append(_decode(line))
+        return results
+
+    def __len__(self) -> int:
+        return len(self._kept)
+
+    def add(self, ended: FinishedCommand) -> None:
+        """Append a command's result to the journal."""
+        line = msgspec.json.encode(ended)
+        self._remember(ended, line)
+        os.write(self._file, line + b"\n")
+        self._size += len(line) + 1
+
+    def delivered(self, results: list[FinishedCommand]) -> None:
+        """Remove results that the cluster has received or no longer needs."""
+        for result in results:
+            self._kept.pop((result.execution_id, result.attempt), None)
+        if not self._kept and self._size:
+            os.ftruncate(self._file, 0)
+            self._size = 0
+        elif self._size > BYTES_MAX:
+            os.close(self._file)
+            self._file = self._rewrite()
+
+    def _rewrite(self) -> int:
+        """Rewrite the journal with only undelivered results, and open it for appending."""
+        partial = self._path.with_suffix(".partial")
+        text = b"".join(line + b"\n" for line in self._kept.values())
+        partial.write_bytes(text)
+        partial.chmod(0o600)
+        partial.replace(self._path)
+        self._size = len(text)
+        return os.open(self._path, os.O_WRONLY | os.O_APPEND)
+
+    def close(self) -> None:
+        """Close the journal and release its lock. It is safe to call this more than once."""
+        if not self._lock.closed:
+            os.close(self._file)
+            self._lock.close()

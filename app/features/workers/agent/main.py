@@ -1,0 +1,101 @@
+"""Entry point of the worker process: wires its components and handles signals."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import structlog
+
+from app.config.load import Config
+from app.features.workers.agent.journal import Journal
+from app.features.workers.agent.link import ClusterClient, Denied
+from app.features.workers.agent.program import NameTaken, Settings, WorkerProgram
+from app.node.logs import reopen_logs
+from engine.core.clock import SystemClock
+from engine.dispatch.commands import CommandSettings
+from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
+from engine.dispatch.commands.runner import CommandRunner
+
+log = structlog.get_logger(__name__)
+
+DONE: Final = 0
+REFUSED: Final = 1
+WRONG_USAGE: Final = 2
+"""Exit code for invalid settings, which tells a supervisor not to restart the worker."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkerOptions:
+    """The worker's command-line options. `config` defines what this machine may run."""
+
+    name: str
+    labels: Mapping[str, str]
+    urls: Sequence[str]
+    api_key: str | None
+    places: int
+    grace_s: float
+    data_dir: Path
+    config: Config
+
+
+def serve(options: WorkerOptions) -> int:
+    """Run a worker until it receives a stop signal, and return the exit code.
+
+    Raises:
+        Taken: another worker is using the data directory.
+        OSError: the data directory cannot be used.
+    """
+    logging.getLogger("httpx").setLevel(logging.WARNING)  # otherwise httpx logs every request
+    journal = Journal(options.data_dir)
+    try:
+        return asyncio.run(_serve(options, journal))
+    finally:
+        journal.close()
+
+
+async def _serve(options: WorkerOptions, journal: Journal) -> int:
+    await wait_for_orphans(options.data_dir)
+    runner = CommandRunner(_command_settings(options))
+    settings = Settings(
+        name=options.name,
+        labels=options.labels,
+        places=options.places,
+        grace_s=options.grace_s,
+    )
+    link = ClusterClient(options.urls, options.api_key)
+    program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
+    loop, stop = asyncio.get_running_loop(), asyncio.Event()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(number, stop.set)
+    at_terminal = sys.stdin is not None and sys.stdin.isatty()
+    loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
+    try:
+        await program.serve(stop)
+    except NameTaken as error:
+        log.critical("worker is exiting because its name is taken", reason=str(error))
+        return WRONG_USAGE
+    except Denied as error:
+        log.critical("worker is exiting because the cluster rejected it", reason=str(error))
+        return WRONG_USAGE
+    finally:
+        await link.close()
+    return DONE
+
+
+def _command_settings(options: WorkerOptions) -> CommandSettings:
+    """Return which commands this machine may run, and the paths to hide from sandboxes."""
+    commands, config = options.config.dispatcher.commands, options.config
+    private_paths = [options.data_dir, *filter(None, [config.file])]
+    return CommandSettings(
+        modes=commands.modes,
+        users=commands.users,
+        own=tuple(str(path.absolute()) for path in private_paths),
+        lock_file=lock_file_in(options.data_dir),
+    )

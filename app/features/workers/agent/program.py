@@ -1,0 +1,400 @@
+"""The worker's main loop: claims runs, executes their commands and reports the results.
+
+The worker makes no decisions of its own. Assignments are recorded in the Raft log, and any node can
+report them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+import structlog
+from msgspec import structs
+
+from app.features.workers.agent.journal import Journal
+from app.features.workers.agent.link import ClusterClient, Denied, NoNodeAvailable
+from app.features.workers.exchange import (
+    CLAIM_MAX,
+    REPORT_MAX,
+    Claim,
+    ClaimResponse,
+    CommandOutput,
+    FinishedCommand,
+    HeldAttempt,
+    Register,
+    Report,
+    ReportResponse,
+)
+from engine.core.clock import Clock
+from engine.core.errors import ChronosError
+from engine.core.ids import new_request_id
+from engine.core.supervisor import Work, spawn
+from engine.core.version import VERSION
+from engine.dispatch.commands import Order, Ran, RunOrder
+from engine.dispatch.commands.shim import GRACE_S
+from engine.dispatch.secrets.redactor import log_exception, redact
+
+log = structlog.get_logger(__name__)
+
+CLAIM_WAIT_S: Final = 10.0
+"""How long a claim request waits for runs. Each request also acts as a heartbeat."""
+BATCH_DELAY_S: Final = 0.05
+"""Delay before the next claim or report, so that runs and results are batched."""
+BUSY_POLL_INTERVAL_S: Final = 2.0
+"""How often a worker with no free slots polls for cancellations."""
+OUTPUT_INTERVAL_S: Final = 2.0
+"""How often the output of running commands is sent to the cluster."""
+RENEW_S: Final = 2.0
+"""How often the leases of running commands are renewed."""
+FENCE_MARGIN_S: Final = GRACE_S + 2.0
+"""How long before possible reassignment a command gets SIGTERM, so SIGKILL is in time."""
+OUTPUT_CHARS_MAX: Final = 4_096
+_NAME_CONFLICT_FIELDS: Final = ("session", "name")
+"""The fields that a rejection names when another process has the worker's name."""
+_TRANSIENT_CODES: Final = ("CONFLICT", "NOT_FOUND")
+"""Error codes that are retried. Nodes that have not been upgraded also return them."""
+BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
+
+
+class NameTaken(ChronosError):
+    """Another process has registered as the worker with this name."""
+
+
+@dataclass
+class _Running:
+    """A running command, and its output since the last report."""
+
+    task: asyncio.Task[None] | None = None
+    said: str = ""
+    end: str = ""
+    """The tail of the command's complete output."""
+    is_ending: bool = False
+    """Whether the command has been cancelled. It may take a few seconds to exit."""
+    lease_end: float = math.inf
+    """Monotonic time in seconds when the command is terminated unless its lease is renewed."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Settings:
+    """A worker's name, labels and limits.
+
+    `places` is the number of commands that run concurrently. `grace_s` is how long they may
+    continue after the worker is asked to stop.
+    """
+
+    name: str
+    labels: Mapping[str, str]
+    places: int = 16
+    grace_s: float = 30.0
+
+
+class WorkerProgram:
+    """Claims runs from the cluster, executes their commands and reports the results.
+
+    Args:
+        settings: the worker's name, labels and limits.
+        link: the client for the cluster's nodes.
+        journal: stores results until they are delivered.
+        clock: measures how long commands take.
+        run: executes a command on this machine.
+    """
+
+    def __init__(
+        self, settings: Settings, link: ClusterClient, journal: Journal, clock: Clock, run: RunOrder
+    ):
+        self._settings = settings
+        self._link = link
+        self._journal = journal
+        self._clock = clock
+        self._run = run
+        self._session = new_request_id()
+        self._running: dict[HeldAttempt, _Running] = {}
+        self._turn = 1
+        self._index = 0
+        self._is_registered = False
+        self._is_leaving = False
+        self._refusal: NameTaken | Denied | None = None
+        self._freed = asyncio.Event()
+        self._ended = asyncio.Event()
+
+    async def serve(self, stop: asyncio.Event) -> None:
+        """Run the worker until `stop` is set, then drain running commands and deregister.
+
+        Raises:
+            NameTaken: another process registered with this worker's name.
+            Denied: the cluster does not accept workers with this API key.
+        """
+        reporting = self._spawn("worker-reports", self._report_forever)
+        claiming = self._spawn("worker-claims", self._claim_forever)
+        renewing = self._spawn("worker-leases", self._renew_forever)
+        stopping = asyncio.create_task(stop.wait())
+        try:
+            await asyncio.wait({claiming, stopping, reporting}, return_when="FIRST_COMPLETED")
+            if self._refusal is not None:
+                raise self._refusal
+            log.info("worker is stopping", worker=self._settings.name, running=len(self._running))
+            self._is_leaving = True
+            claiming.cancel()
+            # keep polling, to stay their registered worker and receive cancellations
+            if self._running:
+                claiming = self._spawn("worker-claims", self._claim_forever)
+            await self._drain()
+            claiming.cancel()
+            await self._deregister()
+        finally:
+            tasks = claiming, stopping, reporting, renewing
+            for task in tasks:
+                task.cancel()
+            self._cancel_all()
+            await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _spawn(self, name: str, work: Work) -> asyncio.Task[None]:
+        """Start a supervised task, which ends only if the cluster rejects this worker."""
+
+        async def until_rejected() -> None:
+            try:
+                await work()
+            except (NameTaken, Denied) as refusal:
+                self._refusal = refusal
+
+        return spawn(name, until_rejected, may_return=True, is_urgent=True)
+
+    async def _drain(self) -> None:
+        """Give running commands their grace period, cancel the rest, and deliver the results."""
+        tasks = [running.task for running in self._running.values() if running.task]
+        if tasks:
+            await asyncio.wait(tasks, timeout=self._settings.grace_s)
+        if tasks := self._cancel_all():
+            await asyncio.wait(tasks)
+        if len(self._journal):
+            await self._deliver()
+
+    def _cancel_all(self) -> list[asyncio.Task[None]]:
+        tasks = [running.task for running in self._running.values() if running.task]
+        for task in tasks:
+            _cancel_once(task)
+        return tasks
+
+    async def _deregister(self) -> None:
+        try:
+            path = f"{self._path}?session={self._session}"
+            await self._link.call("DELETE", path, None, dict)
+        except ChronosError as error:
+            log.warning("failed to deregister the worker", reason=str(error))
+
+    @property
+    def _path(self) -> str:
+        return f"/api/v1/workers/{self._settings.name}"
+
+    # ---- claiming runs -----------------------------------------------------------------------
+
+    async def _claim_forever(self) -> None:
+        failures = 0
+        while True:
+            try:
+                if not self._is_registered:
+                    await self._register()
+                    self._is_registered = True
+                await self._claim()
+                failures = 0
+            except (NoNodeAvailable, Denied) as error:
+                if isinstance(error, Denied):
+                    if error.field in _NAME_CONFLICT_FIELDS:
+                        raise NameTaken(str(error)) from error
+                    if error.code not in _TRANSIENT_CODES:
+                        raise
+                    self._is_registered = False  # the cluster no longer has the registration
+                await self._back_off(failures, str(error))
+                failures += 1
+
+    async def _back_off(self, failures: int, reason: str) -> None:
+        wait_s = BACK_OFF_S[min(failures, len(BACK_OFF_S) - 1)]
+        log.warning("request to the cluster failed, will retry", reason=reason, seconds=wait_s)
+        await asyncio.sleep(wait_s)
+
+    async def _register(self) -> None:
+        """Register the worker, after delivering any results that an earlier process left.
+
+        Delivering them first prevents their runs from being counted as lost.
+        """
+        while len(self._journal):
+            await self._deliver()
+        settings = self._settings
+        request = Register(self._session, dict(settings.labels), VERSION, settings.places)
+        await self._link.call("PUT", self._path, request, dict)
+        log.info("worker registered", worker=settings.name, labels=dict(settings.labels))
+
+    async def _claim(self) -> None:
+        free = 0 if self._is_leaving else self._settings.places - len(self._running)
+        handed = await self._send_claim(max(0, min(free, CLAIM_MAX)))
+        self._turn = handed.turn
+        if handed.orders:
+            await asyncio.sleep(BATCH_DELAY_S)
+        if self._is_leaving or len(self._running) >= self._settings.places:
+            self._freed.clear()
+            try:
+                async with asyncio.timeout(BUSY_POLL_INTERVAL_S):
+                    await self._freed.wait()
+            except TimeoutError:
+                pass
+
+    async def _send_claim(self, most: int) -> ClaimResponse:
+        """Claim up to `most` runs, or renew the leases if that is 0, and act on the response."""
+        request = Claim(
+            session=self._session,
+            turn=self._turn,
+            most=most,
+            wait_s=CLAIM_WAIT_S if most else 0.0,
+            index=self._index,
+            holds=tuple(
+                attempt for attempt, command in self._running.items() if not command.is_ending
+            ),
+        )
+        path, sent_s = f"{self._path}/claim", self._clock.monotonic_us() / 1e6
+        handed = await self._link.call(
+            "POST", path, request, ClaimResponse, patience_s=request.wait_s
+        )
+        self._index = max(self._index, handed.index)
+        for attempt in handed.stop:
+            running = self._running.get(attempt)
+            if running is not None and running.task is not None and not running.is_ending:
+                log.info(
+                    "terminating a command that the cluster no longer needs",
+                    run=attempt.execution_id,
+                )
+                running.is_ending = True
+                _cancel_once(running.task)
+        for order in handed.orders:
+            self._start_command(order)
+        ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
+        self._set_leases(ordered if most else request.holds, handed, sent_s)
+        return handed
+
+    # ---- leases ------------------------------------------------------------------------------
+
+    async def _renew_forever(self) -> None:
+        while True:
+            await asyncio.sleep(RENEW_S)
+            if self._running:
+                await self._renew()
+
+    async def _renew(self) -> None:
+        try:
+            await self._send_claim(0)
+        except (NoNodeAvailable, Denied) as error:  # the claim task handles rejections
+            log.warning("leases of commands could not be renewed", error=str(error))
+
+    def _set_leases(
+        self, attempts: Iterable[HeldAttempt], handed: ClaimResponse, sent_s: float
+    ) -> None:
+        """Apply the leases that a response grants, counting from when the request was sent."""
+        fenced, end = set(handed.fenced), sent_s + handed.lease_s - FENCE_MARGIN_S
+        for attempt in attempts:
+            running = self._running.get(attempt)
+            if running is None or running.is_ending:
+                continue
+            if attempt not in fenced:
+                running.lease_end = math.inf
+            elif running.lease_end < end or running.lease_end == math.inf:
+                running.lease_end = end
+
+    # ---- running -----------------------------------------------------------------------------
+
+    def _start_command(self, order: Order) -> None:
+        attempt = HeldAttempt(order.execution_id, order.attempt)
+        if attempt in self._running:  # the assignment was delivered twice
+            return
+        running = self._running[attempt] = _Running()
+        running.task = asyncio.create_task(self._execute(order, attempt, running))
+
+    async def _execute(self, order: Order, attempt: HeldAttempt, running: _Running) -> None:
+        began_us = self._clock.monotonic_us()
+        try:
+            ran = await self._run(
+                order, partial(_append_output, running), lambda: running.lease_end
+            )
+        except asyncio.CancelledError:
+            log.info("command terminated", run=attempt.execution_id)
+            if running.is_ending:  # a cancelled run stays open until this is reported
+                self._note(
+                    attempt, began_us, Ran(began=True, error="terminated", output=running.end)
+                )
+        except Exception as error:
+            secrets = order.secrets.values()
+            log_exception("failed to run a command", error, secrets, run=attempt.execution_id)
+            reason = redact(f"{type(error).__name__}: {error}", secrets)
+            self._note(attempt, began_us, Ran(began=False, error=reason))
+        else:
+            # The output is redacted as it is read. The node does not redact a worker's report.
+            reason = redact(ran.error, order.secrets.values())
+            self._note(attempt, began_us, structs.replace(ran, error=reason))
+        finally:
+            del self._running[attempt]
+            self._freed.set()
+
+    def _note(self, attempt: HeldAttempt, began_us: int, ran: Ran) -> None:
+        took_us = self._clock.monotonic_us() - began_us
+        self._journal.add(FinishedCommand(attempt.execution_id, attempt.attempt, took_us, ran))
+        self._ended.set()
+
+    # ---- reporting ---------------------------------------------------------------------------
+
+    async def _report_forever(self) -> None:
+        failures, output_sent_us = 0, self._clock.monotonic_us()
+        while True:
+            try:
+                async with asyncio.timeout(OUTPUT_INTERVAL_S):
+                    await self._ended.wait()
+            except TimeoutError:
+                pass
+            await asyncio.sleep(BATCH_DELAY_S)
+            self._ended.clear()
+            try:
+                while len(self._journal):
+                    await self._deliver()
+                if self._clock.monotonic_us() - output_sent_us >= OUTPUT_INTERVAL_S * 1e6:
+                    output_sent_us = self._clock.monotonic_us()
+                    await self._send_output()
+                failures = 0
+            except (NoNodeAvailable, Denied) as error:
+                if isinstance(error, Denied) and error.code not in _TRANSIENT_CODES:
+                    raise
+                await self._back_off(failures, str(error))
+                failures += 1
+
+    async def _deliver(self) -> None:
+        """Deliver the oldest results to the cluster. Results that arrive too late are dropped."""
+        results = self._journal.undelivered(REPORT_MAX)
+        response = await self._link.call(
+            "POST", f"{self._path}/report", Report(ended=tuple(results)), ReportResponse
+        )
+        if response.late:
+            log.info("results discarded as duplicate or reassigned", count=response.late)
+        self._journal.delivered(results)
+
+    async def _send_output(self) -> None:
+        wrote = []
+        for attempt, running in list(self._running.items())[:REPORT_MAX]:
+            if running.said:
+                wrote.append(CommandOutput(attempt.execution_id, attempt.attempt, running.said))
+                running.said = ""
+        if wrote:
+            await self._link.call(
+                "POST", f"{self._path}/report", Report(wrote=tuple(wrote)), ReportResponse
+            )
+
+
+def _cancel_once(task: asyncio.Task[None]) -> None:
+    """Cancel a command's task. A second cancellation would kill it without its grace period."""
+    if not task.cancelling():
+        task.cancel()
+
+
+def _append_output(running: _Running, text: str) -> None:
+    running.said = (running.said + text)[-OUTPUT_CHARS_MAX:]
+    running.end = (running.end + text)[-OUTPUT_CHARS_MAX:]

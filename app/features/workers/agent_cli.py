@@ -1,0 +1,167 @@
+"""The `chronos worker` command, which runs a cluster's commands on this machine."""
+
+from __future__ import annotations
+
+import re
+import socket
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.config.environment import client_environment
+from app.config.load import Config, load_config
+from engine.core.durations import parse_duration
+from engine.core.errors import ChronosError, InvalidDocument, Problem
+
+DATA: Final = Path("data/var/worker")
+REFUSED: Final = 1
+WRONG_USAGE: Final = 2
+_NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
+
+Labels = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--labels",
+        help=(
+            "Labels by which jobs select this worker, such as host=db1,region=eu. Defaults "
+            "to host=HOSTNAME."
+        ),
+    ),
+]
+Nodes = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--node", help=("URL of a node. Repeat it for each node. Defaults to CHRONOS_URL.")
+    ),
+]
+Name = Annotated[
+    str | None, typer.Option("--name", help=("Name of this worker. Defaults to the host name."))
+]
+Commands = Annotated[
+    str | None,
+    typer.Option(
+        "--commands",
+        help=("How commands may run (dispatcher.commands.modes): host, sandbox or both."),
+    ),
+]
+Users = Annotated[
+    str | None,
+    typer.Option(
+        "--users",
+        help=("Users as whom commands may run (dispatcher.commands.users). * allows any user."),
+    ),
+]
+Places = Annotated[
+    int, typer.Option("--places", min=1, help=("Maximum number of commands to run concurrently."))
+]
+DataDir = Annotated[
+    Path,
+    typer.Option(
+        "--data-dir",
+        help=("Directory in which results are stored until the cluster has received them."),
+    ),
+]
+Grace = Annotated[
+    str,
+    typer.Option(
+        "--grace",
+        help=("How long running commands may continue after the worker is asked to stop."),
+    ),
+]
+ConfigFile = Annotated[
+    Path | None,
+    typer.Option("--config", help=("YAML configuration file, in the same format as a node's.")),
+]
+
+
+def worker(
+    labels: Labels = None,
+    node: Nodes = None,
+    name: Name = None,
+    commands: Commands = None,
+    users: Users = None,
+    places: Places = 16,
+    data_dir: DataDir = DATA,
+    grace: Grace = "30s",
+    config: ConfigFile = None,
+) -> None:
+    """Run a cluster's commands on this machine until SIGTERM or SIGINT is received.
+
+    The worker authenticates with CHRONOS_API_KEY, the key in the file CHRONOS_API_KEY_FILE, or its
+    client certificate.
+    """
+    try:
+        allowed = load_config(config, _flags(commands, users))
+        url, key = client_environment()
+        host = socket.gethostname()
+        hostname = _NOT_IN_NAMES.sub("-", host).strip("-.") or "worker"
+        worker_labels = _labels(labels or []) or {"host": hostname}
+        grace_us = parse_duration(grace, "--grace")
+        _require_command_mode(allowed)
+    except InvalidDocument as error:
+        for problem in error.problems:
+            typer.echo(f"chronos: {problem}", err=True)
+        raise typer.Exit(WRONG_USAGE) from None
+    # Imported late, because validating the flags does not need the code that runs commands.
+    from app.features.workers.agent.main import WorkerOptions, serve
+    from app.node.logs import set_up_logging
+
+    set_up_logging(allowed.logging, data_dir)
+    settings = WorkerOptions(
+        name=name or hostname,
+        labels=worker_labels,
+        urls=[address if "://" in address else f"http://{address}" for address in node or [url]],
+        api_key=key,
+        places=places,
+        grace_s=grace_us / 1e6,
+        data_dir=data_dir,
+        config=allowed,
+    )
+    try:
+        code = serve(settings)
+    except (ChronosError, OSError) as error:
+        typer.echo(f"chronos: {error}", err=True)
+        code = REFUSED
+    raise typer.Exit(code)
+
+
+def _flags(commands: str | None, users: str | None) -> dict[str, Any]:
+    options = {"modes": commands, "users": users}
+    overrides = {name: value for name, value in options.items() if value is not None}
+    return {"dispatcher": {"commands": overrides}} if overrides else {}
+
+
+def _require_command_mode(config: Config) -> None:
+    """Refuse to start a worker that is not allowed to run any commands.
+
+    Raises:
+        InvalidDocument: no command mode is enabled.
+    """
+    if not config.dispatcher.commands.modes:
+        hint = "--commands host, sandbox or host,sandbox"
+        raise InvalidDocument([Problem("--commands", "this machine runs no commands yet", hint)])
+
+
+def _labels(values: Sequence[str]) -> dict[str, str]:
+    """Parse worker labels, given as comma-separated name=value pairs.
+
+    >>> _labels(["host=db1,region=eu", "disk=ssd"])
+    {'host': 'db1', 'region': 'eu', 'disk': 'ssd'}
+
+    Raises:
+        InvalidDocument: a label has no value.
+    """
+    parsed = {}
+    for part in ",".join(values).split(","):
+        if not part.strip():
+            continue
+        name, mark, value = part.strip().partition("=")
+        if not (name and mark and value):
+            problem = Problem(
+                "--labels", f"{part[:60]!r} is not a name=value label", "such as host=db1"
+            )
+            raise InvalidDocument([problem])
+        parsed[name] = value
+    return parsed

@@ -1,0 +1,175 @@
+"""REST routes that list workers for users, and that workers use to claim and report runs."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Annotated, Any, Final, TypeVar
+
+import msgspec
+from fastapi import Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of
+from app.api.deps import Key, actor_of, node_services, services_of
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import answer, fetched, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.workers.exchange import (
+    CLAIM_MAX,
+    REPORT_MAX,
+    WAIT_S_MAX,
+    Claim,
+    Register,
+    Report,
+    ReportResponse,
+)
+from app.features.workers.schemas import (
+    ClaimDocument,
+    Dismissed,
+    HandedOver,
+    Registered,
+    ReportTaken,
+    WorkerDocument,
+    WorkerReport,
+    Workers,
+)
+from engine.core.clock import rfc3339
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import Execution
+from engine.state.view import View
+from engine.state.workers import SILENCE_US, Worker, runs_by_worker
+
+router = ApiRouter(prefix="/api/v1/workers", needs="worker:run", tags=["workers"])
+
+RUNS_SHOWN: Final = 20
+BODY_MAX: Final = 32 << 20
+T = TypeVar("T")
+
+
+@router.get("", responses=documents(200, Envelope[Workers], 400))
+@needs("job:read")
+async def list_workers(request: Request) -> Response:
+    """List the workers, and the labels that waiting runs need but no worker has."""
+    services = services_of(request)
+    view, now = services.view, services.clock.now_us()
+    everyones = runs_by_worker(node_services(request).view.open_executions())
+    visible_runs = runs_by_worker(view.open_executions())
+    rows = [
+        _worker_document(view, worker, len(everyones[worker.name]), visible_runs[worker.name])
+        for worker in view.workers()
+    ]
+    missing = [
+        {"labels": demand.labels, "runs": demand.runs, "since": rfc3339(demand.since_us)}
+        for demand in view.missed_workers(now)
+    ]
+    return fetched(request, {"workers": rows, "missing": missing})
+
+
+def _worker_document(view: View, worker: Worker, running: int, runs: list[Execution]) -> Document:
+    return {
+        "name": worker.name,
+        "labels": dict(label.split("=", 1) for label in worker.labels),
+        "state": "silent" if worker.is_lost else "ready",
+        "version": worker.version,
+        "places": worker.places,
+        "running": running,
+        "runs": [_run_document(view, run) for run in islice(runs, RUNS_SHOWN)],
+        "since": rfc3339(worker.since_us),
+        "last_heard": rfc3339(worker.heard_us),
+    }
+
+
+def _run_document(view: View, execution: Execution) -> Document:
+    job = view.job(execution.job_id)
+    return {
+        "execution_id": execution.id,
+        "job_id": execution.job_id,
+        "job_name": job.name if job else "",
+        "namespace": job.namespace if job else "",
+        "started_at": rfc3339(execution.attempt_started_us),
+    }
+
+
+@router.put(
+    "/{name}",
+    responses=documents(200, Envelope[Registered], 400, 409, 503),
+    openapi_extra=json_body(WorkerDocument),
+)
+async def register_worker(request: Request, name: str, key: Key) -> Response:
+    """Register a worker.
+
+    Runs still held by an earlier process with the same worker name are marked as lost.
+    """
+    registration = await _read(request, Register)
+    await services_of(request).gate.workers.register(
+        name,
+        session=registration.session,
+        labels=registration.labels,
+        version=registration.version,
+        places=registration.places,
+        actor=actor_of(request),
+        request_id=key,
+    )
+    return answer({"name": name, "silence_s": SILENCE_US / 1e6})
+
+
+@router.post(
+    "/{name}/claim",
+    responses=documents(200, Envelope[HandedOver], 400, 404, 409, 503),
+    openapi_extra=json_body(ClaimDocument),
+)
+async def claim_runs(request: Request, name: str) -> Response:
+    """Claim runs that match this worker, waiting until some are available (long poll)."""
+    claim = await _read(request, Claim)
+    if not 0 <= claim.most <= CLAIM_MAX or not 0 <= claim.wait_s <= WAIT_S_MAX:
+        hint = f"request at most {CLAIM_MAX} runs, and wait at most {WAIT_S_MAX:g} seconds"
+        raise invalid("most", "or wait_s is out of range", hint)
+    desk = node_services(request).desk
+    return _typed_response(
+        await desk.claim(name, claim, actor_of(request), request.is_disconnected)
+    )
+
+
+@router.post(
+    "/{name}/report",
+    responses=documents(200, Envelope[ReportTaken], 400, 503),
+    openapi_extra=json_body(WorkerReport),
+)
+async def report_runs(request: Request, name: str) -> Response:
+    """Report a worker's finished commands, and the output of those still running.
+
+    An empty report serves as the worker's heartbeat.
+    """
+    report = await _read(request, Report)
+    if len(report.ended) > REPORT_MAX or len(report.wrote) > REPORT_MAX:
+        raise invalid("ended", "has too many entries", f"send at most {REPORT_MAX} per report")
+    late = await node_services(request).desk.report(name, report, actor_of(request))
+    return _typed_response(ReportResponse(late))
+
+
+@router.delete("/{name}", responses=documents(200, Envelope[Dismissed], 400, 404, 409, 503))
+async def dismiss_worker(
+    request: Request,
+    name: str,
+    session: Annotated[
+        str, Query(description=("Session ID of the worker process that is shutting down."))
+    ] = "",
+) -> Response:
+    """Deregister a worker. The runs that it still held are retried immediately."""
+    await node_services(request).desk.dismiss(name, session, actor_of(request))
+    return answer({"name": name})
+
+
+async def _read(request: Request, kind: type[T]) -> T:
+    try:
+        return msgspec.json.decode(await body_of(request, BODY_MAX), type=kind)
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise invalid("body", f"cannot be parsed: {error}", "see /openapi.json") from error
+
+
+def _typed_response(data: Any) -> Response:
+    """Encode a typed worker message and wrap it in the standard response envelope."""
+    text = msgspec.json.encode(data)
+    body = b'{"success":true,"data":' + text + b',"error":null}'
+    return Response(body, media_type="application/json")

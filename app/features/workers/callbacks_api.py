@@ -1,0 +1,174 @@
+"""Callback routes for asynchronous targets, which keep working after responding with 202.
+
+Each request to a target includes a token that is valid for that attempt, so no API key is needed.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from starlette.datastructures import Headers
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of, content_type, read_object, text_of
+from app.api.deps import node_services
+from app.api.envelope import Envelope, documents, json_body
+from app.api.middleware.authenticate import presented_credential
+from app.api.problems import Refusal, answer, invalid
+from app.api.routing import ApiRouter
+from app.features.executions.api import catch_up, find_execution
+from app.features.workers.callbacks import AttemptRef, attempt_of
+from app.features.workers.schemas import Completion, Noted, Words
+from app.node.services import Services
+from engine.core.errors import Problem
+from engine.dispatch.http.async_targets import TOKEN_HEADER
+from engine.dispatch.step_outputs import reply_output, with_output
+from engine.model.jobs.job import Document
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.workers import Said
+from engine.state.rules.pings import RUN_OUTPUT_MAX
+
+router = ApiRouter(prefix="/api/v1/executions", needs="", tags=["executions"])
+
+READ_MAX: Final = 1 << 20
+_OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.FAILED}
+
+
+def _optional_body(model: Any) -> dict[str, Any]:
+    extra = json_body(model)
+    extra["requestBody"]["required"] = False
+    return extra
+
+
+@router.post(
+    "/{execution_id}/complete",
+    responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
+    openapi_extra=_optional_body(Completion),
+)
+async def complete_execution(request: Request, execution_id: str) -> Response:
+    """Report that an asynchronous attempt has finished. An empty body means success."""
+    services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
+    report = await _read_report(request, "output", ("status", "error", "output"))
+    status = report.get("status") or ("failed" if report.get("error") else "success")
+    if status not in _OUTCOMES:
+        raise invalid("status", f"{str(status)[:60]!r} is unknown", "success or failed")
+    failed = status == "failed"
+    result = AttemptResult(
+        execution_id=execution_id,
+        attempt=attempt.number,
+        outcome=_OUTCOMES[status],
+        started_us=0,
+        finished_us=0,
+        error=(report.get("error") or "the target reported a failure")[:RUN_OUTPUT_MAX]
+        if failed
+        else "",
+        response=report.get("output", "")[-RUN_OUTPUT_MAX:],
+    )
+    execution = services.view.execution(execution_id)
+    if execution is None or execution.captures_output:  # a follower may not know the run yet
+        result = with_output(result, reply_output(report.get("output", "")))
+    if await services.target_reports.take(result, _token(request)):
+        return _report_response(attempt, status)
+    return await _late_report_response(services, attempt, status)
+
+
+@router.post(
+    "/{execution_id}/heartbeat", responses=documents(200, Envelope[Noted], 400, 401, 409, 503)
+)
+async def note_heartbeat(request: Request, execution_id: str) -> Response:
+    """Report that an asynchronous attempt is still running."""
+    return await _report_progress(request, execution_id, "")
+
+
+@router.post(
+    "/{execution_id}/log",
+    responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
+    openapi_extra=json_body(Words),
+)
+async def log_execution(request: Request, execution_id: str) -> Response:
+    """Append text to the live log of a running attempt."""
+    _authenticate_attempt(request, execution_id)  # authenticate before reading the body
+    report = await _read_report(request, "text", ("text",))
+    return await _report_progress(request, execution_id, report.get("text", "")[-RUN_OUTPUT_MAX:])
+
+
+async def _report_progress(request: Request, execution_id: str, text: str) -> Response:
+    services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
+    if await services.target_reports.take(
+        Said(execution_id, attempt.number, text), _token(request)
+    ):
+        return _report_response(attempt, "running")
+    return await _late_report_response(services, attempt, "")
+
+
+def _token(request: Request) -> str:
+    return request.headers.get(TOKEN_HEADER) or presented_credential(Headers(scope=request.scope))
+
+
+def _authenticate_attempt(request: Request, execution_id: str) -> AttemptRef:
+    """Return the attempt that a callback request's token was issued for.
+
+    Raises:
+        Refusal: UNAUTHENTICATED if the token is missing, invalid or for another run.
+    """
+    token = _token(request)
+    attempt = attempt_of(token, node_services(request).keyring) if token else None
+    if attempt is None or attempt.execution_id != execution_id:
+        reason = (
+            "is for another execution"
+            if attempt
+            else ("is missing or was not issued by this cluster")
+        )
+        hint = f"send back the {TOKEN_HEADER} header of the request that started the work"
+        raise Refusal("UNAUTHENTICATED", f"the token {reason}", [Problem("token", reason, hint)])
+    return attempt
+
+
+async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
+    """Read a callback body: JSON with the allowed fields, or plain text for the field `alone`."""
+    body = await body_of(request, READ_MAX)
+    if not body.strip():
+        return {}
+    if content_type(request) == "text/plain" or not body.lstrip().startswith(b"{"):
+        return {alone: text_of(request, body)}
+    report = await read_object(request)
+    for name, value in report.items():
+        if name not in allowed:
+            raise invalid(name, "is not a known field", f"one of {', '.join(allowed)}")
+        if not isinstance(value, str):
+            raise invalid(name, "is not a string", "a text")
+    return report
+
+
+def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False) -> Response:
+    return answer(
+        {
+            "execution_id": attempt.execution_id,
+            "attempt": attempt.number,
+            "status": status,
+            "repeated": repeated,
+        }
+    )
+
+
+async def _late_report_response(services: Services, attempt: AttemptRef, status: str) -> Response:
+    """Handle a report for an attempt that has already ended. Repeating its result is allowed.
+
+    Raises:
+        Refusal: CONFLICT if the report does not repeat the recorded result.
+    """
+    await catch_up(services)
+    execution = await find_execution(services, attempt.execution_id)
+    ended: Document | None = next(
+        (detail for detail in execution["attempts_detail"] if detail["attempt"] == attempt.number),
+        None,
+    )
+    if ended is not None and ended["outcome"] == status:
+        return _report_response(attempt, status, repeated=True)
+    became = f"ended as {ended['outcome']}" if ended else "is over"
+    if ended and ended["error"]:
+        became += f": {ended['error']}"
+    suffix = f"; the execution is {execution['status']}, at attempt {execution['attempts']}"
+    message = f"attempt {attempt.number} {became}{suffix}"
+    raise Refusal("CONFLICT", message, [Problem("attempt", became, "there is nothing to do")])

@@ -1,0 +1,100 @@
+"""Batches the reports that targets send after they have responded to an attempt.
+
+A report is acknowledged once it is committed to the Raft log.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+import structlog
+
+from app.writes.gathering import RequestBatcher
+from app.writes.proposer import Proposer
+from engine.core.errors import ChronosError
+from engine.core.ids import ExecutionId, new_request_id
+from engine.dispatch.secrets.redactor import credentials_of, redact, redact_result
+from engine.dispatch.secrets.substitution import OpenConnection, OpenSecret, await_secrets
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import AttemptResult
+from engine.state.messages.workers import ReportAttempts, Said
+from engine.state.view import View
+
+log = structlog.get_logger(__name__)
+
+
+class TargetReports:
+    """Accepts target reports on any node, batching thousands into a few Raft log entries."""
+
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        open_secret: OpenSecret,
+        open_connection: OpenConnection,
+    ):
+        self._proposer = proposer
+        self._view = view
+        self._open_secret = open_secret
+        self._open_connection = open_connection
+        self._gathering = RequestBatcher(self._propose)
+
+    async def take(self, report: AttemptResult | Said, token: str) -> bool:
+        """Redact and record a report, and return whether its attempt was still running.
+
+        Args:
+            report: the attempt's result, or text for its log.
+            token: the attempt's callback token, which is redacted too.
+
+        Raises:
+            ChronosError: there is no leader. The target must send the report again.
+        """
+        if isinstance(report, Said):
+            if report.text:
+                secrets = (token, *await self._secrets(report.execution_id))
+                report = report._replace(text=redact(report.text, secrets))
+        elif report.error or report.response:
+            report = redact_result(report, (token, *await self._secrets(report.execution_id)))
+        return await self._gathering.take(report)
+
+    async def _secrets(self, execution_id: ExecutionId) -> list[str]:
+        """Return the current values of the secrets that a run has sent to its target."""
+        if self._view.execution(execution_id) is None:  # a follower may not know the run yet
+            await self._proposer.barrier()
+        execution = self._view.execution(execution_id)
+        if execution is None or (job := self._view.sent_by(execution)) is None:
+            return []
+        spec = job_with_change(job, execution.change).spec
+        readers = [partial(self._secret, name) for name in spec.secrets]
+        if spec.webhook.connection:
+            readers.append(partial(self._credentials, spec.webhook.connection))
+        values: list[str] = []
+        for read in readers:
+            try:
+                values += await await_secrets(read)
+            except ChronosError as error:  # refusing the report would lose the result of the work
+                log.warning("cannot read a secret to redact it", run=execution_id, error=str(error))
+        return values
+
+    def _secret(self, name: str) -> tuple[str, ...]:
+        return (self._open_secret(name).value,)
+
+    def _credentials(self, name: str) -> tuple[str, ...]:
+        return credentials_of(self._open_connection(name))
+
+    async def _propose(self, reports: list[AttemptResult | Said]) -> list[bool]:
+        results = [
+            index for index, report in enumerate(reports) if isinstance(report, AttemptResult)
+        ]
+        outputs = [index for index, report in enumerate(reports) if isinstance(report, Said)]
+        command = ReportAttempts(
+            results=tuple(report for report in reports if isinstance(report, AttemptResult)),
+            said=tuple(report for report in reports if isinstance(report, Said)),
+        )
+        late = await self._proposer.propose(command, "", new_request_id())
+        indexes = [
+            *results,
+            *outputs,
+        ]  # the command's order, which the indexes in its result refer to
+        are_late = {indexes[number] for number in late}
+        return [index not in are_late for index in range(len(reports))]

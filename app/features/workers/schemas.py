@@ -1,0 +1,164 @@
+"""API models for workers, and for reports on attempts that run outside the nodes."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+
+
+class WorkerRun(Shape):
+    """A run that a worker is currently executing."""
+
+    execution_id: str
+    job_id: str
+    job_name: str
+    namespace: str
+    started_at: str | None
+
+
+class Worker(Shape):
+    """A worker: a machine that runs commands for the cluster."""
+
+    name: str
+    labels: dict[str, str]
+    state: Literal["ready", "silent"] = Field(
+        description=(
+            "`silent` means that the worker has not been heard from for 30 seconds, and its "
+            "attempts are considered lost."
+        )
+    )
+    version: str
+    places: int = Field(description="Number of commands that the worker can run concurrently.")
+    running: int = Field(
+        description=(
+            "Number of commands that the worker is running, including those you may not see."
+        )
+    )
+    runs: list[WorkerRun] = Field(
+        description=("The first of the worker's current runs that you are allowed to see.")
+    )
+    since: str | None
+    last_heard: str | None
+
+
+class MissingWorker(Shape):
+    """Runs that are waiting because no worker has the labels that they need."""
+
+    labels: str
+    runs: int
+    since: str | None
+
+
+class Workers(Shape):
+    """All workers sorted by name, and the runs that no available worker can take."""
+
+    workers: list[Worker]
+    missing: list[MissingWorker]
+
+
+class WorkerDocument(Shape):
+    """A worker's registration. `session` is a random string that identifies its process."""
+
+    session: str
+    labels: dict[str, str]
+    version: str = ""
+    places: int = 1
+
+
+class Registered(Shape):
+    """Confirmation that a process is registered as a worker."""
+
+    name: str
+    silence_s: float = Field(
+        description=("Seconds without contact after which the worker loses its runs.")
+    )
+
+
+class ClaimDocument(Shape):
+    """A worker's request to claim runs, as sent by `chronos worker`."""
+
+    session: str
+    turn: int = Field(
+        description=(
+            "Sequence number of the claim. If a response is lost, repeat the claim with the same "
+            "number."
+        )
+    )
+    most: int = 1
+    wait_s: float = 0.0
+    index: int = 0
+    holds: list[list[Any]] = Field(
+        [],
+        description=(
+            "The attempts that the worker is running, as pairs of execution ID and attempt number."
+        ),
+    )
+
+
+class HandedOver(Shape):
+    """The response to a worker's claim: which commands to start and which to stop."""
+
+    index: int
+    turn: int = Field(description="Sequence number to use for the next claim.")
+    orders: list[dict[str, Any]]
+    stop: list[list[Any]]
+    fenced: list[list[Any]] = Field(
+        description=(
+            "Attempts that another worker could repeat, which must be terminated before "
+            "their lease expires. They are taken from `orders`, or from `holds` if `most` "
+            "and `wait_s` are 0."
+        )
+    )
+    lease_s: float = Field(
+        description=("Seconds from the request until the lease of the `fenced` attempts expires.")
+    )
+
+
+class WorkerReport(Shape):
+    """A worker's report of finished commands and of new output."""
+
+    ended: list[dict[str, Any]] = Field([])
+    wrote: list[dict[str, Any]] = Field([])
+
+
+class ReportTaken(Shape):
+    """The number of entries in a worker's report that arrived too late to count."""
+
+    late: int
+
+
+class Dismissed(Shape):
+    """Confirmation that a worker was deregistered."""
+
+    name: str
+
+
+class Completion(Shape):
+    """The final result of an attempt whose target continued working after responding."""
+
+    status: Literal["success", "failed"] = "success"
+    error: str = Field("", description="Why the attempt failed.")
+    output: str = Field(
+        "", description=("Output of the attempt. The end of it is stored with the run.")
+    )
+
+
+class Words(Shape):
+    """A progress message from a target that is still working on an attempt."""
+
+    text: str = ""
+
+
+class Noted(Shape):
+    """Confirmation of a target's report on an attempt.
+
+    `repeated` is true if the attempt had already ended with the same result.
+    """
+
+    execution_id: str
+    attempt: int
+    status: str
+    repeated: bool = False

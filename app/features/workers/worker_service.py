@@ -1,0 +1,404 @@
+"""Hands runs to workers and accepts their reports.
+
+Any node can do this, because the Raft log records which worker has which attempt.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
+from typing import Final
+
+import structlog
+
+from app.features.workers.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
+from app.node.event_stream import Follower
+from app.writes.gathering import RequestBatcher
+from app.writes.proposer import Proposer
+from engine.core.clock import SECOND_US, Clock
+from engine.core.errors import ChronosError
+from engine.core.ids import ExecutionId
+from engine.dispatch.commands import Order, order_of
+from engine.dispatch.dispatcher import Request, Unsendable
+from engine.dispatch.outbox import Batches, encoded_size_max
+from engine.dispatch.protocols.command import OnLive, result_of_run
+from engine.dispatch.secrets.substitution import (
+    OpenSecret,
+    await_secrets,
+    no_connections,
+    with_server,
+)
+from engine.guard.caller import access_of
+from engine.guard.need import target_needs
+from engine.model.credentials.references import uses_level_4_syntax
+from engine.model.jobs.job import Guarantee
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
+from engine.state.messages import Committed
+from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
+from engine.state.messages.pings import RunReported
+from engine.state.messages.workers import (
+    AttemptLeased,
+    ClaimAttempts,
+    DismissWorker,
+    NoteWorkers,
+    ReportAttempts,
+    Said,
+)
+from engine.state.view import View
+from engine.state.workers import SILENCE_US, Worker
+
+log = structlog.get_logger(__name__)
+
+LIVENESS_INTERVAL_S: Final = 5.0
+"""Seconds between Raft log entries that record which workers are alive."""
+RUN_PERMISSION: Final = "worker:run"
+USE_SECRET_PERMISSION: Final = "secret:use"
+OUTDATED_VERSIONS: Final = ("", "0.1.0")
+"""Worker versions that do not support the full syntax of references in job fields."""
+
+
+class WorkerService:
+    """Serves the claims and reports of workers.
+
+    `take` is called in the Raft tick thread. Everything else runs on the API's event loop.
+
+    Args:
+        proposer: writes to the Raft log.
+        view: the committed cluster state.
+        clock: the node's clock.
+        open_secret: returns the secrets that commands refer to.
+        on_live: called with the output of running commands.
+    """
+
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        clock: Clock,
+        open_secret: OpenSecret,
+        on_live: OnLive = lambda _execution, _attempt, _text: None,
+    ):
+        self._proposer = proposer
+        self._view = view
+        self._clock = clock
+        self._open_secret = open_secret
+        self._on_live = on_live
+        self._followers: set[Follower] = set()
+        self._heard: set[str] = set()
+        self._liveness_task: asyncio.Task[None] | None = None
+        self._confirmations = RequestBatcher(self._confirm)
+        self._is_over = False
+
+    def stop(self) -> None:
+        """End all waiting long polls because the node is stopping. Thread-safe."""
+        self._is_over = True
+        for follower in tuple(self._followers):
+            follower.wake()
+
+    def take(self, committed: Committed) -> None:
+        """Publish live output from a committed entry and wake waiting workers. Never blocks."""
+        if not self._view.has_workers:
+            return
+        for event in committed.events:
+            if type(event) is RunReported and (lease := event.execution.lease) and lease.worker:
+                self._on_live(event.execution.id, event.execution.attempt, event.text)
+        if self._followers and any(map(_concerns_workers, committed.events)):
+            for follower in tuple(self._followers):
+                follower.wake()
+
+    async def claim(
+        self,
+        name: str,
+        asked: Claim,
+        actor: str,
+        is_disconnected: Callable[[], Awaitable[bool]] | None = None,
+    ) -> ClaimResponse:
+        """Wait until a worker has runs to start or attempts to stop, and return them.
+
+        A long poll outlives a worker that is killed, so it takes no runs once `is_disconnected`.
+
+        Raises:
+            Refused: the worker does not exist, or another process has taken over its name.
+            ChronosError: there is no leader.
+        """
+        self._note(name, actor)
+        arrived_us = self._clock.monotonic_us()
+        if renewed := await self._renew(name, asked):
+            return renewed
+        until_us, turn = arrived_us + int(asked.wait_s * 1e6), asked.turn
+        with self._following() as follower:
+            while True:
+                if stop := self._to_stop(name, asked):
+                    return ClaimResponse(self._view.applied_index, turn, stop=stop)
+                worker = self._view.worker(name)
+                is_it = worker is not None and worker.session == asked.session
+                if worker is not None and is_it:
+                    # another node claimed further, and its response was lost
+                    turn = max(turn, worker.turn)
+                if (
+                    worker is None
+                    or not is_it
+                    or self._should_claim(worker, turn, asked.most, actor)
+                ):
+                    if is_disconnected is not None and await is_disconnected():
+                        return ClaimResponse(self._view.applied_index, turn)
+                    lease_s = (self._clock.monotonic_us() - arrived_us + SILENCE_US) / 1e6
+                    claimed, orders = await self._claim(name, asked, turn, actor)
+                    turn += bool(claimed)
+                    if orders:
+                        fenced = await self._fence_orders(name, orders)
+                        index = self._view.applied_index
+                        return ClaimResponse(index, turn, orders, fenced=fenced, lease_s=lease_s)
+                    if claimed:  # every claimed run had ended or could not be sent
+                        continue
+                left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
+                if left_us <= 0 or not await follower.wait(left_us / 1e6):
+                    return ClaimResponse(self._view.applied_index, turn)
+
+    def _should_claim(self, worker: Worker, turn: int, most: int, actor: str) -> bool:
+        """Return whether a claim would get runs, repeat a lost response or update namespaces."""
+        namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
+        is_repeated = worker.turn == turn and bool(worker.given)
+        is_outdated = namespaces != worker.scope and self._view.level() >= 4
+        return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
+
+    async def _claim(
+        self, name: str, claim: Claim, turn: int, actor: str
+    ) -> tuple[list[ExecutionId], tuple[Order, ...]]:
+        """Claim runs for a worker, and return their IDs and the orders that can be sent."""
+        namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
+        command = ClaimAttempts(
+            worker=name,
+            session=claim.session,
+            turn=turn,
+            most=claim.most,
+            namespaces=tuple(sorted(namespaces.names)),
+            others=namespaces.others,
+        )
+        claimed = await self._proposer.propose(command, actor, "")
+        executions = [self._view.execution(execution_id) for execution_id in claimed]
+        orders, refused = [], []
+        for execution in executions:
+            if execution is None or not _is_leased_to(execution, name):
+                continue  # cancelled since it was claimed
+            try:
+                orders.append(await self._order(execution, name, actor))
+            except ChronosError as error:
+                refused.append(self._unsendable(execution, error))
+        if refused:
+            await self._proposer.propose(
+                ReportAttempts(worker=name, results=tuple(refused)), actor, ""
+            )
+        return claimed, tuple(orders)
+
+    async def _order(self, execution: Execution, name: str, actor: str) -> Order:
+        """Build a worker's order for a run, once the secrets that it may use are available."""
+        job = self._view.sent_by(execution)
+        if job is None:
+            raise ChronosError("its job was deleted")
+        if execution.stop_reason:
+            raise ChronosError("its run was cancelled")
+        access = access_of(actor)
+        for need in target_needs(job.spec):
+            if need.permission == USE_SECRET_PERMISSION and not access.permits(need):
+                scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
+                reason = (
+                    f"its worker is not allowed to use secrets: the worker's key needs {USE_SECRET_PERMISSION} "
+                    f"{scope}"
+                )
+                raise Unsendable(reason, is_final=True)
+        request = Request(execution=execution, job=job_with_change(job, execution.change))
+        worker = self._view.worker(name)
+        if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
+            reason = "it uses syntax that an outdated worker would pass on incorrectly"
+            raise Unsendable(f"{reason}; upgrade the worker {name}", is_final=True)
+        return await await_secrets(
+            lambda: order_of(with_server(request, self._open_secret, no_connections)[0])
+        )
+
+    def _unsendable(self, execution: Execution, error: ChronosError) -> AttemptResult:
+        is_final = isinstance(error, Unsendable) and error.is_final
+        return AttemptResult(
+            execution_id=execution.id,
+            attempt=execution.attempt,
+            outcome=AttemptOutcome.FAILED,
+            started_us=execution.attempt_started_us,
+            finished_us=max(execution.attempt_started_us, self._clock.now_us()),
+            error=f"the command cannot be sent: {error}",
+            reached=False,
+            retry_after_us=None if is_final else 0,
+        )
+
+    def _to_stop(self, name: str, claim: Claim) -> tuple[HeldAttempt, ...]:
+        """Return the attempts that a worker should stop because they are no longer wanted.
+
+        Return none if this node's state is older than what the worker has seen.
+        """
+        if self._view.applied_index < claim.index:
+            return ()
+        runs = ((attempt, self._held(name, attempt)) for attempt in claim.holds)
+        return tuple(attempt for attempt, run in runs if run is None or run.stop_reason)
+
+    def _held(self, name: str, attempt: HeldAttempt) -> Execution | None:
+        execution = self._view.execution(attempt.execution_id)
+        is_it = execution is not None and execution.attempt == attempt.attempt
+        return execution if execution and is_it and _is_leased_to(execution, name) else None
+
+    async def report(self, name: str, report: Report, actor: str) -> int:
+        """Write a worker's report to the Raft log, and return how many items arrived too late.
+
+        Raises:
+            ChronosError: there is no leader. The worker must send the whole report again.
+        """
+        self._note(name, actor)
+        results = self._results(name, report)
+        if len(results) < len(report.ended):  # another node may have just assigned these runs
+            await self._proposer.barrier()
+            results = self._results(name, report)
+        late = len(report.ended) - len(results)
+        outputs = tuple(
+            Said(output.execution_id, output.attempt, output.text) for output in report.wrote
+        )
+        batches = Batches()
+        for result in results:
+            batches.add([result], encoded_size_max(result))
+        while batch := batches.pop():
+            late += await self._propose(ReportAttempts(worker=name, results=tuple(batch)), actor)
+        if outputs:
+            late += await self._propose(ReportAttempts(worker=name, said=outputs), actor)
+        return late
+
+    async def _propose(self, command: ReportAttempts, actor: str) -> int:
+        return len(await self._proposer.propose(command, actor, ""))
+
+    def _results(self, name: str, report: Report) -> list[AttemptResult]:
+        """Return the reported results of those attempts that this node knows the worker has."""
+        results = (self._result(name, ended) for ended in report.ended)
+        return [result for result in results if result is not None]
+
+    def _result(self, name: str, ended: FinishedCommand) -> AttemptResult | None:
+        execution = self._held(name, HeldAttempt(ended.execution_id, ended.attempt))
+        job = self._view.sent_by(execution) if execution else None
+        if execution is None or job is None:
+            return None
+        request = Request(execution=execution, job=job_with_change(job, execution.change))
+        order, started_us = order_of(request), execution.attempt_started_us
+        # The worker's clock may report more time than has passed since the assignment.
+        took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
+        return result_of_run(request, order, order.command, ended.ran, started_us, took_us)
+
+    async def dismiss(self, name: str, session: str, actor: str) -> None:
+        """Remove a worker that is shutting down, so that its remaining attempts are retried.
+
+        Raises:
+            Refused: the worker does not exist, or another process has taken over its name.
+        """
+        await self._proposer.propose(DismissWorker(worker=name, session=session), actor, "")
+
+    # ---- leases ------------------------------------------------------------------------------
+
+    async def _renew(self, name: str, claim: Claim) -> ClaimResponse | None:
+        """Return the response to a claim that renews leases, or None for any other claim."""
+        if claim.most or claim.wait_s or not claim.holds or self._view.level() < 4:
+            return None
+        await self._confirmations.take(name)  # which also brings the view up to date
+        worker = self._view.worker(name)
+        if worker is None or worker.session != claim.session:
+            return None
+        return ClaimResponse(
+            self._view.applied_index,
+            claim.turn,
+            stop=self._to_stop(name, claim),
+            fenced=self._repeatable(name, claim.holds),
+            lease_s=SILENCE_US / 1e6,
+        )
+
+    async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[HeldAttempt, ...]:
+        """Return the orders that need a lease, after recording that the worker is alive."""
+        if self._view.level() < 4:  # an older node would count an expired lease as a failure
+            return ()
+        fenced = self._repeatable(
+            name, (HeldAttempt(new.execution_id, new.attempt) for new in orders)
+        )
+        worker = self._view.worker(name)
+        # The Raft log does not count a repeated claim as a sign that the worker is alive.
+        if fenced and worker and self._clock.now_us() - worker.heard_us > SECOND_US:
+            await self._confirmations.take(name)
+        return fenced
+
+    def _repeatable(self, name: str, attempts: Iterable[HeldAttempt]) -> tuple[HeldAttempt, ...]:
+        """Return the attempts that another worker could repeat if this one stops responding."""
+        other_labels = {worker.labels for worker in self._view.workers() if worker.name != name}
+        repeatable = []
+        for attempt in attempts:
+            execution = self._held(name, attempt)
+            job = execution and (self._view.job(execution.job_id) or self._view.sent_by(execution))
+            if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
+                required = set(job.spec.labels)
+                if any(required.issubset(labels) for labels in other_labels):
+                    repeatable.append(attempt)
+        return tuple(repeatable)
+
+    async def _confirm(self, names: list[str]) -> list[str]:
+        """Record in the Raft log that these workers are alive."""
+        await self._proposer.propose(NoteWorkers(heard=tuple(sorted(set(names)))), "", "")
+        return names
+
+    # ---- worker liveness ----
+
+    def _note(self, name: str, actor: str) -> None:
+        """Record within a few seconds that a worker is alive, if the caller registered it.
+
+        Otherwise another team's key could keep a dead worker's runs from being reassigned.
+        """
+        worker = self._view.worker(name)
+        if worker is None or worker.by != actor:
+            return
+        self._heard.add(name)
+        if self._liveness_task is None:
+            self._liveness_task = asyncio.create_task(self._flush_liveness())
+
+    async def _flush_liveness(self) -> None:
+        try:
+            while self._heard:
+                seen, self._heard = self._heard, set()
+                alive = tuple(sorted(name for name in seen if self._view.worker(name)))
+                if alive:
+                    try:
+                        command = NoteWorkers(heard=alive)
+                        await self._proposer.propose(command, "", "")
+                    except ChronosError as error:
+                        log.warning("worker liveness not recorded", error=str(error))
+                await asyncio.sleep(LIVENESS_INTERVAL_S)
+        finally:
+            self._liveness_task = None
+
+    @contextmanager
+    def _following(self) -> Iterator[Follower]:
+        follower = Follower()
+        self._followers.add(follower)
+        try:
+            yield follower
+        finally:
+            self._followers.discard(follower)
+
+
+def _is_leased_to(execution: Execution, name: str) -> bool:
+    """Return whether a run is currently running on the named worker."""
+    lease = execution.lease
+    return execution.status is Status.RUNNING and lease is not None and lease.worker == name
+
+
+def _concerns_workers(event: object) -> bool:
+    kind = type(event)
+    if kind is ExecutionAdded or kind is ExecutionQueued:
+        # the exact type was checked
+        return bool(event.execution.wants)  # type: ignore[attr-defined]
+    if isinstance(event, AttemptLeased):
+        return bool(event.execution.stop_reason)
+    if kind is ExecutionEnded:
+        lease = event.execution.lease  # type: ignore[attr-defined]  # as above
+        return lease is not None and event.status is Status.CANCELLED  # type: ignore[attr-defined]  # as above
+    return False

@@ -1,0 +1,72 @@
+"""Registers workers: processes on other machines that run commands for the cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+from pydantic import ValidationError
+
+from app.writes.proposer import Proposer
+from engine.core.errors import InvalidDocument, Problem
+from engine.guard.caller import access_of
+from engine.model.targets.command import Command
+from engine.model.validation.checked import problem_of
+from engine.state.messages.workers import RegisterWorker
+
+SLOTS_MAX: Final = 10_000
+_NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+
+
+class Workers:
+    """Write operations on workers."""
+
+    def __init__(self, proposer: Proposer):
+        self._proposer = proposer
+
+    async def register(
+        self,
+        name: str,
+        *,
+        session: str,
+        labels: Mapping[str, str],
+        version: str,
+        places: int,
+        actor: str,
+        request_id: str,
+    ) -> None:
+        """Register a process as the worker with the given name.
+
+        Raises:
+            InvalidDocument: the name, the labels or the number of slots is invalid.
+            Refused: the name is registered to another API key.
+        """
+        problems = []
+        if not _NAME.fullmatch(name):
+            hint = "use 1 to 64 letters, digits, '.', '_' or '-'"
+            problems.append(Problem("name", f"{name[:70]!r} is not a valid name", hint))
+        if not session or len(session) > 64:
+            problems.append(Problem("session", "is missing or too long", "random text"))
+        if not 1 <= places <= SLOTS_MAX:
+            hint = f"use a number from 1 to {SLOTS_MAX:,}"
+            problems.append(Problem("places", f"{places} is out of range", hint))
+        if not labels:
+            problems.append(Problem("labels", "are missing", "host=db1"))
+        try:  # labels that are invalid in a job could never be selected
+            Command.model_validate({"run": "true", "labels": dict(labels)})
+        except ValidationError as error:
+            problems += [problem_of(detail, Command) for detail in error.errors()]
+        if problems:
+            raise InvalidDocument(problems)
+        scope = access_of(actor).where_unconditional("worker:run")
+        command = RegisterWorker(
+            worker=name,
+            session=session,
+            labels=tuple(sorted(f"{key}={value}" for key, value in labels.items())),
+            version=version[:40],
+            places=places,
+            namespaces=tuple(sorted(scope.names)),
+            others=scope.others,
+        )
+        await self._proposer.propose(command, actor, request_id)

@@ -1,0 +1,396 @@
+"""REST routes for workflows (jobs defined as a graph of steps) and their runs."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import read_fields, read_object
+from app.api.deps import (
+    Cursor,
+    IfVersion,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    find_job,
+    job_response,
+    node_services,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body, optional_body, patch_body
+from app.api.merge import merged, retry_on_version_conflict
+from app.api.problems import answer, fetched, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.executions.api import (
+    catch_up,
+    find_execution,
+    inputs_of,
+    page_of_job,
+    read_inputs,
+)
+from app.features.executions.schemas import RunInputs
+from app.features.jobs.edit_api import Comment, JobEdit, replace_job
+from app.features.workflows.resume import ResumePlanner
+from app.features.workflows.runs import describe_finished_run, describe_open_run, summary
+from app.features.workflows.schemas import (
+    Restart,
+    StepAnswer,
+    Workflow,
+    WorkflowDocument,
+    WorkflowRun,
+    WorkflowRuns,
+    Workflows,
+)
+from app.features.workflows.worker_results import open_results
+from app.node.services import Services
+from app.writes.refused import Refused
+from engine.core.errors import Problem
+from engine.core.ids import requested_execution_id
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document, Job
+from engine.model.runs.trace_context import TRACEPARENT
+from engine.model.validation.reader import one_of
+from engine.model.workflows.workflow import graph_of
+from engine.model.workflows.workflow_document import as_job, as_workflow, workflow_field_paths
+
+router = ApiRouter(
+    prefix="/api/v1/workflows",
+    needs="job:read",
+    tags=["workflows"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.get("", responses=documents(200, Envelope[Workflows], 400))
+async def list_workflows(
+    request: Request,
+    namespace: str = "",
+    q: Annotated[
+        str, Query(description="Only workflows whose name contains all of these words.")
+    ] = "",
+    limit: Limit = 100,
+    offset: Offset = 0,
+) -> Response:
+    """List workflows, sorted by namespace and name."""
+    services = services_of(request)
+    terms = q.casefold().split()
+    workflows = [
+        job
+        for job in services.view.jobs()
+        if job.spec.is_workflow
+        and namespace in ("", job.namespace)
+        and all(term in job.name.casefold() for term in terms)
+    ]
+    page = [_workflow_document(services, job) for job in workflows[offset : offset + limit]]
+    return fetched(request, {"workflows": page, "total": len(workflows)})
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(201, Envelope[Workflow], 400, 409, 503, dry_run=Envelope[Workflow]),
+    openapi_extra=json_body(WorkflowDocument),
+)
+@needs("workflow:create")
+async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Response:
+    """Create a workflow.
+
+    With `dry_run`, the workflow is only validated and the status is 200.
+    """
+    services = services_of(request)
+    document = as_job(await read_object(request))
+    with workflow_field_paths():
+        jobs = await services.gate.jobs.create(
+            [document], actor=actor_of(request), request_id=key, dry_run=dry_run
+        )
+    headers = {} if dry_run else {"Location": f"/api/v1/workflows/{jobs[0].id}"}
+    return answer(_workflow_document(services, jobs[0]), 200 if dry_run else 201, headers)
+
+
+@router.put(
+    "/{ref:jobref}",
+    responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
+    openapi_extra=json_body(WorkflowDocument),
+)
+@needs("workflow:update")
+async def update_workflow(
+    request: Request,
+    ref: str,
+    key: Key,
+    if_version: IfVersion,
+    comment: Comment = "",
+    dry_run: bool = False,
+) -> Response:
+    """Replace a workflow.
+
+    Runs in progress finish with the version that they started with.
+    """
+    job = _find(request, ref)
+    edit = JobEdit(as_job(await read_object(request)), if_version, comment, dry_run)
+    return await _replace_workflow(request, job, edit, key)
+
+
+@router.patch(
+    "/{ref:jobref}",
+    responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
+    openapi_extra=patch_body(WorkflowDocument),
+)
+@needs("workflow:update")
+async def patch_workflow(
+    request: Request,
+    ref: str,
+    key: Key,
+    if_version: IfVersion,
+    comment: Comment = "",
+    dry_run: bool = False,
+) -> Response:
+    """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396)."""
+    patch = await read_object(request)
+
+    async def edit(name: str) -> Response:
+        job = _find(request, ref)
+        patched = as_job(merged(as_workflow(job_document(job)), patch))
+        job_edit = JobEdit(patched, if_version or job.version, comment, dry_run, as_job(patch))
+        return await _replace_workflow(request, job, job_edit, name)
+
+    return await retry_on_version_conflict(edit, key, if_version)
+
+
+async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str) -> Response:
+    with workflow_field_paths():
+        changed = await replace_job(request, job, edit, key)
+    return answer(_workflow_document(services_of(request), changed))
+
+
+@router.post(
+    "/{ref:jobref}/trigger",
+    status_code=202,
+    responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
+    openapi_extra=optional_body(RunInputs),
+)
+@needs("job:trigger")
+async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
+    """Run a workflow now, with the inputs given in the request body."""
+    services, job = services_of(request), _find(request, ref)
+    run = await services.gate.executions.trigger(
+        job.id,
+        actor=actor_of(request),
+        request_id=key,
+        inputs=await read_inputs(request),
+        traceparent=request.headers.get(TRACEPARENT),
+    )
+    return answer(await _run_document(services, job, run.id), 202, _location_header(job, run.id))
+
+
+@router.get("/{ref:jobref}/runs", responses=documents(200, Envelope[WorkflowRuns], 400, 404))
+@needs("execution:read")
+async def list_workflow_runs(
+    request: Request,
+    ref: str,
+    status: Annotated[list[str] | None, Query()] = None,
+    limit: Limit = 20,
+    cursor: Cursor = None,
+    offset: Offset = 0,
+) -> Response:
+    """List the runs of a workflow, newest first."""
+    job = _find(request, ref)
+    page = await page_of_job(services_of(request), job.id, status, limit, cursor, offset)
+    runs = [summary(run) for run in page.pop("executions")]
+    return fetched(request, {"runs": runs, **page})
+
+
+@router.get("/{ref:jobref}/runs/{run}", responses=documents(200, Envelope[WorkflowRun], 404))
+@needs("execution:read")
+async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
+    """Show a workflow run and the state of each of its steps."""
+    return fetched(request, await _run_document(services_of(request), _find(request, ref), run))
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/cancel",
+    responses=documents(200, Envelope[WorkflowRun], 404, 409, 503),
+)
+@needs("execution:cancel")
+async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
+    """Cancel a workflow run and its steps.
+
+    If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have ended.
+    Cancelling the run a second time also stops the cleanup steps.
+    """
+    services, job = services_of(request), _find(request, ref)
+    await _find_run(services, job, run)
+    await services.gate.executions.cancel(run, actor=actor_of(request), request_id=key)
+    await catch_up(services)
+    return answer(await _run_document(services, job, run))
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/restart",
+    status_code=202,
+    responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
+    openapi_extra=optional_body(Restart),
+)
+@needs("execution:replay")
+async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
+    """Resume a finished workflow run as a new run of the workflow's current version.
+
+    Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
+    compensated or follow a step listed in `from`. Resuming the same run a second time requires
+    `force`.
+    """
+    services, job = services_of(request), _find(request, ref)
+    body = await read_fields(request, ("from", "inputs", "force"))
+    inputs = inputs_of(body)
+    graph, rerun_steps = graph_of(job), body.get("from") or []
+    if not isinstance(rerun_steps, list):
+        raise invalid("from", "is not a list", "send a list of step names")
+    for index, name in enumerate(rerun_steps):
+        if name not in graph.nodes:
+            raise invalid(
+                f"from[{index}]",
+                "is not a step of this workflow",
+                one_of(str(name), [*graph.nodes]),
+            )
+    force = body.get("force", False)
+    if not isinstance(force, bool):
+        raise invalid("force", "is not a boolean", "true or false")
+    ended = await _find_run(services, job, run)
+    if ended["completed_at"] is None:
+        raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
+    resumes = await _resumes_of(services, job, run)
+    # Steps in namespaces that the caller cannot read must not be repeated either.
+    plan = await run_in_threadpool(_planner(node_services(request)).plan, job, ended, rerun_steps)
+    is_repeated_request = requested_execution_id(job.id, key) in {
+        resume["id"] for resume in resumes
+    }
+    risks = [f"it was already resumed as {resume['id']} ({resume['status']})" for resume in resumes]
+    if (risks := risks or plan.risks) and not (force or is_repeated_request):
+        message = f"resuming run {run} may repeat work: {risks[-1]}"
+        hint = "set force (--force in chronosctl) to resume it anyway"
+        raise Refused("CONFLICT", message, (Problem("force", risks[-1], hint),))
+    fresh = await services.gate.executions.restart(
+        plan.checkpoint,
+        plan.inputs,
+        overrides=inputs,
+        force=force,
+        actor=actor_of(request),
+        request_id=key,
+    )
+    return answer(
+        await _run_document(services, job, fresh.id), 202, _location_header(job, fresh.id)
+    )
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/nodes/{node}/approve",
+    responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
+    openapi_extra=optional_body(StepAnswer),
+)
+@needs("workflow:approve")
+async def approve_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
+    """Approve a workflow step that is waiting for approval, so that the run continues."""
+    return await _decide_step(request, ref, run, node, key, is_approved=True)
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/nodes/{node}/reject",
+    responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
+    openapi_extra=optional_body(StepAnswer),
+)
+@needs("workflow:approve")
+async def reject_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
+    """Reject a workflow step that is waiting for approval, which makes the step fail."""
+    return await _decide_step(request, ref, run, node, key, is_approved=False)
+
+
+async def _decide_step(
+    request: Request, ref: str, run: str, node: str, key: str, *, is_approved: bool
+) -> Response:
+    services, job = services_of(request), _find(request, ref)
+    note = (await read_fields(request, ("note",))).get("note", "")
+    if not isinstance(note, str):
+        raise invalid("note", "is not a string", "put it in quotes")
+    await _find_run(services, job, run)
+    await services.gate.executions.answer_step(
+        run, node, is_approved=is_approved, note=note, actor=actor_of(request), request_id=key
+    )
+    return answer(await _run_document(services, job, run))
+
+
+@router.get("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404))
+async def read_workflow(request: Request, ref: str) -> Response:
+    """Show a workflow."""
+    return fetched(request, _workflow_document(services_of(request), _find(request, ref)))
+
+
+@router.delete("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404, 409, 503))
+@needs("workflow:delete")
+async def delete_workflow(request: Request, ref: str, key: Key) -> Response:
+    """Delete a workflow and cancel its runs. The run history is retained."""
+    services, job = services_of(request), _find(request, ref)
+    await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
+    return answer(_workflow_document(services, job))
+
+
+# ---- shared helpers -----------------------------------------------------------------------------
+
+
+def _find(request: Request, ref: str) -> Job:
+    job = find_job(services_of(request), ref)
+    if not job.spec.is_workflow:
+        raise not_found("workflow", ref, "one of GET /api/v1/workflows")
+    return job
+
+
+def _workflow_document(services: Services, job: Job) -> Document:
+    return as_workflow(job_response(services, job))
+
+
+def _location_header(job: Job, run: str) -> dict[str, str]:
+    return {"Location": f"/api/v1/workflows/{job.id}/runs/{run}"}
+
+
+async def _run_document(services: Services, job: Job, identity: str) -> Document:
+    """Return a workflow run with the state of each of its steps."""
+    progress = services.view.flow(identity)
+    if progress is not None and progress.workflow.id == job.id:
+        run = describe_open_run(progress)
+        if any(items.is_broadcast for items in progress.items.values()):
+            worker_results = await run_in_threadpool(
+                open_results, services.view, services.history, progress
+            )
+            for node in worker_results.keys() & run["node_states"].keys():
+                run["node_states"][node]["workers"] = worker_results[node]
+        return run
+    run = await _find_run(services, job, identity)
+    resumes = await _resumes_of(services, job, identity)
+    return await run_in_threadpool(describe_finished_run, services.history, run, job) | {
+        "resumed_as": resumes
+    }
+
+
+def _planner(services: Services) -> ResumePlanner:
+    return ResumePlanner(services.view, services.history, services.queries)
+
+
+async def _resumes_of(services: Services, job: Job, run: str) -> list[Document]:
+    await catch_up(services)
+    return await run_in_threadpool(_planner(services).resumes_of, job, run)
+
+
+async def _find_run(services: Services, job: Job, identity: str) -> Document:
+    """Return the execution record of a workflow run.
+
+    Raises:
+        Refusal: NOT_FOUND, if the run does not exist or belongs to another job.
+    """
+    run = await find_execution(services, identity)
+    if run["job_id"] != job.id:
+        raise not_found("run", identity, f"use a run ID from GET /api/v1/workflows/{job.id}/runs")
+    return run

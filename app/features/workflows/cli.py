@@ -1,0 +1,228 @@
+"""The `chronosctl workflow` commands, which run and inspect workflows."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.assignments import patch_of
+from app.cli.documents import job_ref, read_documents
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected
+from app.cli.times import TIME
+from app.client.done_by import done_by
+
+app = typer.Typer(
+    help="Run and inspect workflows: jobs made of steps that depend on each other.",
+    no_args_is_help=True,
+)
+
+WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "last_status", "next_run")
+RUNS: Final = ("id", "status", "trigger", "scheduled_time", "ended_at", "error")
+PLAN_COLUMNS: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
+STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_id", "error")
+WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
+
+Ref = Annotated[
+    str, typer.Argument(metavar="WORKFLOW", help=("The workflow, by name, namespace/name or ID."))
+]
+Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
+Step = Annotated[str, typer.Argument(metavar="STEP")]
+Inputs = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--input",
+        "-i",
+        metavar="NAME=VALUE",
+        help=("Input value for the workflow run. Can be repeated."),
+    ),
+]
+Note = Annotated[str, typer.Option(help="Comment to store with the approval or rejection.")]
+
+
+@app.command("list")
+def list_workflows(
+    context: typer.Context,
+    namespace: Annotated[str, typer.Option("--namespace", "-n")] = "",
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List workflows."""
+    with connected(context) as client:
+        workflows = client.workflows(namespace=namespace or None, limit=limit)["workflows"]
+    show(workflows, output, rows(workflows, WORKFLOWS))
+
+
+@app.command()
+def plan(
+    context: typer.Context,
+    ref: Annotated[
+        str,
+        typer.Argument(
+            metavar="[WORKFLOW]", help=("The workflow to plan. Alternatively, give a file with -f.")
+        ),
+    ] = "",
+    file: Annotated[
+        Path | None, typer.Option("--file", "-f", help=("File that contains the workflow to plan."))
+    ] = None,
+    begins: Annotated[
+        str,
+        typer.Option(help=("Start of the run. Defaults to the next fire time, or now."), **TIME),
+    ] = "",
+    by: Annotated[
+        str,
+        typer.Option(
+            metavar="TIME",
+            help=(
+                "Deadline: a time such as 06:00 in the workflow's time zone, or an RFC 3339 time."
+            ),
+        ),
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Predict a workflow's step times, its critical path and how to meet a deadline."""
+    if bool(ref) == (file is not None):
+        raise typer.BadParameter("name a workflow, or a file with -f")
+    with connected(context) as client:
+        document = read_documents(file, "workflow")[0] if file else client.workflow(job_ref(ref))
+        planned = client.plan_workflow(document, begins=begins, by=by)
+    steps = [
+        {"step": name, **timing, "critical": "yes" if timing["critical"] else ""}
+        for name, timing in planned["steps"].items()
+    ]
+    summary = [f"{planned['begins']} to {planned['ends']}", *done_by(planned)]
+    show(planned, output, [*summary, *rows(steps, PLAN_COLUMNS)])
+
+
+@app.command()
+def run(
+    context: typer.Context, ref: Ref, inputs: Inputs = None, output: OutputOption = Output.TABLE
+) -> None:
+    """Run a workflow now."""
+    with connected(context) as client:
+        data = client.run_workflow(job_ref(ref), patch_of(inputs or ()))
+    show(data, output, [f"{data['id']} {data['status']}"])
+
+
+@app.command()
+def runs(
+    context: typer.Context,
+    ref: Ref,
+    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """List the runs of a workflow, newest first."""
+    with connected(context) as client:
+        listed = client.workflow_runs(job_ref(ref), limit=limit)["runs"]
+    show(listed, output, rows(listed, RUNS))
+
+
+@app.command()
+def status(
+    context: typer.Context,
+    ref: Ref,
+    run: Annotated[
+        str,
+        typer.Argument(metavar="[RUN]", help=("ID of the workflow run. Defaults to the latest.")),
+    ] = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Show the state of each step of a workflow run."""
+    with connected(context) as client:
+        if not run:
+            latest = client.workflow_runs(job_ref(ref), limit=1)["runs"]
+            if not latest:
+                show([], output, ["it has not run yet"])
+                return
+            run = latest[0]["id"]
+        data = client.workflow_run(job_ref(ref), run)
+    _show(data, output)
+
+
+@app.command()
+def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Output.TABLE) -> None:
+    """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
+    with connected(context) as client:
+        data = client.cancel_workflow_run(job_ref(ref), run)
+    _show(data, output)
+
+
+@app.command()
+def restart(
+    context: typer.Context,
+    ref: Ref,
+    run: Run,
+    steps: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--from",
+            metavar="STEP",
+            help=("Step to resume from. Defaults to the steps that failed."),
+        ),
+    ] = None,
+    inputs: Inputs = None,
+    force: Annotated[
+        bool, typer.Option("--force", help="Resume even if that may repeat work.")
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Resume a workflow run. Only steps that failed or were compensated run again."""
+    with connected(context) as client:
+        overrides = patch_of(inputs or ())
+        data = client.restart_workflow_run(job_ref(ref), run, steps, overrides, force=force)
+    show(data, output, [f"{data['id']} {data['status']}"])
+
+
+@app.command()
+def approve(
+    context: typer.Context,
+    ref: Ref,
+    run: Run,
+    step: Step,
+    note: Note = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Approve a workflow step that is waiting for approval, so that the run continues."""
+    with connected(context) as client:
+        data = client.answer_step(job_ref(ref), run, step, is_approved=True, note=note)
+    _show(data, output)
+
+
+@app.command()
+def reject(
+    context: typer.Context,
+    ref: Ref,
+    run: Run,
+    step: Step,
+    note: Note = "",
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Reject a workflow step that is waiting for approval, which makes the step fail."""
+    with connected(context) as client:
+        data = client.answer_step(job_ref(ref), run, step, is_approved=False, note=note)
+    _show(data, output)
+
+
+def _show(run: dict[str, Any], output: Output) -> None:
+    steps = [
+        {"step": name, **state, "items": _counts(state.get("items"))}
+        for name, state in run["node_states"].items()
+    ]
+    headline = f"{run['id']} {run['status']}" + (f": {run['error']}" if run["error"] else "")
+    notes = [
+        f"resumed as {resume['id']}: {resume['status']}" for resume in run.get("resumed_as", ())
+    ]
+    if run.get("cleaning_up"):
+        notes.append(f"cleaning up: {run['cleaning_up']}")
+    lines = [headline, *notes, *rows(steps, STEPS)]
+    results = [{"step": step["step"], **row} for step in steps for row in step.get("workers", ())]
+    if results:
+        lines += ["", *rows(results, WORKERS)]
+    show(run, output, lines)
+
+
+def _counts(items: dict[str, int] | None) -> str:
+    """Format how many entries of a fan-out step have succeeded."""
+    return f"{items['succeeded']} of {items['total']}" if items else ""

@@ -1,0 +1,105 @@
+"""Predicts when each step of a workflow run will start and end, from typical durations."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import datetime, time, timedelta
+from typing import Final
+from zoneinfo import ZoneInfo
+
+from analytics.workflows.critical_path import plan, required_speedup, steps_of
+from engine.core.clock import from_datetime, rfc3339, to_datetime
+from engine.core.durations import parse_duration
+from engine.core.ids import Instant
+from engine.history.queries.job_patterns import usual_duration_ms
+from engine.history.queries.workflow_steps import usual_steps_ms
+from engine.history.readable import Readable
+from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.targets import options_of
+from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps
+from engine.state.view import View
+
+_CLOCK: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)")
+_INSTANT_STEP_TYPES: Final = (*INSTANT_STEP_TYPES, "condition", "transform")
+_US_PER_MS: Final = 1_000
+
+
+def next_time_of_day(clock: str, zone: str, after: Instant) -> Instant | None:
+    """Return the next occurrence of a time of day such as 06:00, or None if it is invalid."""
+    if not (match := _CLOCK.fullmatch(clock.strip())):
+        return None
+    tz = ZoneInfo(zone)
+    today = to_datetime(after).astimezone(tz).date()
+    time_of_day = time(int(match[1]), int(match[2]))
+    days = (today + timedelta(days=ahead) for ahead in (0, 1, 2))
+    times = (from_datetime(datetime.combine(day, time_of_day, tz)) for day in days)
+    return next((instant for instant in times if instant > after), None)
+
+
+def typical_step_durations(
+    view: View, history: Readable, spec: JobSpec, stored: Job | None
+) -> dict[str, float]:
+    """Return the typical duration of each workflow step in milliseconds, where it is known.
+
+    A step that has never run in this workflow gets the typical duration of the job that it runs.
+    """
+    usual = usual_steps_ms(history, stored.id) if stored else {}
+    for name, node in _workflow(spec).nodes.items():
+        if name in usual:
+            continue
+        ref = str(node.config.get("job") or node.config.get("workflow") or "")
+        job = view.job(ref if "/" in ref else f"{spec.namespace}/{ref}") if ref else None
+        if node.type in _INSTANT_STEP_TYPES and not node.each:
+            usual[name] = 0.0
+        elif node.type == "delay" and (duration := node.config.get("duration")):
+            usual[name] = parse_duration(duration) / _US_PER_MS
+        elif job is not None and (took := usual_duration_ms(history, job.id)) is not None:
+            usual[name] = took
+    return usual
+
+
+def workflow_plan(
+    spec: JobSpec, usual: Mapping[str, float], begins: Instant, by: Instant | None
+) -> Document:
+    """Predict each step's start and end, and the speedup needed to meet the deadline `by`."""
+    steps = steps_of(
+        _workflow(spec),
+        {name: round(duration_ms * _US_PER_MS) for name, duration_ms in usual.items()},
+    )
+    timeline = plan(steps)
+    critical = set(timeline.critical)
+    document: Document = {
+        "begins": rfc3339(begins),
+        "ends": rfc3339(begins + timeline.ends),
+        "critical": timeline.critical,
+        "unknown": [name for name in steps if name not in usual],
+        "steps": {
+            name: {
+                "begins": rfc3339(begins + step.begins),
+                "ends": rfc3339(begins + step.ends),
+                "usual_ms": usual.get(name),
+                "spare_ms": step.spare / _US_PER_MS,
+                "critical": name in critical,
+            }
+            for name, step in timeline.steps.items()
+        },
+        "by": rfc3339(by),
+        "quicker": None,
+    }
+    if by is not None:
+        speedup = required_speedup(steps, by - begins)
+        document["quicker"] = {
+            "late_ms": speedup.excess / _US_PER_MS,
+            "begin_by": rfc3339(by - timeline.ends),
+            "alone": {name: takes / _US_PER_MS for name, takes in speedup.alone.items()},
+            "share": speedup.share,
+        }
+    return document
+
+
+def _workflow(spec: JobSpec) -> WorkflowSteps:
+    assert spec.target is not None
+    options = options_of(spec.target)
+    assert isinstance(options, WorkflowSteps)
+    return options

@@ -1,0 +1,240 @@
+"""Determines what a resumed workflow run can reuse, and whether resuming is safe."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from engine.core.clock import from_datetime
+from engine.core.ids import ExecutionId
+from engine.history.queries.history import Queries
+from engine.history.queries.workflow_records import RunRecords, records_of
+from engine.history.queries.workflow_steps import PastStep, steps_of
+from engine.history.readable import Readable
+from engine.model.jobs.job import Document, Guarantee, Job
+from engine.model.workflows.checkpoint import (
+    NO_ENTRY,
+    Checkpoint,
+    index_key,
+    reusable,
+    stale_readers,
+)
+from engine.model.workflows.workflow import Graph, graph_of, job_run_by, step_job
+from engine.state.view import View
+
+RESUMES_MAX: Final = 100
+"""The maximum number of resumes that are listed for one run."""
+_OPEN: Final = ("pending", "running")
+
+
+class ResumePlan(NamedTuple):
+    """The checkpoint from which a workflow run resumes, and the earlier run's inputs.
+
+    `risks` describes work that resuming could repeat. If there is any, the user must force the
+    resume.
+    """
+
+    checkpoint: Checkpoint
+    inputs: dict[str, Any]
+    risks: list[str]
+
+
+class PastWork:
+    """The work that a workflow run did or reused, by step and fan-out entry key.
+
+    Attributes:
+        outputs: the outputs of the steps and entries that succeeded or were reused.
+        unfinished: the last result of each step or entry that did not succeed.
+        keys: the entry keys of each step. A step that does not fan out has only `NO_ENTRY`.
+    """
+
+    def __init__(self, steps: list[PastStep], records: RunRecords):
+        start = records.start
+        self.outputs = defaultdict[str, dict[str, str]](dict)
+        self.outputs |= {node: {NO_ENTRY: output} for node, output in start.steps.items()}
+        self.outputs |= {node: dict(outputs) for node, outputs in start.entries.items()}
+        self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
+        self.keys = {node: [NO_ENTRY] for node in start.steps}
+        latest = defaultdict[str, dict[int | None, PastStep]](dict)
+        for step in steps:
+            if step.item is not None:  # a retry got past the failure of the step as a whole
+                latest[step.node].pop(None, None)
+            latest[step.node][step.item] = step
+        for node in dict.fromkeys([*latest, *records.lists]):
+            self._add(node, latest[node], records.lists.get(node))
+
+    def _add(self, node: str, ends: Mapping[int | None, PastStep], keys: list[str] | None) -> None:
+        outputs, indexes = self.outputs[node], sorted(item for item in ends if item is not None)
+        if keys is None:
+            by_index = {index: index_key(index) for index in indexes}
+        else:
+            by_index = dict(enumerate(keys))
+            for index, key in by_index.items():
+                if index_key(index) in outputs:
+                    outputs[key] = outputs.pop(index_key(index))
+        self.keys[node] = [*by_index.values()] or [NO_ENTRY]
+        for item, step in ends.items():
+            key = NO_ENTRY if item is None else by_index.get(item, index_key(item))
+            if step.status == "success":
+                outputs[key] = step.reusable_output
+            else:
+                outputs.pop(key, None)
+                self.unfinished[node][key] = step
+
+    def is_complete(self, node: str) -> bool:
+        """Return whether a workflow step succeeded, including all of its fan-out entries."""
+        if node not in self.keys or self.unfinished[node]:
+            return False
+        return all(key in self.outputs[node] for key in self.keys[node])
+
+    def output(self, node: str) -> str:
+        """Return a completed step's output. For a fan-out, list the outputs of its entries."""
+        outputs = self.outputs[node]
+        if self.keys[node] == [NO_ENTRY]:
+            return outputs[NO_ENTRY]
+        return "[" + ",".join(_as_json(outputs[key]) for key in self.keys[node]) + "]"
+
+    def had_effect(self, node: str) -> bool:
+        """Return whether any part of a workflow step succeeded or may have succeeded."""
+        ends = self.unfinished[node].values()
+        return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
+
+
+class ResumePlanner:
+    """Plans the resumption of finished workflow runs. It blocks, so call it in a thread."""
+
+    def __init__(self, view: View, history: Readable, queries: Queries):
+        self._view = view
+        self._history = history
+        self._queries = queries
+
+    def resumes_of(self, job: Job, run: ExecutionId) -> list[Document]:
+        """Return the `id` and `status` of the runs that resumed or replayed a run, oldest first."""
+        replays = [
+            execution
+            for execution in self._view.open_executions(job.id)
+            if execution.replay_of == run
+        ]
+        statuses = {execution.id: execution.status.value for execution in replays}
+        ended = self._queries.replays_of(run, RESUMES_MAX)
+        statuses = {row["id"]: row["status"] for row in ended} | statuses
+        return [{"id": identity, "status": status} for identity, status in statuses.items()]
+
+    def plan(self, job: Job, run: Document, restart_from: Collection[str] = ()) -> ResumePlan:
+        """Plan how to resume a finished run, using the workflow's current definition."""
+        graph, records = graph_of(job), records_of(self._history, run["id"])
+        steps = steps_of(self._history, run["id"])
+        work = PastWork(steps, records)
+        complete = [node for node in graph.nodes if work.is_complete(node)]
+        incomplete = [node for node in graph.nodes if not work.is_complete(node)]
+        sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
+        restarted = graph.behind(restart_from)
+        for node in incomplete:
+            risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
+            runs = dict(records.start.sub_runs.get(node, {}))
+            for key, end in work.unfinished[node].items():
+                if latest := end.execution_id or _earlier_run(graph, steps, end):
+                    runs[key] = latest
+            for key, sub_run in runs.items():
+                if key in work.outputs[node]:
+                    continue
+                if inner := self._sub_plan(job, node, sub_run):
+                    sub_runs.setdefault(node, {})[key] = inner.checkpoint
+                    risks += inner.risks
+                elif node not in restarted:
+                    risks += self._deleted_sub_run(job, node, sub_run)
+        scheduled_us = from_datetime(datetime.fromisoformat(run["scheduled_time"]))
+        done = Checkpoint(
+            run=run["id"],
+            job_id=job.id,
+            scheduled_us=records.start.scheduled_us or scheduled_us,
+            steps={node: work.output(node) for node in complete},
+            entries={node: work.outputs[node] for node in incomplete if work.outputs[node]},
+            sub_runs=sub_runs,
+        )
+        failed = [node for node in incomplete if node in work.keys]
+        compensated = [
+            node
+            for node, compensating_step in graph.undoing.items()
+            if work.had_effect(compensating_step)
+        ]
+        checkpoint = reusable(done, graph, failed, compensated, restart_from)
+        for node in sorted(filter(work.had_effect, stale_readers(graph, compensated))):
+            if (reader := self._job_of(job, node)) and reader.spec.has_at_most_once_request:
+                risks.append(
+                    f"step {node} is at_most_once and would run again, "
+                    "because it used the output of a compensated step"
+                )
+        inputs = records.start.inputs
+        declared = {name: value for name, value in inputs.items() if name in graph.workflow.inputs}
+        return ResumePlan(checkpoint, declared, risks)
+
+    def _job_of(self, workflow: Job, node: str) -> Job | None:
+        name = job_run_by(workflow.spec, node)
+        return self._view.job(name) if name else step_job(workflow, node)
+
+    def _ambiguous_ends(self, workflow: Job, node: str, ends: Collection[PastStep]) -> list[str]:
+        """Return a risk message if an `at_most_once` step ended without a known result."""
+        job = self._job_of(workflow, node) if ends else None
+        if job is None or job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
+            return []
+        ambiguous = (end for end in ends if end.status in ("unknown", "cancelled"))
+        if any(end.attempts or self._is_deleted(end.execution_id) for end in ambiguous):
+            return [f"step {node} is at_most_once and may already have had its effect"]
+        return []
+
+    def _deleted_sub_run(self, workflow: Job, node: str, run: ExecutionId) -> list[str]:
+        """Return a risk message if a sub-workflow's run has been deleted from the history."""
+        job = self._job_of(workflow, node)
+        if job is None or not job.spec.is_workflow or not self._is_deleted(run):
+            return []
+        return [
+            f"the run of step {node} is no longer in the history, "
+            "so its sub-workflow would start again from the beginning"
+        ]
+
+    def _is_deleted(self, run: ExecutionId) -> bool:
+        return bool(run) and self._queries.execution(run) is None
+
+    def _sub_plan(self, workflow: Job, node: str, run: ExecutionId) -> ResumePlan | None:
+        """Plan the resume of a sub-workflow run, following any separate resumes of it."""
+        job = self._job_of(workflow, node)
+        if job is None or not job.spec.is_workflow or not run:
+            return None
+        risks: list[str] = []
+        while resumes := self.resumes_of(job, run):
+            if resumes[-1]["status"] in _OPEN:
+                risks.append(f"the run of step {node} is being resumed as {resumes[-1]['id']}")
+                break
+            run = resumes[-1]["id"]
+        ended = self._queries.execution(run)
+        if ended is None or ended["job_id"] != job.id:
+            return None
+        plan = self.plan(self._view.asked(job), ended)
+        return plan._replace(risks=risks + plan.risks)
+
+
+def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> ExecutionId:
+    """Return the unfinished run that a step would have continued if it had started."""
+    if end.item is not None:
+        return ""
+    between = set[str]()
+    for step in reversed(steps):
+        if step.node != end.node:
+            between.add(step.node)
+        elif step.execution_id:
+            is_outdated = step.status == "success" or end.node in graph.behind(between)
+            return "" if is_outdated or step.item is not None else step.execution_id
+    return ""
+
+
+def _as_json(output: str) -> str:
+    try:
+        msgspec.json.decode(output)
+    except (msgspec.DecodeError, RecursionError):
+        return msgspec.json.encode(output or None).decode()
+    return output

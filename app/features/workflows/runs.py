@@ -1,0 +1,172 @@
+"""Describes a workflow run and the status of each of its steps, for display."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from graphlib import TopologicalSorter
+from typing import Any, Final
+
+from app.features.workflows.resume import PastWork
+from app.features.workflows.worker_results import recorded_results
+from engine.core.clock import rfc3339
+from engine.history.queries.workflow_records import records_of
+from engine.history.queries.workflow_steps import PastStep, steps_of
+from engine.history.readable import Readable
+from engine.model.jobs.document import execution_document
+from engine.model.jobs.job import Document, Job
+from engine.model.workflows.step_output import NestedTooDeeply, parse_output
+from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
+from engine.state.flows import Items, Progress
+from engine.state.rules.steps import evaluate_join
+
+OUTPUT_SHOWN: Final = 10_000
+PENDING: Final = "pending"
+REUSED: Final = "reused"
+_FIRST: Final = Step(status=StepStatus.READY)
+_PASSED: Final = Step(status=StepStatus.SUCCESS)
+_NOT_REACHED: Final = Step(
+    status=StepStatus.SKIPPED, error="the run ended before this step started"
+)
+
+
+def describe_open_run(progress: Progress) -> Document:
+    """Describe a workflow run that is in progress, including the state of each step."""
+    graph = graph_of(progress.workflow)
+    states = {
+        name: _current_step_state(progress.steps.get(name), progress.items.get(name))
+        for name, node in graph.nodes.items()
+        if not node.compensates or name in progress.steps
+    }
+    run = execution_document(progress.run, progress.workflow)
+    inputs = graph.workflow.inputs | progress.inputs
+    cleaning_up = progress.abort.reason if progress.abort else ""
+    details = {"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up}
+    return _run_fields(run, progress.workflow.version) | details
+
+
+def describe_finished_run(history: Readable, run: Document, workflow: Job) -> Document:
+    """Describe a finished workflow run from the history and the current definition."""
+    steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
+    written: defaultdict[str, list[PastStep]] = defaultdict(list)
+    for step in steps:
+        written[step.node].append(step)
+    graph, work = graph_of(workflow), PastWork(steps, records)
+    over = {name: _recorded_step_state(ends, work) for name, ends in written.items()}
+    states = _infer_unrecorded_steps(graph, written, work) | over
+    for name in records.workers.keys() & states.keys():
+        statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
+        states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
+    ordered = {name: states[name] for name in [*graph.nodes, *over] if name in states}
+    return _run_fields(run, run["job_version"]) | {
+        "inputs": records.start.inputs,
+        "node_states": ordered,
+    }
+
+
+def _infer_unrecorded_steps(
+    graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
+) -> dict[str, Document]:
+    """Infer the status of the steps that have no history record, using the workflow's rules."""
+    states, resolved = dict[str, Document](), dict[str, Step]()
+    before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
+    for name in TopologicalSorter(before).static_order():
+        node, edges = graph.nodes[name], graph.before.get(name)
+        if name in written:
+            status = StepStatus.SUCCESS if work.is_complete(name) else StepStatus.FAILED
+            resolved[name] = Step(status=status, output=written[name][-1].output)
+        elif work.is_complete(name):
+            resolved[name] = Step(status=StepStatus.SUCCESS, output=work.output(name))
+            states[name] = {
+                "status": REUSED,
+                "output": _display_output(resolved[name].output),
+                "error": "",
+            }
+        elif not node.compensates:
+            step = evaluate_join(node.condition, edges, resolved) if edges else _FIRST
+            if step.status is StepStatus.READY:
+                step = _PASSED if is_instant_step(node) else _NOT_REACHED
+            resolved[name] = step
+            states[name] = {"status": str(step.status), "error": step.error}
+    return states
+
+
+def _run_fields(run: Mapping[str, Any], version: int) -> Document:
+    """Return a workflow run's own fields, without its steps."""
+    return {
+        "id": run["id"],
+        "workflow_id": run["job_id"],
+        "workflow_name": run["job_name"],
+        "namespace": run["namespace"],
+        "workflow_version": version,
+        "status": run["status"],
+        "trigger": run["trigger"],
+        "scheduled_time": run["scheduled_time"],
+        "started_at": run["started_at"],
+        "ended_at": run["completed_at"],
+        "error": run["error"] or run["reason"],
+        "replay_of": run["replay_of"],
+    }
+
+
+def summary(run: Mapping[str, Any]) -> Document:
+    """Return the fields that represent a workflow run in a list."""
+    return _run_fields(run, run["job_version"])
+
+
+def _current_step_state(step: Step | None, items: Items | None) -> Document:
+    if step is None:
+        return {"status": PENDING}
+    is_reused = step.status is StepStatus.SUCCESS and not step.started_us
+    state = {
+        "status": REUSED if is_reused else str(step.status),
+        "started_at": rfc3339(step.started_us or None),
+        "ended_at": rfc3339(step.ended_us or None),
+        "due_at": rfc3339(step.due_us or None),
+        "execution_id": step.execution,
+        "output": _display_output(step.output),
+        "error": step.error,
+    }
+    if items is not None:
+        total, begun = len(items.values), len(items.values) - len(items.left)
+        state["items"] = {
+            "total": total,
+            "running": len(items.open),
+            "failed": len(items.failed),
+            "succeeded": begun - len(items.open) - len(items.failed),
+        }
+    return state
+
+
+def _recorded_step_state(steps: Sequence[PastStep], work: PastWork) -> Document:
+    latest = steps[-1]
+    failed = [*work.unfinished[latest.node].values()]
+    status = "success" if work.is_complete(latest.node) else "cancelled"
+    state = {
+        "status": failed[0].status if failed else status,
+        "started_at": rfc3339(min((step.started_us or 0 for step in steps), default=0) or None),
+        "ended_at": rfc3339(latest.completed_us),
+        "execution_id": latest.execution_id,
+        "attempts": latest.attempts,
+        "output": _display_output(latest.output),
+        "error": failed[0].error if failed else "",
+        "answered_by": latest.changed_by,
+    }
+    if ran := {step.item for step in steps} - {None}:
+        keys, outputs = work.keys[latest.node], work.outputs[latest.node]
+        succeeded = sum(key in outputs for key in keys)
+        failures = sum(step.item is not None for step in failed)
+        counts = {"total": len(keys), "running": 0, "failed": failures, "succeeded": succeeded}
+        reused = succeeded + failures - len(ran)
+        state |= {"output": None, "items": counts | ({"reused": reused} if reused > 0 else {})}
+    return state
+
+
+def _display_output(output: str) -> Any:
+    """Return a step's output for display: parsed if it is JSON, truncated if it is long."""
+    if not output or len(output) > OUTPUT_SHOWN:
+        return output[:OUTPUT_SHOWN] or None
+    try:
+        return parse_output(output)
+    except NestedTooDeeply:
+        return output

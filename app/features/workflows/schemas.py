@@ -1,0 +1,240 @@
+"""API models for workflows, their runs and their steps."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from app.api.envelope import Shape
+from app.features.executions.schemas import Status
+from app.features.jobs.schemas import Job, JobDocument
+from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
+
+
+class WorkflowDocument(JobDocument):
+    """The user-editable fields of a workflow: its steps, their order, and job settings."""
+
+    kind: Literal["workflow"] = "workflow"
+    schedule: str = Field(
+        "@manually",
+        description=(
+            "Schedule of the workflow, in the same format as a job's. By default it only runs "
+            "manually."
+        ),
+    )
+    timeout: str = Field(
+        "24h", description=("Timeout for the whole workflow run, including delays and approvals.")
+    )
+    inputs: dict[str, Any] = Field(
+        {}, description=("The inputs that a run accepts, with their default values.")
+    )
+    variables: dict[str, Any] = Field(
+        {}, description=("Variables that are available to all steps.")
+    )
+    nodes: dict[str, Node]
+    edges: list[Edge | str] = Field(
+        [],
+        description=(
+            "The order of the steps. An edge can also be written as text, such as: extract -> "
+            "load: failure"
+        ),
+    )
+    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
+    source: str = Field(
+        "", description=("The workflow's source text including comments, as saved by the editor.")
+    )
+
+
+class Workflow(Job):
+    """A workflow stored in the cluster."""
+
+    kind: Literal["workflow"] = "workflow"
+    inputs: dict[str, Any]
+    variables: dict[str, Any]
+    nodes: dict[str, dict[str, Any]]
+    edges: list[Edge]
+    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
+    source: str
+
+
+class Workflows(Shape):
+    """A page of workflows."""
+
+    workflows: list[Workflow]
+    total: int
+
+
+class Restart(Shape):
+    """Options for resuming a finished workflow run."""
+
+    from_: list[str] = Field(
+        [],
+        alias="from",
+        description=("The steps to resume from. Defaults to the steps that failed."),
+    )
+    inputs: dict[str, Any] = Field(
+        {}, description=("Inputs that override those of the earlier run.")
+    )
+    force: bool = Field(
+        False,
+        description=(
+            "Resume even if the run was resumed before, or if an at_most_once step may "
+            "already have taken effect."
+        ),
+    )
+
+
+class StepAnswer(Shape):
+    """An optional note that accompanies the approval or rejection of a workflow step."""
+
+    note: str = ""
+
+
+class ItemCounts(Shape):
+    """The progress of a workflow step that runs once for each entry of a list."""
+
+    total: int
+    running: int
+    succeeded: int
+    failed: int
+    reused: int = Field(0, description="Number of successful entries reused from an earlier run.")
+
+
+class WorkerResult(Shape):
+    """The result on one worker of a workflow step that has `every_worker` set."""
+
+    worker: str
+    status: Status | Literal["reused"]
+    execution_id: str
+    error: str
+    output: str = Field(
+        description=(
+            "The last 1,000 characters of the output. The step's execution has the full log."
+        )
+    )
+
+
+class NodeState(Shape):
+    """The state of one step in a workflow run."""
+
+    status: Literal[
+        "pending",
+        "ready",
+        "running",
+        "waiting",
+        "success",
+        "reused",
+        "failed",
+        "skipped",
+        "cancelled",
+        "unknown",
+    ]
+    started_at: str | None = None
+    ended_at: str | None = None
+    due_at: str | None = Field(None, description="When a waiting step continues automatically.")
+    execution_id: str = ""
+    attempts: int = 0
+    output: Any = None
+    error: str = ""
+    answered_by: str = ""
+    items: ItemCounts | None = None
+    workers: list[WorkerResult] = Field(
+        [], description=("Results per worker. Only set for a step with every_worker.")
+    )
+
+
+class Resume(Shape):
+    """A workflow run that resumed or replayed another run."""
+
+    id: str
+    status: Status
+
+
+class WorkflowRun(Shape):
+    """A run of a workflow. It is also available as an ordinary execution."""
+
+    id: str
+    workflow_id: str
+    workflow_name: str
+    namespace: str
+    workflow_version: int
+    status: Status
+    trigger: str
+    scheduled_time: str
+    started_at: str | None
+    ended_at: str | None
+    error: str
+    replay_of: str
+    resumed_as: list[Resume] = Field(
+        [], description=("The runs that resumed this one, oldest first. Omitted in lists of runs.")
+    )
+    cleaning_up: str = Field(
+        "", description=("Why an unfinished run is now running only its cleanup steps.")
+    )
+    inputs: dict[str, Any] = Field({})
+    node_states: dict[str, NodeState] = Field({})
+
+
+class WorkflowRuns(Shape):
+    """A page of workflow runs, newest first."""
+
+    runs: list[WorkflowRun]
+    total: int
+    next_cursor: str | None
+
+
+class StepPlan(Shape):
+    """The predicted timing of a workflow step. `usual_ms` is null if it has no history."""
+
+    begins: str
+    ends: str
+    usual_ms: float | None
+    spare_ms: float = Field(
+        description=(
+            "Slack: how much longer the step can take without delaying the workflow, in "
+            "milliseconds."
+        )
+    )
+    critical: bool
+
+
+class DoneBy(Shape):
+    """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
+
+    late_ms: float = Field(
+        description=(
+            "Milliseconds by which the run would miss the deadline, or 0 if it would meet it."
+        )
+    )
+    begin_by: str = Field(
+        description=("Latest start time at which the unchanged workflow meets the deadline.")
+    )
+    alone: dict[str, float] = Field(
+        description=(
+            "Steps that could each meet the deadline alone by being faster, with their "
+            "maximum duration in milliseconds."
+        )
+    )
+    share: float | None = Field(
+        description=(
+            "Fraction of their current duration that all steps may take to meet the "
+            "deadline. Null if no speedup is enough."
+        )
+    )
+
+
+class WorkflowPlan(Shape):
+    """The predicted timing of a workflow run, based on typical step durations."""
+
+    begins: str
+    ends: str
+    critical: list[str] = Field(
+        description=("The critical path: the steps that determine the end time, in order.")
+    )
+    unknown: list[str] = Field(
+        description=("Steps that have never run, and are assumed to take no time.")
+    )
+    steps: dict[str, StepPlan]
+    by: str | None
+    quicker: DoneBy | None

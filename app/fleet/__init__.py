@@ -1,1 +1,0 @@
-"""The fleet: other clusters that this cluster monitors and manages."""

@@ -1,1 +1,0 @@
-"""The write service, through which every change passes. `Gate` has one class per subject."""

@@ -1,1 +1,0 @@
-"""GitOps: keeps the cluster's jobs and resources in sync with Git repositories."""

@@ -1,1 +1,0 @@
-"""Compliance: evaluates the controls of frameworks against the current state of the cluster."""

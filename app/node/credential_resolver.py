@@ -1,0 +1,69 @@
+"""Resolves the secrets and connections that jobs refer to, on the node that sends them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from app.config.sections import LocalSecretSettings
+from app.node.keyring import Keyring
+from app.node.local_secrets import LocalSecrets
+from app.writes.resources import open_connection, open_secret, open_vault
+from engine.core.clock import Clock
+from engine.dispatch.egress import Egress
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.secrets.substitution import Secret, resolve_vault_credentials
+from engine.dispatch.vaults.vaults import Vaults
+from engine.model.connection import Connection
+from engine.model.credentials.references import is_local, parse_vault_reference
+from engine.state.view import View
+
+
+class CredentialResolver:
+    """Resolves secrets from the cluster, a vault or the local machine, and connections.
+
+    Args:
+        view: the cluster state, with secrets, connections and vaults.
+        keyring: decrypts stored values.
+        clock: this node's clock.
+        allowed: the local secrets that jobs may read.
+        http: the node's proxies and certificate authorities.
+        on_local: called each time that a local secret is used.
+
+    Attributes:
+        egress: opens connections for everything but jobs.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        keyring: Keyring,
+        clock: Clock,
+        allowed: LocalSecretSettings,
+        http: HttpSettings,
+        on_local: Callable[[str], None] = lambda _: None,
+    ):
+        self._view = view
+        self._keyring = keyring
+        self._local = LocalSecrets(allowed.env, allowed.files)
+        self._on_local = on_local
+        self.vaults = Vaults(partial(open_vault, view, keyring), self._local_secret, clock, http)
+        self.egress = Egress(http, view.reach, self.connection)
+
+    def secret(self, name: str) -> Secret:
+        """Return the named secret. Implements `OpenSecret`."""
+        if is_local(name):
+            return Secret(self._local_secret(name))
+        if parse_vault_reference(name):
+            return self.vaults.open(name)
+        return open_secret(self._view, self._keyring, name)
+
+    def connection(self, name: str) -> Connection:
+        """Return the named connection with its credentials. Implements `OpenConnection`."""
+        return resolve_vault_credentials(
+            open_connection(self._view, self._keyring, name), name, self.secret
+        )
+
+    def _local_secret(self, name: str) -> str:
+        self._on_local(name)
+        return self._local.open(name)

@@ -1,0 +1,100 @@
+"""Passes attempts from the Raft log to this node's dispatcher, and stops cancelled ones."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from engine.core.containment import contained
+from engine.core.ids import ExecutionId, JobId
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.worker import Worker
+from engine.model.jobs.job import Job
+from engine.model.runs.change import job_with_change
+from engine.model.runs.execution import Execution, Status
+from engine.state.messages import Committed
+from engine.state.messages.cluster import LeadershipClaimed
+from engine.state.messages.executions import AttemptBegun, ExecutionEnded
+from engine.state.view import View
+
+
+class DispatchFeed:
+    """Raft log subscriber that tells the dispatch worker which attempts to send or stop.
+
+    Args:
+        view: the state in which jobs are looked up.
+        worker: the dispatch worker that sends the attempts.
+        epoch: returns this node's current leadership epoch, or 0 if it is not the leader.
+        is_chosen: returns whether a run's trace is kept even if the run succeeds. None keeps all
+            traces.
+        expect_secrets: called with the secrets that will be needed soon. It must not block.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        worker: Worker,
+        epoch: Callable[[], int],
+        is_chosen: Callable[[ExecutionId], bool] | None = None,
+        expect_secrets: Callable[[Iterable[str]], None] = lambda _: None,
+    ):
+        self._view = view
+        self._worker = worker
+        self._epoch = epoch
+        self._is_chosen = is_chosen
+        self._expect_secrets = expect_secrets
+
+    def take(self, committed: Committed) -> None:
+        """Send the attempts that began in this leadership epoch, and stop cancelled ones.
+
+        Entries that are replayed from the log never send anything.
+        """
+        epoch = self._epoch()
+        requests: dict[ExecutionId, Request] = {}
+        for event in committed.events:
+            if type(event) is AttemptBegun:
+                if epoch and event.execution.epoch == epoch:
+                    job = self._view.sent_by(event.execution)
+                    if job is not None:
+                        try:
+                            sent = job_with_change(job, event.execution.change)
+                            requests[event.execution.id] = self._request(event.execution, sent)
+                        except Exception as error:
+                            self._worker.fail(Request(execution=event.execution, job=job), error)
+            elif type(event) is ExecutionEnded:
+                if event.status is Status.CANCELLED:
+                    requests.pop(event.execution.id, None)  # started and replaced in the same entry
+                    self._worker.cancel(event.execution.id)
+            elif type(event) is LeadershipClaimed:
+                self._worker.forget()  # the new leadership sends the attempts queued here
+        if requests:
+            self._worker.submit(list(requests.values()))
+
+    def ask(self, executions: Sequence[Execution]) -> None:
+        """Poll the targets for the progress of attempts that they are still working on."""
+        requests = []
+        for execution in executions:
+            if (job := self._view.sent_by(execution)) is not None:
+                with contained("run", execution.id):
+                    requests.append(
+                        self._request(execution, job_with_change(job, execution.change))
+                    )
+        self._worker.submit(requests)
+
+    def _request(self, execution: Execution, job: Job) -> Request:
+        # A retry means that an attempt failed, and the traces of failures are always kept.
+        if (
+            self._is_chosen is None
+            or execution.attempt > 1
+            or self._is_chosen(execution.root or execution.id)
+        ):
+            return Request(execution=execution, job=job)
+        return Request(execution=execution, job=job, is_sampled=False)
+
+    def expect(self, jobs: Sequence[JobId]) -> None:
+        """Let the dispatch worker prepare for jobs that are about to fire."""
+        due_jobs = [job for job in map(self._view.job, jobs) if job is not None]
+        # Heartbeats and workflows have no dispatcher; searching for one imports every protocol.
+        self._worker.expect([job for job in due_jobs if job.spec.has_target])
+        for secrets in {job.spec.secrets for job in due_jobs if job.spec.secrets}:
+            with contained("secret", ", ".join(secrets)):
+                self._expect_secrets(secrets)

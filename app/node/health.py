@@ -1,0 +1,223 @@
+"""Node health: whether the node can serve requests, and the alarms that it reports."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
+from engine.core.ids import Instant
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.history.store import History
+from engine.model.ownership import SUSPENSION_ALARM
+from engine.raft.pysync.disk import NO_DESCRIPTOR
+from engine.raft.pysync.node import RaftNode
+from engine.scheduler.time_correction import BEHIND_US
+from engine.state.view import View
+from engine.state.workers import runs_by_worker
+
+STALL_THRESHOLD_S: Final = 5.0
+"""Seconds without progress after which a node counts as stalled.
+
+Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
+"""
+
+PROBE_INTERVAL_S: Final = 2.0
+PROBE_BYTES: Final = 4 << 20
+REQUIRED_DISK_PROBES: Final = 3
+"""Consecutive test writes that must succeed before a node trusts a failed disk again."""
+WAIT_ALARMS_MAX: Final = 20
+WORKER_ALARMS_MAX: Final = 20
+
+
+@dataclass(frozen=True, slots=True)
+class HealthProblem:
+    """The reason why a node cannot serve requests, with an error code and a hint."""
+
+    code: str
+    reason: str
+    hint: str
+
+
+def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
+    """Return the most serious problem that stops a node from serving, or None if healthy."""
+    status = raft.status()
+    if raft.disk_failed:
+        reason = f"{node_id} cannot write to its disk: {raft.fault}"
+        cure = "free up space or repair the disk"
+        if NO_DESCRIPTOR in raft.fault:
+            cure = "raise the node's open file limit, or stop whatever holds the files open"
+        hint = f"{cure}; the node restarts by itself once writes succeed again"
+        return HealthProblem("STORE_ERROR", reason, hint)
+    if raft.fault:
+        return HealthProblem(
+            "STORE_ERROR", f"{node_id} stops: {raft.fault}", "check the node's log, then restart it"
+        )
+    if raft.flushing_s() > STALL_THRESHOLD_S:
+        reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
+        return HealthProblem(
+            "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
+        )
+    if raft.silent_s() > STALL_THRESHOLD_S:
+        reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
+        return HealthProblem("STORE_ERROR", reason, "check the load on the node's machine")
+    if status.slow_disk:
+        reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
+        return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
+    if status.unheard:
+        reason = (
+            f"{node_id} lost its Raft data and is waiting for a response from "
+            f"{', '.join(status.unheard)}"
+        )
+        return HealthProblem(
+            "NO_LEADER",
+            reason,
+            "start those nodes: this node rejoins once all others have responded",
+        )
+    if status.rejoining:
+        reason = f"{node_id} lost its Raft data and is fetching it from the leader"
+        return HealthProblem(
+            "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
+        )
+    if status.leader is None:
+        hint = "try another node, or wait until a majority of the nodes is up"
+        return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint)
+    return None
+
+
+def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[str]:
+    """Yield the problems of this node that need attention, even if it can still serve.
+
+    `lost` describes the log entries whose history rows no node can recover.
+    """
+    problem = find_health_problem(raft, node_id)
+    if problem is not None:
+        yield f"{problem.reason}: {problem.hint}"
+    if raft.status().snapshot_fault:
+        yield (
+            "snapshots cannot be written, so the Raft log keeps growing: "
+            f"{raft.status().snapshot_fault}"
+        )
+    for stranger in raft.status().strangers:
+        yield (
+            f"{stranger} treats this node as a member of its cluster, but is not one of "
+            "this node's peers: make cluster.raft.peers consistent on all nodes"
+        )
+    for path in (*raft.set_aside, *history.set_aside):
+        yield (
+            "a damaged file was quarantined, and its data fetched again from the other "
+            f"nodes: {path}"
+        )
+    if history.over:
+        yield f"run history is unavailable until this node is restarted: {history.over}"
+    elif history.keeps_failing:
+        # The text identifies the incident, so it omits the error, which may vary between retries.
+        yield (
+            f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
+            "history.fault in its cluster status for the error"
+        )
+    if history.retention_fault:
+        yield (
+            f"retention deletes nothing on {node_id} because legal holds cannot be evaluated: "
+            "see that node's log for the reason"
+        )
+    if lost:
+        yield (
+            f"run history is missing log entries {lost}, and no other node has them: restore "
+            "a backup"
+        )
+
+
+def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Yield an alarm for each node in the cluster status whose clock is out of sync."""
+    for node in nodes:
+        if node["clock_agrees"] is False:
+            offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
+            yield (
+                f"the clock of {node['node_id']} is {offset} off the cluster's time: the "
+                "node still uses the cluster's time, but cannot become leader until its "
+                "clock is corrected"
+            )
+
+
+def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
+    """Yield an alarm if the latest time in the Raft log is ahead of the cluster's time."""
+    if reached_us - now_us > BEHIND_US:
+        yield (
+            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the "
+            "leader corrects them within a minute; to do so now, run chronosctl cluster "
+            "set-time-back"
+        )
+
+
+def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
+    """Yield an alarm if runs are waiting for workers that are not connected.
+
+    The alarm names no runs, because only callers who can read their jobs may see them.
+    """
+    runs = sum(missing.runs for missing in view.missed_workers(now_us))
+    if runs:
+        subject = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
+        yield f"{subject} for a worker that is not connected: see chronosctl worker list"
+
+
+def silent_worker_alarms(view: View) -> Iterator[str]:
+    """Yield an alarm for each unresponsive worker with runs that no other can take over."""
+    silent = [worker.name for worker in view.workers() if worker.is_lost]
+    runs = runs_by_worker(view.open_executions() if silent else ())
+    for name in [name for name in silent if runs[name]][:WORKER_ALARMS_MAX]:
+        count = "1 run" if len(runs[name]) == 1 else f"{len(runs[name]):,} runs"
+        yield (
+            f"the worker {name} is not responding and still has {count}: restart the worker, or "
+            "cancel its runs; see chronosctl worker list"
+        )
+
+
+def wait_alarms(
+    view: View, now_us: Instant, limit_us: int, namespaces: NamespaceSet = EVERYWHERE
+) -> Iterator[str]:
+    """Yield an alarm for each semaphore, quota or job that runs wait too long for."""
+    waits = view.long_waits(now_us, limit_us, namespaces) if limit_us else {}
+    for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
+        yield (
+            f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
+            f"{format_duration(limit_us)}; see chronosctl execution list --status pending"
+        )
+
+
+def suspension_alarms(view: View) -> Iterator[str]:
+    """Yield an alarm if any jobs or resources are suspended.
+
+    The alarm does not name them, because anyone may read it.
+    """
+    if count := len(view.suspensions()):
+        yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl owner list --suspended"
+
+
+async def wait_for_writable_disk(folder: Path) -> None:
+    """Wait until several consecutive test writes to `folder` have succeeded."""
+    well = 0
+    while well < REQUIRED_DISK_PROBES:
+        await asyncio.sleep(PROBE_INTERVAL_S)
+        well = well + 1 if await asyncio.to_thread(_can_write_file, folder / "probe") else 0
+
+
+def _can_write_file(probe: Path) -> bool:
+    """Return whether a test file of a few megabytes can be written and flushed to disk."""
+    try:
+        with probe.open("wb") as file:
+            file.write(bytes(PROBE_BYTES))
+            file.flush()
+            os.fsync(file.fileno())
+    except OSError:
+        return False
+    finally:
+        with contextlib.suppress(OSError):
+            probe.unlink(missing_ok=True)
+    return True

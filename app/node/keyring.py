@@ -1,0 +1,292 @@
+"""The keys that encrypt a cluster's secrets, stored in a file on every node.
+
+Keys are never written to the Raft log, so a copy of the log or a backup does not reveal the
+secrets. A key reaches a majority of the nodes before it encrypts its first secret. A node that was
+down fetches the key from its peers when it first encounters it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import hmac
+import json
+import os
+from base64 import b64decode, b64encode, urlsafe_b64encode
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Final
+
+import httpx
+import structlog
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+from app.node.datadir import KEYS
+from app.node.peers import peer_client_options
+from engine.core.errors import ChronosError, CorruptData, NotReady
+
+log = structlog.get_logger(__name__)
+
+NONCE_BYTES: Final = 12
+TIMEOUT_S: Final = 5.0
+POLL_INTERVAL_S: Final = 2.0
+PATH: Final = "/internal/keys"
+MISSING_KEY_HINT: Final = (
+    f"copy {KEYS} from another node or from its backup into the data directory"
+)
+_TO_STANDARD_BASE64: Final = str.maketrans("-_", "+/")
+"""Translation table from the URL-safe Base64 alphabet to the standard one."""
+
+
+class KeyringError(ChronosError):
+    """A value cannot be encrypted or decrypted on this node. The message says why."""
+
+
+class Keyring:
+    """Encrypts and decrypts secrets, and shares the keys with the other nodes.
+
+    Attributes:
+        on_open: called with the label of each decrypted value, from any thread.
+
+    Args:
+        path: the key file, created with the first secret.
+        peers: returns the known base URLs of the other nodes' REST APIs.
+        others: the number of other nodes in the cluster.
+        secrets: the cluster's shared secrets, newest first, which encrypt keys in transit.
+        tokens: the tokens to try when authenticating to a peer.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        *,
+        peers: Callable[[], list[str]] = list,
+        others: int = 0,
+        secrets: Sequence[str] = ("",),
+        tokens: Sequence[str] = ("",),
+    ):
+        self._path = path
+        self._peers = peers
+        self._others = others
+        self._wraps = [_transport_cipher(secret) for secret in secrets]
+        self._tokens = tokens
+        self._keys = _read(path)
+        self._is_shared = False
+        self._undecryptable = 0
+        self.on_open: Callable[[str], None] = lambda _: None
+
+    # ---- encryption ----
+
+    def seal(self, text: str, label: str, *, for_urls: bool = False) -> str:
+        """Encrypt text, bound to `label` so that it can only be decrypted with that label.
+
+        Call `ready` first. With `for_urls`, the result is safe in URLs and cookies. Otherwise it
+        has the format that all releases write to the Raft log.
+
+        Raises:
+            KeyringError: this node has no key.
+        """
+        if not self._keys:
+            raise KeyringError(f"this node has no key to encrypt {label}: {MISSING_KEY_HINT}")
+        name, key = next(iter(self._keys.items()))
+        nonce = os.urandom(NONCE_BYTES)
+        data = nonce + AESGCM(key).encrypt(nonce, text.encode(), label.encode())
+        return f"{name}.{(urlsafe_b64encode if for_urls else b64encode)(data).decode()}"
+
+    def open(self, sealed: str, label: str) -> str:
+        """Decrypt a value that `seal` encrypted.
+
+        Raises:
+            KeyringError: this node lacks the key, or the value was encrypted with another label.
+        """
+        name, _, text = sealed.partition(".")
+        key = self._keys.get(name)
+        if key is None:
+            raise KeyringError(
+                f"the encryption key for {label} is not on this node: {MISSING_KEY_HINT}"
+            )
+        data = b64decode(text.translate(_TO_STANDARD_BASE64))
+        try:
+            opened = AESGCM(key).decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], label.encode())
+        except InvalidTag:
+            raise KeyringError(
+                f"{label} cannot be decrypted: the value is corrupt or was encrypted for "
+                "another purpose"
+            ) from None
+        self.on_open(label)
+        return opened.decode()
+
+    def sign(self, message: bytes) -> tuple[bytes, bytes]:
+        """Sign a message with Ed25519, and return the cluster's public key and the signature.
+
+        The private key is derived from the encryption key, so it exists wherever that does. Call
+        `ready` first.
+
+        Raises:
+            KeyringError: this node has no key.
+        """
+        if not self._keys:
+            raise KeyringError(f"this node has no signing key: {MISSING_KEY_HINT}")
+        seed = hmac.new(next(iter(self._keys.values())), b"chronos audit", hashlib.sha256).digest()
+        private = Ed25519PrivateKey.from_private_bytes(seed)
+        return private.public_key().public_bytes_raw(), private.sign(message)
+
+    def lacks(self, sealed: Iterable[str]) -> bool:
+        """Return whether any of these values was encrypted with a key that this node lacks."""
+        return any(text.partition(".")[0] not in self._keys for text in sealed)
+
+    # ---- key exchange between nodes ----
+
+    async def ready(self) -> None:
+        """Make sure that an encryption key exists and that a majority of the nodes have it.
+
+        Raises:
+            NotReady: too few nodes respond.
+        """
+        if self._is_shared:
+            return
+        if not self._keys:
+            await self.fetch()
+        if not self._keys:
+            key = os.urandom(32)
+            self._add_keys({f"k{hashlib.sha256(key).hexdigest()[:12]}": key})
+        data = self.export_keys()
+        took = sum([await self._send_keys(url, data) for url in self._peers()])
+        if (took + 1) * 2 <= self._others + 1:
+            raise NotReady(
+                "a majority of the nodes must have the encryption key first, but too many are "
+                "down or still run a release without secrets"
+            )
+        self._is_shared = took >= self._others
+
+    async def fetch(self) -> None:
+        """Load encryption keys that an operator added to the key file, and those of the peers."""
+        self._reload()
+        for url in self._peers():
+            response = await self._call("GET", url)
+            if response is not None and response.content:
+                self.learn(response.content)
+
+    async def keep_up(
+        self, stored: Callable[[], Sequence[str]], presented: Callable[[], Sequence[str]]
+    ) -> None:
+        """Periodically fetch missing encryption keys, until cancelled.
+
+        Args:
+            stored: returns the encrypted secrets and passwords of the cluster.
+            presented: returns session tokens with an unknown key. Any client can forge one, so they
+                raise no alarm.
+        """
+        while True:
+            await self.find_missing(stored(), presented())
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
+        """Fetch missing keys for these values, and count the stored values still without one."""
+        if self.lacks([*stored, *presented]):
+            await self.fetch()
+        count = sum(self.lacks([text]) for text in stored)
+        if count and not self._undecryptable:
+            log.error("encryption key is missing", values=count, file=str(self._path))
+        self._undecryptable = count
+
+    def alarms(self, node: str) -> Iterator[str]:
+        """Yield an alarm if this node cannot decrypt some stored values."""
+        if self._undecryptable:
+            yield (
+                f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
+                f"that need them fail (affected: {self._undecryptable}); {MISSING_KEY_HINT}"
+            )
+
+    def export_keys(self) -> bytes:
+        """Return all keys encrypted for transfer to a peer, or empty bytes if there are none."""
+        if not self._keys:
+            return b""
+        nonce = os.urandom(NONCE_BYTES)
+        return nonce + self._wraps[0].encrypt(nonce, _serialize_keys(self._keys).encode(), None)
+
+    def learn(self, data: bytes) -> None:
+        """Decrypt and store the keys that a peer sent.
+
+        Raises:
+            KeyringError: the peer does not have this cluster's shared secret.
+        """
+        for wrap in self._wraps:
+            try:
+                text = wrap.decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], None)
+            except InvalidTag:
+                continue
+            self._add_keys(_parse_keys(text.decode()))
+            return
+        raise KeyringError(
+            "received encryption keys from a node that does not share the secret of this cluster"
+        )
+
+    async def _send_keys(self, url: str, data: bytes) -> bool:
+        return await self._call("POST", url, data) is not None
+
+    async def _call(self, method: str, url: str, data: bytes = b"") -> httpx.Response | None:
+        async with httpx.AsyncClient(timeout=TIMEOUT_S, **peer_client_options(url)) as client:
+            for token in self._tokens:
+                headers = {"X-Chronos-Peer": token}
+                try:
+                    response = await client.request(
+                        method, url + PATH, content=data, headers=headers
+                    )
+                except httpx.HTTPError as error:
+                    log.warning("key exchange with peer failed", url=url, error=str(error))
+                    return None
+                if response.is_success:
+                    return response
+        log.warning("peer refused key exchange", url=url, status=response.status_code)
+        return None
+
+    def _add_keys(self, keys: dict[str, bytes]) -> None:
+        if keys.keys() <= self._keys.keys():
+            return
+        self._keys = self._keys | keys
+        self._write()
+
+    def _reload(self) -> None:
+        try:
+            stored = _read(self._path)
+        except CorruptData as error:
+            log.warning("cannot read the key file", error=str(error))
+            return
+        if not stored.keys() <= self._keys.keys():
+            # The first key signs the audit log, so a restored key goes before any newer one.
+            self._keys = stored | self._keys
+            self._is_shared = False
+            self._write()
+
+    def _write(self) -> None:
+        partial = self._path.with_suffix(".partial")
+        with partial.open("w", encoding="utf-8") as file:
+            partial.chmod(0o600)
+            file.write(_serialize_keys(self._keys))
+            file.flush()
+            os.fsync(file.fileno())
+        partial.replace(self._path)
+
+
+def _transport_cipher(secret: str) -> AESGCM:
+    return AESGCM(hmac.new(secret.encode(), b"chronos keys", hashlib.sha256).digest())
+
+
+def _serialize_keys(keys: dict[str, bytes]) -> str:
+    return json.dumps({name: b64encode(key).decode() for name, key in keys.items()}, indent=1)
+
+
+def _parse_keys(text: str) -> dict[str, bytes]:
+    return {name: b64decode(key, validate=True) for name, key in json.loads(text).items()}
+
+
+def _read(path: Path) -> dict[str, bytes]:
+    try:
+        return _parse_keys(path.read_text(encoding="utf-8"))
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, AttributeError, TypeError) as error:
+        raise CorruptData(f"the key file {path} is unreadable or corrupt: {error}") from error

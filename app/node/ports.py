@@ -1,0 +1,81 @@
+"""Checks a node's ports before it starts, and finds free ones if none were chosen."""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import time
+from typing import Final
+
+from app.config.load import Config, split_address
+from engine.core.errors import ChronosError
+
+PORTS_SEARCHED_MAX: Final = 200
+PORT_WAIT_S: Final = 2.0
+"""Seconds to wait for a port that a stopping node may still hold."""
+
+
+class PortUnavailable(ChronosError):
+    """A node cannot listen on an address. Free the port, or configure another."""
+
+
+def check_ports(config: Config) -> None:
+    """Check that a node can listen on both its HTTP and its Raft address.
+
+    Raises:
+        PortUnavailable: an address is unavailable. The message names the port and its setting.
+    """
+    listeners = {
+        "server.http.address": (config.server.http.address, "--http"),
+        "cluster.raft.address": (config.cluster.raft.address, "--raft"),
+    }
+    for setting, (address, flag) in listeners.items():
+        end = time.monotonic() + PORT_WAIT_S
+        while (refusal := listen_error(address)) == errno.EADDRINUSE and time.monotonic() < end:
+            time.sleep(0.1)
+        if refusal:
+            is_in_use = refusal == errno.EADDRINUSE
+            reason = (
+                "another program is listening on it" if is_in_use else os.strerror(refusal).lower()
+            )
+            raise PortUnavailable(
+                f"cannot listen on {address}: {reason}; choose another address with "
+                f"{flag} or {setting}"
+            )
+
+
+def listen_error(address: str) -> int:
+    """Try to listen on `host:port`, and return the errno, or 0 on success."""
+    host, port = split_address(address)
+    try:
+        family, kind, _, _, socket_address = socket.getaddrinfo(
+            host, port, type=socket.SOCK_STREAM
+        )[0]
+        with socket.socket(family, kind) as listener:
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.bind(socket_address)
+            listener.check_silence(1)
+    except socket.gaierror:
+        return errno.EADDRNOTAVAIL
+    except OSError as error:
+        return error.errno or errno.EIO
+    return 0
+
+
+def free_ports(first: str, count: int = 1) -> list[str]:
+    """Return `count` addresses on consecutive free ports, searching upwards from `first`.
+
+    If there are none, return those starting at `first`, so that a node reports what is wrong.
+    """
+    host, port = split_address(first)
+    url_host = f"[{host}]" if ":" in host else host
+    candidates = [
+        f"{url_host}:{port + offset}"
+        for offset in range(min(PORTS_SEARCHED_MAX, 1 + 0xFFFF - port))
+    ]
+    free = [not listen_error(address) for address in candidates]
+    for start in range(len(candidates) - count + 1):
+        if all(free[start : start + count]):
+            return candidates[start : start + count]
+    return candidates[:count]

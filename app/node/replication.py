@@ -1,0 +1,143 @@
+"""The log, and what every node makes of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from app.auth.audit_events import AccessAuditor, AccessEvent
+from app.config.component_settings import peer_tokens, raft_config, retention
+from app.config.load import Config
+from app.features.audit.holds import LegalHolds
+from app.features.audit.verifier import AuditVerifier
+from app.features.collaboration.erasure import DraftEraser
+from app.features.collaboration.rooms import FOLDER
+from app.node.datadir import KEYS
+from app.node.event_stream import LiveHub
+from app.node.history_feed import HistoryFeed
+from app.node.keyring import Keyring
+from app.node.leader_calls import LeaderClient
+from app.node.leadership_transfer import LeadershipTransfer
+from app.node.peers import Peers
+from engine.core.skewed_clock import SkewedClock
+from engine.history.audit.tree import AuditTree
+from engine.history.queries.history import Queries
+from engine.history.store import History
+from engine.model.jobs.job import Job
+from engine.raft.cluster_time import ClusterTime
+from engine.raft.pysync.node import RaftNode
+from engine.raft.replica import Replica
+from engine.raft.store import RaftStore
+from engine.state.messages.cluster import NodeRegistered
+
+
+class Replicated:
+    """See the module; what the other parts of a node are built upon.
+
+    Args:
+        config: of this node.
+        clock: of this machine.
+        epoch: of this node's leadership; 0 where it does not lead.
+        on_role: called in Raft's thread with each new role.
+        on_fatal: called in any thread once the log cannot go on.
+        on_over: called in any thread once the history cannot go on.
+    """
+
+    def __init__(
+        self,
+        config: Config,
+        clock: SkewedClock,
+        *,
+        epoch: Callable[[], int],
+        on_role: Callable[[str], None],
+        on_fatal: Callable[[str], None],
+        on_over: Callable[[], None],
+    ):
+        cluster, raft = config.cluster, config.cluster.raft
+        others, alone = raft.peers, not raft.peers
+        self.config = config
+        self.machine_clock = clock
+        self.epoch = epoch
+        self.id = cluster.node_id
+        self.members = (raft.address, *others)
+        self.tokens = tokens = peer_tokens(config)
+        self.export_dir = cluster.data_dir / "export"
+        self.clock = ClusterTime(clock, raft.address, others)
+
+        self.peers = Peers(self._nodes, others, config.server.http.tls.files)
+        self.history = History(
+            cluster.data_dir,
+            node=self.id,
+            clock=self.clock,
+            alone=alone,
+            retention=retention(config),
+        )
+        self.history.on_over = on_over
+        self.queries = Queries(self.history)
+        self.feed = HistoryFeed(
+            self.history,
+            peers=self.peers.urls,
+            tokens=tokens,
+            alone=alone,
+            erased=self._erased,
+        )
+        self.live = LiveHub(self._job)
+        self.replica = Replica(
+            watermark=lambda: self.history.watermark,
+            on_gap=self.feed.gap,
+            on_restore=self.live.restored,
+            members=self.members,
+        )
+        self.view = view = self.replica.view
+        self.history.bytes_max = view.history_quotas
+        self.raft = RaftNode(
+            raft_config(config), self.replica, self.clock, on_role=on_role, on_fatal=on_fatal
+        )
+        self.store = RaftStore(self.raft, self.replica, self.clock)
+        self.holds = LegalHolds(self.store, self.history)
+        self.history.held = self.holds.held
+        self.leader_calls = LeaderClient(
+            self.raft, address=raft.address, tokens=tokens, peers=self.peers
+        )
+        self.hand_over = LeadershipTransfer(self.raft, view, self.leader_calls)
+
+        self.keyring = Keyring(
+            cluster.data_dir / KEYS,
+            peers=self.peers.urls,
+            others=len(others),
+            secrets=(raft.secret, *filter(None, [raft.previous_secret])),
+            tokens=tokens,
+        )
+        self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
+        self.keyring.on_open = self.attempts.use
+        self.audit_tree = AuditTree(self.history)
+        self.audit_keeper = AuditVerifier(
+            self.id,
+            self.store,
+            self.clock,
+            history=self.history,
+            tree=self.audit_tree,
+            keyring=self.keyring,
+            epoch=epoch,
+            level=self.level,
+            node_count=len(self.members),
+        )
+        self.audit_keeper.before_check = DraftEraser(cluster.data_dir / FOLDER, view).look
+
+    def level(self) -> int:
+        """The level of the log that every member reads."""
+        return self.view.level(self.members)
+
+    def note_use(self, name: str) -> None:
+        """Have the audit report that a secret of this machine was used."""
+        self.attempts.note(AccessEvent("use_secret", self.id, target=f"secret/{name}"))
+
+    # For parts that are made before the state is.
+
+    def _nodes(self) -> list[NodeRegistered]:
+        return self.view.nodes()
+
+    def _job(self, ref: str) -> Job | None:
+        return self.view.job(ref)
+
+    def _erased(self) -> dict[str, str]:
+        return self.view.erased()

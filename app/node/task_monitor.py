@@ -1,0 +1,139 @@
+"""Reports the background tasks of all nodes as alarms, status fields and metrics."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+import httpx
+import msgspec
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from app.node.leader_calls import call_node
+from app.writes.refused import Refused
+from engine.core.supervisor import Supervisor, TaskStatus
+from engine.state.messages.cluster import NodeRegistered
+
+PATH: Final = "/internal/tasks"
+VERSION_WITHOUT_REPORTS: Final = "0.1.0"
+"""Nodes of this version are not polled: they would audit each poll as a failed login.
+
+They do not serve `PATH`.
+"""
+POLL_S: Final = 5.0
+TIMEOUT_S: Final = 3.0
+MISSES_MAX: Final = 3
+"""A peer's last report stays valid for this many failed polls, so that its alarms do not flap."""
+
+
+class TaskMonitor(Collector):
+    """Reports the failing background tasks of this node and of its peers.
+
+    Every node polls its peers, so any node can show the whole cluster, and a new leader continues
+    the incidents of the old one.
+
+    Args:
+        node: this node's ID.
+        supervisor: this node's task supervisor.
+        peers: returns the other members, each with the URL of its API.
+        tokens: authenticate this node to its peers.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        supervisor: Supervisor,
+        peers: Callable[[], Iterable[tuple[NodeRegistered, str]]] = tuple,
+        tokens: Sequence[str] = (),
+    ):
+        self._node = node
+        self._supervisor = supervisor
+        self._peers = peers
+        self._tokens = tokens
+        self._reports: dict[str, list[TaskStatus]] = {}
+        self._misses: dict[str, int] = {}
+
+    def failing(self) -> list[TaskStatus]:
+        """Return the failing background tasks of this node."""
+        return [task for task in self._supervisor.statuses() if task.is_failing]
+
+    def failing_by_node(self) -> dict[str, list[TaskStatus]]:
+        """Return the failing tasks by node, except for peers that are down or too old to report."""
+        return {self._node: self.failing(), **self._reports}
+
+    def alarms(self) -> list[str]:
+        """Return the alarms for the failing background tasks of this node."""
+        return list(task_alarms({self._node: self.failing()}))
+
+    async def run(self) -> None:
+        """Poll the peers for their failing tasks, until cancelled."""
+        while True:
+            await asyncio.sleep(POLL_S)
+            peers = {
+                node.node: url
+                for node, url in self._peers()
+                if node.version != VERSION_WITHOUT_REPORTS
+            }
+            reports = await asyncio.gather(*(self._poll(*peer) for peer in peers.items()))
+            self._reports = {
+                node: report
+                for node, report in zip(peers, reports, strict=True)
+                if report is not None
+            }
+
+    async def _poll(self, node: str, url: str) -> list[TaskStatus] | None:
+        try:
+            report = await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
+            tasks = msgspec.convert(report, list[TaskStatus])
+        except (httpx.HTTPError, Refused, ValueError, msgspec.ValidationError):
+            self._misses[node] = self._misses.get(node, 0) + 1
+            return self._reports.get(node) if self._misses[node] <= MISSES_MAX else None
+        self._misses[node] = 0
+        return tasks
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the restart and failure metrics of this node's background tasks."""
+        restarts = CounterMetricFamily(
+            "chronos_service_restarts",
+            "Restarts of a background task after it failed.",
+            labels=("task",),
+        )
+        failing = GaugeMetricFamily(
+            "chronos_service_failing",
+            "1 while a background task has not recovered from a failure, or fails on some items.",
+            labels=("task",),
+        )
+        names = {task.name for task in self.failing()}
+        for name, count in sorted(self._supervisor.restarts().items()):
+            restarts.add_metric((name,), count)
+            failing.add_metric((name,), name in names)
+        yield restarts
+        yield failing
+
+
+def task_documents(tasks: Iterable[TaskStatus]) -> list[dict[str, Any]]:
+    """Convert background task statuses to the form that the API returns."""
+    return [msgspec.to_builtins(task) for task in tasks]
+
+
+def task_alarms(failing: Mapping[str, Iterable[TaskStatus]]) -> Iterator[str]:
+    """Yield the alarms for failing background tasks, which are given by node ID.
+
+    Every user can read alarms, so they contain neither error messages nor the names of items. The
+    text identifies the incident, so only its numbers may change while an alarm lasts.
+    """
+    for node, tasks in failing.items():
+        for task in tasks:
+            if task.state != "running":
+                yield (
+                    f"background task {task.name} failed on {node}: it is restarted automatically "
+                    f"(restarts: {task.restarts}); see that node's log for the traceback"
+                )
+            if task.failing_items:
+                yield (
+                    f"background task {task.name} cannot process some items on {node}: it "
+                    f"continues with the others (failing: {task.failing_items}); see that node's "
+                    "log for their names"
+                )

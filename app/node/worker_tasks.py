@@ -1,0 +1,129 @@
+"""The requests and responses that a node exchanges with its subprocesses.
+
+They are defined apart from the subprocesses' code, because the statistics and model libraries take
+seconds and several hundred MiB to import. Only the subprocesses pay that cost.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from analytics.reports.document import Report
+from analytics.reports.parameters import ReportParameters
+from engine.core.ids import Instant, JobId
+
+ESTABLISHED_AFTER_US: Final = 14 * 86_400_000_000
+"""Age (two weeks) from which a job counts towards the cluster's load. Newer ones lack a pattern."""
+
+
+class AnomalyRequest(msgspec.Struct):
+    """A request for one round of anomaly detection.
+
+    It has the current time, the time zones of jobs not in UTC, and the names and targets of all
+    jobs.
+    """
+
+    now_us: Instant
+    zones: dict[JobId, str]
+    names: dict[JobId, str]
+    hosts: dict[JobId, str]
+
+
+class TrainingRequest(msgspec.Struct):
+    """A request to train models, with the time, the existing jobs and their non-UTC zones.
+
+    `only` names the jobs to train. If it is empty, the cluster's models and all jobs' are trained.
+    """
+
+    now_us: Instant
+    jobs: list[JobId]
+    zones: dict[JobId, str]
+    only: list[JobId]
+
+
+class ReportRequest(msgspec.Struct, frozen=True, kw_only=True):
+    """A request to generate a report: its kind, parameters and format.
+
+    For CSV and Parquet, `table` may select one table. The segments must cover at least `shows_us`
+    (microseconds UTC). `rows` is as in `SegmentReader`.
+    """
+
+    kind: str
+    asked: ReportParameters
+    form: str
+    table: str | None = None
+    shows_us: Instant = 0
+    rows: str = "true"
+
+
+class RenderRequest(msgspec.Struct, frozen=True):
+    """A request to render an existing report in a format."""
+
+    report: Report
+    form: str
+
+
+class RenderedReport(msgspec.Struct, frozen=True):
+    """A rendered report as bytes, with its media type and file name suffix."""
+
+    data: bytes
+    media: str
+    suffix: str
+
+
+class BatchPart(msgspec.Struct, frozen=True):
+    """A job's remaining work in a batch: its upcoming fire times and its open run.
+
+    `open_us` is when the open run started, or when it will be retried. `after` lists the jobs that
+    its runs wait for. The fire times of runs that are waiting for those count as upcoming.
+    """
+
+    job_id: JobId
+    fires: list[Instant]
+    open_us: Instant | None
+    forbids_overlap: bool
+    after: list[JobId]
+
+
+class BatchForecastRequest(msgspec.Struct, frozen=True):
+    """A request to forecast when a batch of runs with a deadline will end."""
+
+    key: str
+    now_us: Instant
+    by_us: Instant
+    parts: list[BatchPart]
+
+
+class BatchEnd(msgspec.Struct, frozen=True):
+    """The forecast end of a batch, as its 10th, 50th and 90th percentiles.
+
+    `late` is the probability of missing the deadline, and `last` is the job that usually ends last.
+    """
+
+    key: str
+    late: float
+    p10: Instant
+    p50: Instant
+    p90: Instant
+    last: JobId
+
+
+def established_before_us(now_us: Instant) -> Instant:
+    """Return the time by which a job must have run to count towards the cluster's load."""
+    return now_us - ESTABLISHED_AFTER_US
+
+
+class EmbeddingRequest(msgspec.Struct, frozen=True):
+    """A request to embed texts with a model, given as a Hugging Face name or a directory."""
+
+    model: str
+    texts: list[str]
+
+
+class Vectors(msgspec.Struct, frozen=True):
+    """The embeddings of some texts, in order, as rows of `width` little-endian floats."""
+
+    width: int
+    data: bytes

@@ -1,1 +1,0 @@
-"""Notifications: groups alerts into incidents, and sends their messages through channels."""

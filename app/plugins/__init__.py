@@ -1,1 +1,0 @@
-"""Plugins: users' WebAssembly modules, called when a job is saved, sent or evaluated."""

@@ -1,1 +1,0 @@
-"""Multi-region support: how this cluster shares jobs with other clusters."""

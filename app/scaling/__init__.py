@@ -1,1 +1,0 @@
-"""Autoscaling: forecasts how many workers jobs need, and applies that number."""

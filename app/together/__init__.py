@@ -1,1 +1,0 @@
-"""Real-time collaboration: who is viewing a resource, and drafts edited together."""

@@ -1,1 +1,0 @@
-"""Search: query parsing, and ranking of results by keywords and semantic similarity."""

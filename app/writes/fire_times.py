@@ -1,0 +1,90 @@
+"""Computes the fire times that a command carries: the next ones, and those an edit skips.
+
+They are computed before the command is proposed, from the current state and the Raft log's time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from app.writes.level import ClusterLevel
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.federation.turns import ASSIGNED_TO
+from engine.model.calendar import Calendar
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.targets.heartbeat import period_of
+from engine.model.validation.reader import one_of
+from engine.raft.store import Store
+from engine.scheduler.planner import skip_through
+from engine.state.messages.executions import Skip
+from engine.timing.parse import schedule_of
+
+
+class FireTimes:
+    """Computes the fire times of jobs and job specs, taking their calendars into account."""
+
+    def __init__(self, store: Store, level: ClusterLevel):
+        self._store = store
+        self._level = level
+
+    def by_calendar(self, spec: JobSpec) -> int:
+        """Return the version of a job spec's calendar. Read it before computing fire times."""
+        calendar = self._store.view.calendar(spec.calendar) if spec.calendar else None
+        return calendar.version if calendar else 0
+
+    def next(self, spec: JobSpec, job: str) -> Instant | None:
+        """Return a job spec's next fire time. A heartbeat with a period gets a full period first.
+
+        Raises:
+            InvalidDocument: the job's calendar does not exist, or leaves it no fire time.
+        """
+        view = self._store.view
+        if spec.calendar and view.calendar(spec.calendar) is None:
+            names = [calendar.name for calendar in view.calendars()]
+            hint = (
+                one_of(spec.calendar, names)
+                if names
+                else ("create it with chronosctl calendar apply -f FILE")
+            )
+            reason = f"there is no calendar {spec.calendar}"
+            raise InvalidDocument([Problem("calendar", reason, hint)])
+        schedule, now = view.fires_of(spec, job), self._store.now_us()
+        fire = schedule.next_after(now)
+        if fire is None and spec.calendar and schedule_of(spec.timing, job).next_after(0):
+            reason = (
+                f"the calendar {spec.calendar} leaves the job no fire time in the next fifty years"
+            )
+            raise InvalidDocument(
+                [Problem("calendar", reason, "set on_closed: next, or use another calendar")]
+            )
+        period_us = period_of(spec, schedule)
+        return fire if fire is None or period_us is None else max(fire, now + period_us)
+
+    def moved(
+        self, observers: Iterable[Job], calendar: Calendar
+    ) -> tuple[tuple[str, int, Instant | None], ...]:
+        """Return (ID, generation, next fire time) for each job, using the updated calendar."""
+        view, now, closures = self._store.view, self._store.now_us(), calendar.closures
+        return tuple(
+            (
+                job.id,
+                job.generation,
+                view.fires_of(job.spec, job.id, closures).next_after(now) if job.enabled else None,
+            )
+            for job in observers
+        )
+
+    def due(self, job: Job, cause: str) -> Skip | None:
+        """Return the skip for a job's due but undecided fire times, which an edit supersedes."""
+        view, now = self._store.view, self._store.now_us()
+        first = view.next_us(job.id)
+        if first is None or first > now or not self._level.is_exact:
+            return None
+        reason = f"superseded: {cause} came before it was decided"
+        if regions := view.whereabouts.other_runners(job):
+            reason = (
+                f"{ASSIGNED_TO} {' and '.join(regions)}; the job changed before this was "
+                "confirmed, so see the history there"
+            )
+        return skip_through(job, view.fires(job), first, now, reason)

@@ -1,0 +1,395 @@
+"""Creates, edits, enables, disables and deletes jobs."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final, NamedTuple
+
+from msgspec import structs
+
+from app.writes.fire_times import FireTimes
+from app.writes.level import ClusterLevel
+from app.writes.policies import Policies, warn
+from app.writes.proposer import Proposer
+from app.writes.refused import known_job
+from engine.core.clock import Clock
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import JobId, job_id, new_ping_key
+from engine.guard.caller import Caller
+from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.document import Defaults, parse_job
+from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.targets.heartbeat import accepts_key, heartbeat_of
+from engine.model.validation.request_checks import check_request
+from engine.model.workflows.workflow import jobs_run_by
+from engine.state.messages.jobs import (
+    CreateJobs,
+    DeleteJob,
+    DisableJob,
+    EnableJob,
+    NewJob,
+    UpdateJob,
+)
+from engine.state.view import View
+
+JOBS_MAX: Final = 10_000
+
+
+CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
+"""Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
+
+
+class ReplicatedJobData(NamedTuple):
+    """The data, other than its document, that a job shares with its copies in other regions."""
+
+    id: JobId
+    generation: int
+    written: tuple[str, ...] = ()
+    ping_key: str = ""
+
+
+class Jobs:
+    """Write operations on jobs.
+
+    Args:
+        proposer: proposes the commands.
+        view: the state with the jobs.
+        fires: computes the jobs' fire times.
+        level: the log format level, which determines what a command may contain.
+        policies: the rules that jobs must satisfy.
+        clock: provides the timestamps for dry runs.
+        defaults: the values for fields that a job's document omits.
+        check: validates jobs with plugins. Do not call it in a thread that others wait for.
+    """
+
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        fires: FireTimes,
+        level: ClusterLevel,
+        policies: Policies,
+        clock: Clock,
+        defaults: Defaults,
+        check: CheckJobs = lambda _: None,
+    ):
+        self._proposer = proposer
+        self._view = view
+        self._fires = fires
+        self._level = level
+        self._policies = policies
+        self._clock = clock
+        self.defaults = defaults
+        self._check = check
+
+    async def create(
+        self,
+        documents: Sequence[Mapping[str, Any]],
+        *,
+        actor: str,
+        request_id: str,
+        dry_run: bool = False,
+        shared: Sequence[ReplicatedJobData] = (),
+    ) -> list[Job]:
+        """Create jobs atomically (all or none). `shared` has their data from other regions.
+
+        Raises:
+            InvalidDocument: lists every problem in every document, in a batch as
+                `jobs[3].schedule`.
+            Refused: a name is already in use, or a policy denies a job.
+        """
+        if not 1 <= len(documents) <= JOBS_MAX:
+            hint = f"send 1 to {JOBS_MAX} jobs"
+            raise InvalidDocument([Problem("jobs", f"{len(documents)} jobs", hint)])
+
+        def create() -> CreateJobs:
+            command = self._create_command(documents, request_id, shared)
+            self._proposer.check(command, actor)
+            if not self._was_accepted(request_id):
+                written = [(new.spec, new.enabled) for new in command.jobs]
+                self._policies.check_jobs(written)
+                self._check(written)
+                if not dry_run:
+                    self._warn_about_missing_jobs([new.spec for new in command.jobs])
+            return command
+
+        if dry_run:
+            command = await asyncio.to_thread(create)
+            return [self._preview(new, actor) for new in command.jobs]
+        ids = await self._proposer.decide(create, actor, request_id)
+        return [known_job(self._view, new) for new in ids]
+
+    async def update(
+        self,
+        ref: str,
+        document: Mapping[str, Any],
+        *,
+        actor: str,
+        request_id: str,
+        if_version: int | None = None,
+        comment: str = "",
+        dry_run: bool = False,
+        said: Mapping[str, Any] | None = None,
+        is_kept: bool = False,
+        canary: CanaryRule | None = None,
+        shared: ReplicatedJobData | None = None,
+    ) -> Job:
+        """Replace a job's spec with a new version, or with `dry_run` only preview the result.
+
+        A dry run that would change nothing returns the job with its current version. `said` is the
+        part of the document that the user wrote, if the rest was filled in from the stored job. If
+        `is_kept` is true, the job is essentially unchanged, and only new policy violations are
+        rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
+        the job's data from other regions.
+
+        Raises:
+            InvalidDocument: the document is invalid.
+            Refused: the job does not exist, the name is already in use, `if_version` is stale, or a
+                policy denies the change.
+        """
+        job = known_job(self._view, ref)
+        spec, enabled = parse_job(document, job, self.defaults)
+        if shared is not None:
+            spec = structs.replace(spec, written=shared.written)
+        else:
+            spec = self._with_written_fields(spec, document, job, said)
+        self._check_key(spec, job.id)
+        self._fires.next(spec, job.id)  # raises if the calendar is invalid
+        if (spec, enabled) != (job.spec, job.enabled) and not self._was_accepted(request_id):
+            proposed = UpdateJob(id=job.id, spec=spec, enabled=enabled, next_us=None)
+            self._proposer.check(proposed, actor)
+            # The node's own edits, such as rebalancing, also count only new violations.
+            before = job if is_kept or not isinstance(actor, Caller) else None
+            self._policies.check_jobs([(spec, enabled)], before)
+            if shared is None and not is_kept:
+                check_request(spec, job.spec)
+            if before is None:
+                await asyncio.to_thread(self._check, [(spec, enabled)])
+
+        def edit() -> UpdateJob:
+            present = known_job(self._view, job.id)
+            if not dry_run:
+                self._warn_about_missing_jobs([spec])
+            keeps = spec.has_same_fire_times(present.spec) and enabled
+            version = (if_version or present.version) + 1
+            by_calendar = self._fires.by_calendar(spec)
+            cause = f"version {version} by {actor}"
+            return UpdateJob(
+                id=job.id,
+                spec=spec,
+                enabled=enabled,
+                next_us=self._fires.next(spec, job.id) if enabled else None,
+                if_version=if_version,
+                comment=comment,
+                superseded=None if keeps else self._fires.due(present, cause),
+                is_exact=self._level.is_exact,
+                by_calendar=by_calendar,
+                canary=canary,
+                generation=shared.generation if shared else 0,
+                ping_key=self._ping_key(spec, present.spec, shared),
+            )
+
+        if dry_run:
+            self._proposer.check(await asyncio.to_thread(edit), actor)
+            same = spec == job.spec and enabled == job.enabled
+            version = job.version if same else job.version + 1
+            return structs.replace(job, spec=spec, enabled=enabled, version=version)
+        version = await self._proposer.decide(edit, actor, request_id)
+        edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
+        return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
+
+    async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
+        """Enable or disable a job.
+
+        Raises:
+            Refused: the job does not exist, or a policy forbids enabling it.
+        """
+        job = known_job(self._view, ref)
+        if enabled and not job.enabled and not self._was_accepted(request_id):
+            self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
+            self._policies.check_jobs([(job.spec, True)], job)
+
+        def switch() -> EnableJob | DisableJob:
+            present = known_job(self._view, job.id)
+            if enabled:
+                by_calendar = self._fires.by_calendar(present.spec)
+                return EnableJob(
+                    id=job.id,
+                    next_us=self._fires.next(present.spec, job.id),
+                    is_exact=self._level.is_exact,
+                    by_calendar=by_calendar,
+                    generation=self._level.generation_if_supported(present.generation),
+                )
+            superseded = self._fires.due(present, f"the job was disabled by {actor}")
+            return DisableJob(id=job.id, superseded=superseded, is_exact=self._level.is_exact)
+
+        await self._proposer.decide(switch, actor, request_id)
+        return self._view.job(job.id) or structs.replace(job, enabled=enabled)
+
+    async def delete(
+        self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
+    ) -> Job:
+        """Delete a job and cancel its unfinished runs. `deleted_with` is as in `DeleteJob`.
+
+        Raises:
+            Refused: the job does not exist, or something refers to it.
+        """
+        job = known_job(self._view, ref)
+
+        def delete() -> DeleteJob:
+            present = known_job(self._view, job.id)
+            superseded = self._fires.due(present, f"the job was deleted by {actor}")
+            return DeleteJob(
+                id=job.id,
+                superseded=superseded,
+                is_exact=self._level.is_exact,
+                deleted_with=deleted_with,
+            )
+
+        await self._proposer.decide(delete, actor, request_id)
+        return job
+
+    def _warn_about_missing_jobs(self, specs: Sequence[JobSpec]) -> None:
+        """Warn about workflow steps whose job neither exists nor is among `specs`.
+
+        It is not an error, because a script may create the job after the workflow. Dry runs skip
+        this check, because `apply` validates its documents one at a time.
+        """
+        saved = {f"{spec.namespace}/{spec.name}" for spec in specs}
+        for spec in specs:
+            for name in sorted(jobs_run_by(spec) - saved):
+                if self._view.job(name) is None:
+                    reason = f"a step runs {name}, which does not exist"
+                    warn(spec, Problem("nodes", reason, "create that job before the workflow runs"))
+
+    def _was_accepted(self, request_id: str) -> bool:
+        """Return whether a request was already accepted, in which case its result still stands."""
+        return self._proposer.accepted(request_id) is not None
+
+    def _with_written_fields(
+        self,
+        spec: JobSpec,
+        document: Mapping[str, Any],
+        job: Job | None = None,
+        user_fields: Mapping[str, Any] | None = None,
+    ) -> JobSpec:
+        """Return a job spec with a record of the explicitly written fields that look default."""
+        if not self._level.has_written_fields:
+            return spec
+        written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
+        changed = structs.replace(spec, written=written)
+        if job is None or written == job.spec.written:
+            return changed
+        if toggles_retry_policy(job.spec.written, written):
+            return changed
+        # Rewriting the same values counts as an edit only if a policy tells the two apart.
+        same = structs.replace(spec, written=job.spec.written)
+        return (
+            same if same == job.spec and not self._policies.distinguishes(job, changed) else changed
+        )
+
+    def _create_command(
+        self,
+        documents: Sequence[Mapping[str, Any]],
+        request_id: str,
+        shared: Sequence[ReplicatedJobData] = (),
+    ) -> CreateJobs:
+        """Validate job documents, and return the command that creates the jobs as of now.
+
+        Raises:
+            InvalidDocument: lists every problem in every document.
+        """
+        news, problems = [], []
+        for position, document in enumerate(documents):
+            try:
+                spec, enabled = parse_job(document, defaults=self.defaults)
+                if shared:
+                    identity = shared[position]
+                    spec = structs.replace(spec, written=identity.written)
+                else:
+                    check_request(spec)
+                    identity = ReplicatedJobData(job_id(request_id, position), 1)
+                    spec = self._with_written_fields(spec, document)
+                self._check_key(spec)
+                ping_key = self._ping_key(spec, None, identity if shared else None)
+                news.append(self._new(identity, spec, enabled, ping_key))
+            except InvalidDocument as error:
+                problems += _with_batch_index(error.problems, position, len(documents))
+        if problems:
+            raise InvalidDocument(problems)
+        return CreateJobs(jobs=tuple(news))
+
+    def _check_key(self, spec: JobSpec, own_id: str = "") -> None:
+        """Reject a heartbeat key that another job uses, as one of the two would lose its pings.
+
+        Raises:
+            InvalidDocument: another job already accepts this key.
+        """
+        heartbeat = heartbeat_of(spec)
+        if heartbeat is None or not heartbeat.key:
+            return
+        for other in self._view.jobs():
+            if other.id != own_id and accepts_key(other, heartbeat.key):
+                reason = f"is already used by {other.namespace}/{other.name}"
+                raise InvalidDocument(
+                    [
+                        Problem(
+                            "dispatch.heartbeat.key", reason, "omit the key to get a generated one"
+                        )
+                    ]
+                )
+
+    def _ping_key(
+        self, spec: JobSpec, before: JobSpec | None, shared: ReplicatedJobData | None
+    ) -> str:
+        """Return the random ping key that a write gives a job, or "" if it gives none.
+
+        A heartbeat job gets one when it is created and whenever its `key` option changes, so that
+        an earlier URL never becomes valid again.
+        """
+        heartbeat = heartbeat_of(spec)
+        if heartbeat is None or not self._level.has_ping_keys:
+            return ""
+        if shared is not None:
+            return shared.ping_key
+        earlier = heartbeat_of(before) if before else None
+        return "" if earlier and earlier.key == heartbeat.key else new_ping_key()
+
+    def _new(
+        self, identity: ReplicatedJobData, spec: JobSpec, enabled: bool, ping_key: str
+    ) -> NewJob:
+        by_calendar = self._fires.by_calendar(spec)
+        next_us = self._fires.next(spec, identity.id)
+        return NewJob(
+            id=identity.id,
+            spec=spec,
+            enabled=enabled,
+            next_us=next_us if enabled else None,
+            by_calendar=by_calendar,
+            generation=identity.generation,
+            ping_key=ping_key,
+        )
+
+    def _preview(self, new: NewJob, actor: str) -> Job:
+        now = self._clock.now_us()
+        return Job(
+            id=new.id,
+            spec=new.spec,
+            enabled=new.enabled,
+            version=1,
+            generation=new.generation,
+            created_at=now,
+            updated_at=now,
+            updated_by=actor,
+            ping_key=new.ping_key,
+        )
+
+
+def _with_batch_index(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:
+    """Prefix each problem's field with the document's index, if it is part of a batch."""
+    if count == 1:
+        return list(problems)
+    return [replace(problem, field=f"jobs[{position}].{problem.field}") for problem in problems]

@@ -1,0 +1,208 @@
+"""Proposes commands to the Raft log, retries on stale state, and raises `Refused` on rejection.
+
+Every part of the write service writes through it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any, Final
+
+from app.writes.destinations import check_destinations
+from app.writes.level import ClusterLevel
+from app.writes.refused import Refused, forbidden, refused, suspended
+from engine.core.ids import sent_under, sub_request_id
+from engine.guard.caller import Caller, responsible_user
+from engine.guard.escalation import GRANT_ANYTHING, first_missing_permission
+from engine.guard.need import Need
+from engine.raft.store import Store
+from engine.state.messages import Accepted, Command, Rejected, Result
+from engine.state.messages.backfills import StartBackfill
+from engine.state.messages.cluster import Barrier
+from engine.state.messages.executions import TriggerJob
+from engine.state.messages.jobs import CreateJobs, UpdateJob
+from engine.state.messages.redrives import StartRedrive
+
+DECIDE_TRIES: Final = 10
+RETRY_DELAY_S: Final = 0.02
+"""Delay before the first retry of a command. Each further retry waits this much longer."""
+_STALE_STATE_FIELDS: Final = ("superseded", "moved")
+"""Fields of the rejections that mean the state has changed, so the command can be retried."""
+_CLOSED: Final = "closed"
+_STANDBY_MESSAGE: Final = "this node is in standby and runs no jobs; release it first"
+OnForbidden = Callable[[Caller, Command, Need], None]
+"""Callback that receives a denied command, with the caller and the missing permission."""
+
+
+class Proposer:
+    """Authorizes commands and proposes them to the Raft log, if all nodes support them.
+
+    In its methods, `actor` is the caller and `request_id` is the request's idempotency ID.
+
+    Args:
+        store: the replicated log.
+        level: the log format level that all nodes support.
+        is_held: returns whether the node is in standby, so that nothing may run.
+        on_forbidden: called for each command that is denied for lack of permission.
+        make_key: creates the cluster's key if it does not exist yet.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        level: ClusterLevel,
+        is_held: Callable[[], bool],
+        on_forbidden: OnForbidden = lambda *_: None,
+        make_key: Callable[[], Awaitable[None]] | None = None,
+    ):
+        self._make_key = make_key
+        self._on_forbidden = on_forbidden
+        self._store = store
+        self._level = level
+        self._is_held = is_held
+
+    async def send(self, command: Command, actor: str, request_id: str) -> Result:
+        """Propose a command, and return the state machine's result.
+
+        Raises:
+            Refused: the caller lacks permission, a node does not support the command, or it would
+                run a job that may not run, or may not run here.
+        """
+        self.check(command, actor)
+        if isinstance(command, StartRedrive) and self._is_held():
+            raise Refused("CONFLICT", _STANDBY_MESSAGE)
+        if isinstance(command, TriggerJob | StartBackfill):
+            self._check_runs(command)
+        self._level.check(command)
+        if self._make_key is not None and _gives_tokens(command):
+            await self._make_key()
+        return await self._store.propose(command, actor=actor, request_id=request_id)
+
+    def is_supported(self, command: Command) -> bool:
+        """Return whether all nodes support a command."""
+        return self._level.supports(command)
+
+    def check(self, command: Command, actor: str) -> None:
+        """Check the caller's permissions for a command, and the hosts that it sends secrets to.
+
+        Raises:
+            Refused: none of the caller's roles permits the command, or it would send a secret to a
+                host that is not allowed.
+        """
+        if isinstance(actor, Caller) and not command.IS_AUTOMATIC:
+            self._check_caller(command, actor)
+        check_destinations(self._store.view, command)
+
+    def _check_caller(self, command: Command, caller: Caller) -> None:
+        """Check that a caller may issue a command, and grants no permission that they lack."""
+        view, access = self._store.view, caller.access
+        person = responsible_user(view, caller)
+        for need in command.needs(view):
+            if need.is_new:
+                if access.requires_review(need, person):
+                    self._on_forbidden(caller, command, need)
+                    raise forbidden(caller, need, "enable their own changes")
+                continue
+            # The owner of a deleted API key is unknown, so assume that it was the caller's.
+            author = need.author and (responsible_user(view, need.author) or person)
+            if not access.permits(need._replace(author=author), person):
+                self._on_forbidden(caller, command, need)
+                raise forbidden(caller, need)
+        if access.permits(GRANT_ANYTHING):
+            return
+        for gift in command.gives(view):
+            is_own = gift.to and gift.to == access.person
+            if not is_own and (missing := first_missing_permission(access, gift.access)):
+                self._on_forbidden(caller, command, missing)
+                raise forbidden(
+                    caller, missing, "grant permissions that they do not have themselves"
+                )
+
+    def _check_runs(self, command: TriggerJob | StartBackfill) -> None:
+        if self._is_held():
+            raise Refused("CONFLICT", _STANDBY_MESSAGE)
+        request = command if isinstance(command, TriggerJob) else command.backfill
+        job = self._store.view.job(request.job_id)
+        if job is not None and job.spec.runs_elsewhere:
+            raise Refused(
+                "CONFLICT",
+                f"{job.name} is a heartbeat job: it runs elsewhere and only reports to Chronos",
+            )
+        if job is not None and (reason := self._store.view.suspension(job.id)):
+            raise suspended(job.name, reason)
+
+    async def propose(self, command: Command, actor: str, request_id: str) -> Any:
+        """Propose a command, and return the value with which the state machine accepted it.
+
+        Raises:
+            Refused: the command was rejected, or a node does not support it.
+        """
+        result = await self.send(command, actor, request_id)
+        if isinstance(result, Rejected):
+            raise refused(result)
+        return result.value
+
+    async def decide(self, make: Callable[[], Command], actor: str, request_id: str) -> Any:
+        """Propose the command that `make` builds, rebuilding it if the state changes meanwhile.
+
+        Raises:
+            Refused: the command was rejected for another reason, or the state changed too often.
+        """
+        await self._store.ready()
+        for number in range(DECIDE_TRIES):
+            await asyncio.sleep(number * RETRY_DELAY_S)
+            # The first try uses the request's ID. Results are cached by ID, so each retry gets its
+            # own, and a repeated request sees the same results in the same order.
+            name = sub_request_id(request_id, number) if number else request_id
+            # This computes schedules, for a calendar those of many jobs, so keep it off the event
+            # loop.
+            command = await asyncio.to_thread(make)
+            result = await self.send(command, actor, name)
+            if isinstance(result, Accepted):
+                return result.value
+            if result.field not in _STALE_STATE_FIELDS:
+                raise refused(result)
+        raise Refused("CONFLICT", "the resource keeps being changed by other requests; try again")
+
+    async def claim(self, actor: str, request_id: str) -> None:
+        """Bind a caller's idempotency key to a request of several writes, before the first one.
+
+        Afterwards this node knows the results of any earlier try of the request; see `accepted`.
+
+        Raises:
+            Refused: the key was already used for a different request.
+        """
+        if sent_under(request_id):
+            await self.propose(Barrier(), actor, request_id)
+
+    async def close(self, actor: str, request_id: str) -> None:
+        """Record that all writes of a claimed request are done, so that a repeat adds none."""
+        if not self.is_closed(request_id):
+            await self.claim(actor, sub_request_id(request_id, _CLOSED))
+
+    def is_closed(self, request_id: str) -> bool:
+        """Return whether a request was already completed, as far as this node knows."""
+        return self._store.view.result_of_request(sub_request_id(request_id, _CLOSED)) is not None
+
+    def accepted(self, request_id: str) -> Accepted | None:
+        """Return the result of an earlier accepted write with this ID, if this node knows one."""
+        for number in range(DECIDE_TRIES):
+            name = sub_request_id(request_id, number) if number else request_id
+            result = self._store.view.result_of_request(name)
+            if not isinstance(result, Rejected):
+                return result
+        return None
+
+    async def barrier(self) -> None:
+        """Wait until this node has applied everything that was committed before the call."""
+        await self.propose(Barrier(), "barrier", "")
+
+
+def _gives_tokens(command: Command) -> bool:
+    """Return whether a command saves a job whose target gets a token to report completion."""
+    if isinstance(command, UpdateJob):
+        return command.spec.webhook.accepted is not None
+    return isinstance(command, CreateJobs) and any(
+        new.spec.webhook.accepted is not None for new in command.jobs
+    )

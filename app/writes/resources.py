@@ -1,0 +1,389 @@
+"""Saves and deletes resources of any kind, encrypting their secrets before they are proposed."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from dataclasses import replace
+from secrets import token_urlsafe
+from typing import Any
+
+from msgspec import structs
+
+from app.node.keyring import Keyring
+from app.writes.policies import Policies
+from app.writes.proposer import Proposer
+from app.writes.refused import Refused
+from engine.core.errors import InvalidDocument, Problem
+from engine.dispatch.secrets.substitution import Secret
+from engine.guard.caller import access_of
+from engine.model.connection import Connection
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.vault import Vault
+from engine.model.kinds import Kind, ValidatedResource
+from engine.model.kinds.bin import KEY
+from engine.model.kinds.exception import with_existing_approval
+from engine.model.kinds.vault import vault_of
+from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
+from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.rules.audit import HOLD
+from engine.state.view import View
+
+Confirm = Callable[[Sequence[ValidatedResource]], Awaitable[None]]
+"""Function that checks what documents need outside the Raft log, such as a plugin module."""
+CheckHolds = Callable[[Sequence[ValidatedResource], Collection[str]], Mapping[int, Problem]]
+"""Function that finds the legal holds that match nothing; see `LegalHolds.problems`."""
+
+
+async def confirm_nothing(_: Sequence[ValidatedResource]) -> None:
+    """Accept all documents: the default check, for when none need anything outside the log."""
+
+
+class Resources:
+    """Write operations on secrets and all other resources."""
+
+    def __init__(
+        self,
+        proposer: Proposer,
+        view: View,
+        keyring: Keyring,
+        policies: Policies,
+        confirm: Confirm,
+        check_holds: CheckHolds,
+    ):
+        self._proposer = proposer
+        self._view = view
+        self._keyring = keyring
+        self._policies = policies
+        self._confirm = confirm
+        self._check_holds = check_holds
+
+    async def save(
+        self,
+        kind: Kind,
+        document: Mapping[str, Any],
+        *,
+        if_version: int | None,
+        actor: str,
+        request_id: str,
+        own: Mapping[str, Any] | None = None,
+        comment: str = "",
+    ) -> Resource:
+        """Save a resource document, with optional internal data in `own`.
+
+        `if_version` is as in `SaveQuery`.
+
+        Raises:
+            InvalidDocument: lists every problem in the document.
+            Refused: the stored version is not the expected one, or a policy denies the change.
+            NotReady: too few nodes have received the encryption key for secrets.
+        """
+        written = kind.read(document)
+        self._check_permissions([written], actor)
+        self._check_policies([written], request_id, is_one=True)
+        if unmatched := await self._unmatched_holds([written]):
+            raise InvalidDocument(unmatched.values())
+        await self._confirm([written])
+        if written.secrets:
+            await self._keyring.ready()
+        stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
+        draft = self._draft(written, stored, if_version)
+        if own is not None:
+            draft = structs.replace(draft, own=dict(own))
+        return await self._commit_draft(draft, actor, request_id, comment)
+
+    async def keep(
+        self,
+        resource: Resource,
+        own: Mapping[str, Any],
+        *,
+        actor: str,
+        request_id: str,
+        comment: str,
+    ) -> Resource:
+        """Save a resource's internal `own` data, unless it was edited since it was read.
+
+        Raises:
+            Refused: the resource was edited, or the caller lacks permission.
+        """
+        draft = Draft(
+            kind=resource.kind,
+            namespace=resource.namespace,
+            name=resource.name,
+            body=resource.body,
+            sealed=resource.sealed,
+            refs=resource.refs,
+            if_version=resource.version,
+            own=dict(own),
+        )
+        return await self._commit_draft(draft, actor, request_id, comment)
+
+    async def _commit_draft(
+        self, draft: Draft, actor: str, request_id: str, comment: str
+    ) -> Resource:
+        command = ApplyResources(save=(draft,), comment=comment)
+        await self._proposer.propose(command, actor, request_id)
+        saved = self._view.resource(draft.key)
+        if saved is None:
+            raise Refused("CONFLICT", f"the {draft.kind} {draft.name} was deleted in the meantime")
+        return saved
+
+    async def apply(
+        self,
+        documents: Sequence[tuple[Kind, Mapping[str, Any]]],
+        *,
+        actor: str,
+        request_id: str,
+        dry_run: bool = False,
+        jobs: Collection[str] = (),
+    ) -> list[str]:
+        """Save resources atomically, and return `created`, `updated` or `unchanged` for each.
+
+        `jobs` lists the `namespace/name` of the jobs that the caller saves next, which a legal hold
+        may refer to.
+
+        Raises:
+            InvalidDocument: lists every problem in every document, with fields such as
+                `[3].channels`.
+            Refused: there are too many resources, or a policy denies one.
+            NotReady: too few nodes have received the encryption key for secrets.
+        """
+        written, problems = [], []
+        for index, (kind, document) in enumerate(documents):
+            try:
+                written.append(kind.read(document))
+            except InvalidDocument as error:
+                problems += [
+                    replace(problem, field=f"[{index}].{problem.field}")
+                    for problem in error.problems
+                ]
+        if problems:
+            raise InvalidDocument(problems)
+        # Check permissions before any lookup, because the response would reveal what exists.
+        self._check_permissions(written, actor)
+        keys = {key_of(item.kind, item.namespace, item.name) for item in written}
+        for index, item in enumerate(written):
+            for ref in item.refs:
+                if ref not in keys and self._view.resource(ref) is None:
+                    problem = Problem(
+                        f"[{index}]", f"refers to {ref}, which does not exist", "add it"
+                    )
+                    problems.append(problem)
+        for index, problem in (await self._unmatched_holds(written, jobs)).items():
+            problems.append(replace(problem, field=f"[{index}].{problem.field}"))
+        if problems:
+            raise InvalidDocument(problems)
+        self._check_policies(written, request_id)
+        await self._confirm(written)
+        if any(item.secrets for item in written) and not dry_run:
+            await self._keyring.ready()
+        stored = [
+            self._view.resource(key_of(item.kind, item.namespace, item.name)) for item in written
+        ]
+        results = [
+            "created" if existing is None else self._change_result(item, existing)
+            for item, existing in zip(written, stored, strict=True)
+        ]
+        if not dry_run and {*results} - {"unchanged"}:
+            drafts = tuple(map(self._draft, written, stored))
+            await self._proposer.propose(ApplyResources(save=drafts), actor, request_id)
+        return results
+
+    async def _unmatched_holds(
+        self, written: Sequence[ValidatedResource], jobs: Collection[str] = ()
+    ) -> Mapping[int, Problem]:
+        if all(document.kind != HOLD for document in written):
+            return {}
+        return await asyncio.to_thread(self._check_holds, written, jobs)
+
+    def _check_permissions(self, written: Sequence[ValidatedResource], actor: str) -> None:
+        """Check that the caller has permission to write the given resources."""
+        drafts = (
+            Draft(
+                kind=item.kind,
+                namespace=item.namespace,
+                name=item.name,
+                body=item.body,
+                refs=item.refs,
+            )
+            for item in written
+        )
+        self._proposer.check(ApplyResources(save=tuple(drafts)), actor)
+
+    def _check_policies(
+        self, written: Sequence[ValidatedResource], request_id: str, *, is_one: bool = False
+    ) -> None:
+        """Check the given resources against the policies, unless the request is a repeat."""
+        if self._proposer.accepted(request_id) is None:
+            self._policies.check_documents(written, is_one=is_one)
+
+    def _change_result(self, written: ValidatedResource, stored: Resource) -> str:
+        draft = self._draft(written, stored)
+        is_equal = (draft.body, draft.sealed) == (stored.body, stored.sealed)
+        return "unchanged" if is_equal else "updated"
+
+    def _draft(
+        self, written: ValidatedResource, stored: Resource | None, if_version: int | None = None
+    ) -> Draft:
+        is_exception = written.kind == "exception"
+        return Draft(
+            kind=written.kind,
+            namespace=written.namespace,
+            name=written.name,
+            body=with_existing_approval(written.body, stored) if is_exception else written.body,
+            sealed=self._sealed(written, stored),
+            refs=written.refs,
+            if_version=if_version,
+            own={KEY: new_bin_key()} if written.kind == BIN and stored is None else None,
+        )
+
+    async def roll_back(
+        self,
+        kind: Kind,
+        key: str,
+        versions: Sequence[Mapping[str, Any]],
+        number: int,
+        *,
+        actor: str,
+        request_id: str,
+    ) -> tuple[Resource, list[str]]:
+        """Roll a resource back to an earlier recorded version, even if it has been deleted.
+
+        Returns:
+            The resource, and the secret fields that have changed since that version. These keep
+            their current values.
+
+        Raises:
+            Refused: the version differs only in a secret, or needs a secret that is no longer
+                stored.
+        """
+        stored = self._view.resource(key)
+        config = next(version["config"] for version in versions if version["version"] == number)
+        since = {
+            name
+            for version in versions
+            if version["version"] > number
+            for name in version["fields"]
+        }
+        changed_secrets = sorted(since & (stored.sealed.keys() if stored else set()))
+        is_equal = stored is not None and as_written(stored) == config
+        if changed_secrets and is_equal and self._proposer.accepted(request_id) is None:
+            message = (
+                f"version {number} differs from the current one only in "
+                f"{', '.join(changed_secrets)}, and earlier secrets are not stored"
+            )
+            problem = Problem("version", message, "enter the secret again")
+            raise Refused("CONFLICT", message, (problem,))
+        try:
+            saved = await self.save(
+                kind,
+                config,
+                if_version=stored.version if stored else 0,
+                actor=actor,
+                request_id=request_id,
+                comment=f"rollback to version {number}",
+            )
+        except InvalidDocument as error:
+            message = f"version {number} cannot be restored: {error.problems[0]}"
+            raise Refused("CONFLICT", message, tuple(error.problems)) from error
+        return saved, changed_secrets
+
+    async def delete(
+        self, resource: Resource, *, actor: str, request_id: str, comment: str = ""
+    ) -> None:
+        """Delete a resource that nothing refers to. Deleting a user also deletes their API keys.
+
+        Raises:
+            Refused: the resource no longer exists, or something refers to it.
+        """
+        keys = self._view.resources("key") if resource.kind == "user" else ()
+        user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
+        command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
+        try:
+            await self._proposer.propose(command, actor, request_id)
+        except Refused as refusal:
+            if refusal.code != "CONFLICT" or access_of(actor).where("job:read").is_everywhere:
+                raise
+            # The referring resource may be in a namespace that the caller cannot see.
+            reason = "cannot be deleted while other jobs or resources refer to it"
+            problem = Problem("name", reason, "used_by lists those that you have permission to see")
+            raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
+
+    def _sealed(self, written: ValidatedResource, stored: Resource | None) -> dict[str, str]:
+        """Return a resource's encrypted secrets, reusing the stored value where it is unchanged.
+
+        A redacted value also keeps the stored one.
+        """
+        key = key_of(written.kind, written.namespace, written.name)
+        sealed = {}
+        for field, value in written.secrets.items():
+            existing = stored.sealed.get(field) if stored else None
+            if value == HIDDEN and existing is None:
+                reason = "is redacted, and nothing is stored for it"
+                raise InvalidDocument([Problem(field, reason, "provide the secret's actual value")])
+            label = f"{key}.{field}"
+            is_kept = existing is not None and (
+                value == HIDDEN
+                or (
+                    not self._keyring.lacks([existing])
+                    and self._keyring.open(existing, label) == value
+                )
+            )
+            sealed[field] = existing if is_kept and existing else self._keyring.seal(value, label)
+        return sealed
+
+
+def new_bin_key() -> str:
+    """Generate the unguessable part of a request bin's URL."""
+    return token_urlsafe(16)
+
+
+def open_secret(view: View, keyring: Keyring, name: str) -> Secret:
+    """Decrypt the secret with the given `namespace/name`, for use in a request.
+
+    Raises:
+        ChronosError: the secret does not exist, or this node does not have its encryption key.
+    """
+    resource = view.resource(f"{SECRET}/{name}")
+    if resource is None:
+        raise Refused("NOT_FOUND", f"there is no secret {name}")
+    value = keyring.open(resource.sealed["value"], f"{resource.key}.value")
+    return Secret(value, tuple(resource.body.get("hosts", ())))
+
+
+def open_connection(view: View, keyring: Keyring, name: str) -> Connection:
+    """Return the connection with the given `namespace/name`, with its secrets decrypted.
+
+    Raises:
+        ChronosError: the connection does not exist, or this node does not have the encryption key
+            for its secrets.
+    """
+    resource = view.resource(f"{CONNECTION}/{name}")
+    if resource is None:
+        raise Refused("NOT_FOUND", f"there is no connection {name}")
+    opened: dict[str, Any] = {
+        field: keyring.open(text, f"{resource.key}.{field}")
+        for field, text in resource.sealed.items()
+    }
+    return sealed_connection(resource)._replace(**opened)
+
+
+def sealed_connection(resource: Resource) -> Connection:
+    """Return a connection's public settings, without its secrets."""
+    fields = Connection._fields
+    return Connection(**{name: text for name, text in resource.body.items() if name in fields})
+
+
+def open_vault(view: View, keyring: Keyring, name: str) -> Vault:
+    """Return the vault with the given name, with its password decrypted.
+
+    Raises:
+        ChronosError: the vault does not exist, or this node does not have the encryption key for
+            its password.
+    """
+    resource = view.resource(key_of(VAULT, "", name))
+    if resource is None:
+        raise Refused("NOT_FOUND", f"there is no vault {name}")
+    sealed = resource.sealed.get("password")
+    password = keyring.open(sealed, f"{resource.key}.password") if sealed else ""
+    return vault_of(name, resource.body, password)

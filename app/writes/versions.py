@@ -1,0 +1,67 @@
+"""Rolls jobs back to earlier versions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from app.writes.jobs import Jobs
+from app.writes.refused import Refused, known_job
+from engine.core.errors import InvalidDocument
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import Job
+from engine.state.view import View
+
+FindVersion = Callable[[str, int], dict[str, Any] | None]
+
+
+class Versions:
+    """Write operations on job versions.
+
+    Args:
+        jobs: applies the edit.
+        view: the state with the jobs.
+        find: returns a job's recorded version, by job ID and number, from this node's history.
+    """
+
+    def __init__(self, jobs: Jobs, view: View, find: FindVersion):
+        self._jobs = jobs
+        self._view = view
+        self._find = find
+
+    async def rollback(
+        self, ref: str, version: int, *, actor: str, request_id: str
+    ) -> tuple[Job, int]:
+        """Roll a job back to an earlier version. Secrets keep their current values.
+
+        Returns:
+            The job, and the version that it had before the rollback.
+
+        Raises:
+            Refused: the job or version does not exist, or one of its secrets is no longer stored.
+        """
+        job = known_job(self._view, ref)
+        recorded = self._find(job.id, version)
+        if recorded is None:
+            raise Refused("NOT_FOUND", f"job {job.name} has no version {version}")
+        config = dict(recorded["config"])
+        config["enabled"] = job.enabled
+        # the meaning in versions that predate this field
+        config.setdefault("window_start", "fixed")
+        try:
+            changed = await self._jobs.update(
+                job.id,
+                config,
+                actor=actor,
+                request_id=request_id,
+                if_version=job.version,
+                comment=f"rollback to version {version}",
+                said={},
+            )
+        except InvalidDocument as error:
+            message = (
+                f"version {version} cannot be restored: one of its secrets ({HIDDEN}) is no "
+                "longer stored"
+            )
+            raise Refused("CONFLICT", message, error.problems) from error
+        return changed, job.version

@@ -1,0 +1,412 @@
+"""Fair queue of attempts that wait for a slot, with limits per job and per target.
+
+Attempts are served in turns. Each turn has some attempts from every namespace, according to its
+weight, and from every job in it. Within a turn, attempts are ordered by fire time. A burst from one
+job therefore delays the others by one turn, not by the whole burst.
+
+The limits are enforced here and not by libcurl. A request queued in libcurl uses up its timeout
+before it is sent, and is sent later than the check of the leader's lease.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from heapq import heappop, heappush
+from typing import Final, Protocol
+
+import msgspec
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.dispatch.dispatcher import Request
+from engine.model.jobs.job import Job
+
+ATTEMPTS_PER_TURN: Final = 16
+"""Number of attempts that a namespace with weight 1 gets in one turn of the fair queue."""
+FREE_SLOT_FACTOR: Final = 4
+"""When several targets are active, each may use this many times the number of free slots.
+
+Each additional slow target therefore gets fewer slots, and some remain for fast targets.
+"""
+
+
+class TargetGate(Protocol):
+    """Admission control for a target, beyond the queue's fixed concurrency limit."""
+
+    @property
+    def bound(self) -> int:
+        """Maximum number of concurrent attempts at the target."""
+        ...
+
+    def defers(self, request: Request) -> bool:
+        """Take over an attempt that has to wait outside the queue; return whether it did."""
+        ...
+
+    def lets(self) -> bool:
+        """Return whether an attempt may be sent now. If not, the target is offered again later."""
+        ...
+
+    def begun(self, identity: ExecutionId) -> None:
+        """Record that an attempt was sent.
+
+        A dequeued attempt may still have to wait before that.
+        """
+        ...
+
+
+class TargetQueue:
+    """The running count, concurrency limit and queued attempts of one target."""
+
+    __slots__ = ("bound", "guard", "lag", "name", "running", "waiting")
+
+    def __init__(self, name: str, bound: int, guard: TargetGate | None = None):
+        self.name = name
+        self.bound = bound if guard is None else min(bound, guard.bound)
+        self.guard = guard
+        self.running = 0
+        self.lag = 0
+        """Number of turns by which the target is behind because it accepted no attempts."""
+        self.waiting: list[QueuedAttempt] = []
+        """Heap of the target's queued attempts, with the earliest first."""
+
+    def turn_at(self, now: int) -> int:
+        """Return the turn of the target's first queued attempt, never earlier than `now`.
+
+        Attempts that waited for their target keep their spacing, and do not overtake all others.
+        """
+        turn = self.waiting[0].turn
+        self.lag = max(self.lag, now - turn) if turn < now else 0
+        return turn + self.lag
+
+
+class JobFlow:
+    """One job's share of the fair queue: its queued count and its virtual finish time."""
+
+    __slots__ = ("end", "job_id", "neighbours", "waiting")
+
+    def __init__(self, job_id: JobId, neighbours: dict[JobId, JobFlow]):
+        self.job_id = job_id
+        self.neighbours = neighbours
+        """The flows of all jobs in the same namespace, including this one."""
+        self.waiting = 0
+        self.end = 0.0
+
+
+class TurnScheduler:
+    """Assigns attempts to turns with weighted fair queueing, by namespace and then by job.
+
+    Each attempt takes an interval of virtual time, which is longer if more jobs of its namespace
+    are waiting or its weight is lower. A job's intervals are consecutive, and the end of an
+    interval determines the attempt's turn.
+    """
+
+    def __init__(self, weight_of: Callable[[str], float]):
+        self._weight_of = weight_of
+        self._flows: dict[str, dict[JobId, JobFlow]] = {}
+        self._now = 0.0
+
+    def enter(self, job: Job) -> JobFlow:
+        """Count another queued attempt of a job, and return its flow with the new finish time."""
+        namespace = job.spec.namespace
+        flows = self._flows.get(namespace)
+        if flows is None:
+            flows = self._flows[namespace] = {}
+        flow = flows.get(job.id)
+        if flow is None:
+            flow = flows[job.id] = JobFlow(job.id, flows)
+        flow.waiting += 1
+        now = self._now
+        start = flow.end if flow.end > now else now
+        flow.end = start + len(flows) / self._weight_of(namespace)
+        return flow
+
+    @property
+    def turn(self) -> int:
+        """The latest turn that has been served."""
+        return int(self._now) // ATTEMPTS_PER_TURN
+
+    def leave(self, flow: JobFlow, turn: int = 0) -> None:
+        """Remove one attempt from a flow, and advance virtual time to `turn` if that is later."""
+        if turn * ATTEMPTS_PER_TURN > self._now:
+            self._now = float(turn * ATTEMPTS_PER_TURN)
+        flow.waiting -= 1
+        if not flow.waiting:
+            del flow.neighbours[flow.job_id]
+
+
+class QueuedAttempt(msgspec.Struct, order=True, gc=False):
+    """A queued or running attempt, ordered by turn, then fire time, then arrival.
+
+    The dispatch worker sets its start time, the deadline at which the worker aborts it if its
+    protocol has not (monotonic microseconds), and the secrets that were sent with it. It needs no
+    garbage collection because it and its target refer to each other only while it is queued.
+    """
+
+    turn: int
+    scheduled_us: Instant
+    order: int
+    request: Request
+    target: TargetQueue
+    flow: JobFlow
+    started_us: Instant = 0
+    until_us: int = 0
+    secrets: tuple[str, ...] = ()
+
+
+class _JobSlots:
+    """The number of running attempts of a job, and those waiting for a job slot, by target."""
+
+    __slots__ = ("running", "waiting")
+
+    def __init__(self) -> None:
+        self.running = 0
+        self.waiting: dict[str, list[QueuedAttempt]] = {}
+
+
+class FairQueue:
+    """Queue of attempts that tracks how many are running. It is used by a single thread.
+
+    Each target has its own queue, and only the head of a queue whose target has a free slot is
+    examined. The cost therefore depends on how many attempts can start, not on how many are
+    waiting. An attempt whose job is at its limit then waits for a job slot.
+
+    Args:
+        per_job_max: maximum concurrent attempts of one job; 0 means no limit.
+        per_target_max: maximum concurrent attempts at one target; 0 means no limit.
+        weight_of: returns a namespace's share relative to other namespaces.
+        places: maximum concurrent attempts in total; 0 means no limit.
+
+    Attributes:
+        guard_of: returns the guard of a target, if it has one.
+    """
+
+    def __init__(
+        self,
+        *,
+        per_job_max: int,
+        per_target_max: int,
+        weight_of: Callable[[str], float] = lambda _: 1.0,
+        places: int = 0,
+    ):
+        self._free = places or 1 << 40
+        self.guard_of: Callable[[str], TargetGate | None] = lambda _: None
+        self._crowded_targets: list[TargetQueue] = []
+        """Targets that must wait until more slots are free."""
+        self._per_job_max = per_job_max
+        self._per_target_max = per_target_max if per_target_max > 0 else sys.maxsize
+        self._order = 0
+        self._turns = TurnScheduler(weight_of)
+        self._live: dict[ExecutionId, QueuedAttempt] = {}
+        # Entries exist while attempts run or wait. Jobs are tracked only if they have a limit.
+        self._targets: dict[str, TargetQueue] = {}
+        self._jobs: dict[str, _JobSlots] = {}
+        self._heads: list[tuple[int, QueuedAttempt]] = []
+        """Heap of the queue heads of targets that have a free slot, ordered by turn.
+
+        Stale entries are skipped.
+        """
+
+    def __len__(self) -> int:
+        return len(self._live)
+
+    @property
+    def ready(self) -> bool:
+        """Whether `take` might return an attempt."""
+        return bool(self._heads)
+
+    def __contains__(self, execution_id: ExecutionId) -> bool:
+        return execution_id in self._live
+
+    def since_us(self) -> Instant | None:
+        """Return the start time of the longest-waiting attempt. This scans the whole queue."""
+        waiting = self._live.values()
+        return min(
+            (attempt.request.execution.attempt_started_us for attempt in waiting), default=None
+        )
+
+    def add(self, request: Request, target: str) -> None:
+        """Queue a request for `target`, replacing any queued attempt of the same run."""
+        execution = request.execution
+        if execution.id in self._live:
+            self.drop(execution.id)
+        self._order += 1
+        flow = self._turns.enter(request.job)
+        turn, scheduled_us = int(flow.end) // ATTEMPTS_PER_TURN, execution.scheduled_us
+        attempt = QueuedAttempt(
+            turn, scheduled_us, self._order, request, self._target(target), flow
+        )
+        self._live[execution.id] = attempt
+        self._queue(attempt)
+
+    def drop(self, execution_id: ExecutionId) -> None:
+        """Remove a run from the queue. Its heap entry is skipped when it reaches the top."""
+        attempt = self._live.pop(execution_id, None)
+        if attempt is not None:
+            self._turns.leave(attempt.flow)
+
+    def clear(self) -> None:
+        """Remove all queued attempts. Running attempts still count towards the limits."""
+        for execution_id in tuple(self._live):
+            self.drop(execution_id)
+        self._heads.clear()
+        self._crowded_targets.clear()
+        for target in self._targets.values():
+            target.waiting.clear()
+        for job in self._jobs.values():
+            job.waiting.clear()
+        self._targets = {name: target for name, target in self._targets.items() if target.running}
+        self._jobs = {job_id: job for job_id, job in self._jobs.items() if job.running}
+
+    def take(self) -> QueuedAttempt | None:
+        """Dequeue the next attempt that the limits allow. It holds its slot until `done`."""
+        while self._heads:
+            turn, attempt = heappop(self._heads)
+            target = attempt.target
+            queue = target.waiting
+            if not queue or queue[0] is not attempt or target.running >= target.bound:
+                continue
+            if target.running > FREE_SLOT_FACTOR * self._free and len(self._targets) > 1:
+                self._crowded_targets.append(target)
+                continue
+            execution = attempt.request.execution
+            waits = self._live.get(execution.id) is attempt
+            if waits and target.guard is not None:
+                if target.guard.defers(attempt.request):
+                    self.drop(execution.id)
+                    waits = False
+                elif not target.guard.lets():
+                    continue
+            heappop(queue)
+            runs = waits and (self._per_job_max <= 0 or self._acquire_job_slot(attempt))
+            if runs:
+                del self._live[execution.id]
+                self._turns.leave(attempt.flow, turn)
+                target.running += 1
+                self._free -= 1
+            if target.running < target.bound:
+                self._offer(target)
+            if self._per_job_max > 0 and (runs or not waits):
+                self._requeue_for_job(
+                    execution.job_id
+                )  # the job may have a slot for its next attempt
+            if runs:
+                return attempt
+        return None
+
+    def done(self, taken: QueuedAttempt) -> None:
+        """Release the slots of an attempt that has finished."""
+        target = taken.target
+        was_full = target.running >= target.bound
+        target.running -= 1
+        self._free += 1
+        if self._crowded_targets:
+            crowding, self._crowded_targets = self._crowded_targets, []
+            for crowded in crowding:
+                if crowded.waiting:
+                    self._push_head(crowded)
+        if was_full or not target.running:
+            self._offer(target)
+        if self._per_job_max > 0:
+            job_id = taken.request.execution.job_id
+            self._jobs[job_id].running -= 1
+            self._requeue_for_job(job_id)
+
+    def _target(self, name: str) -> TargetQueue:
+        target = self._targets.get(name)
+        if target is None:
+            guard = self.guard_of(name)
+            target = self._targets[name] = TargetQueue(name, self._per_target_max, guard)
+        return target
+
+    # ---- for target guards -----------------------------------------------------------------------
+
+    def targets(self) -> list[str]:
+        """Return the names of the targets that have running or queued attempts."""
+        return list(self._targets)
+
+    def has(self, name: str) -> bool:
+        """Return whether a target has running or queued attempts."""
+        return name in self._targets
+
+    def count(self, name: str) -> int:
+        """Return the approximate number of attempts that are queued for a target."""
+        target = self._targets.get(name)
+        return len(target.waiting) if target else 0
+
+    def guard(self, name: str, guard: TargetGate | None) -> None:
+        """Set the guard of a target, or remove it if `guard` is None."""
+        target = self._targets.get(name)
+        if target is not None:
+            target.guard = guard
+            most = self._per_target_max
+            target.bound = most if guard is None else min(most, guard.bound)
+            self.offer(name)
+
+    def offer(self, name: str) -> None:
+        """Make the first queued attempt of a target eligible for `take` again."""
+        target = self._targets.get(name)
+        if target is not None and target.waiting and target.running < target.bound:
+            self._push_head(target)
+
+    def leave(
+        self, name: str, most: int, matches: Callable[[Request], bool] = lambda _: True
+    ) -> list[Request]:
+        """Remove and return a target's matching queued attempts, except the first `most`."""
+        target = self._targets.get(name)
+        if target is None or len(target.waiting) <= most:
+            return []
+        live = self._live.get
+        queue = sorted(
+            attempt for attempt in target.waiting if live(attempt.request.execution.id) is attempt
+        )
+        removed = [taken.request for taken in queue if matches(taken.request)][most:]
+        for request in removed:
+            self.drop(request.execution.id)
+        target.waiting = [taken for taken in queue if taken.request.execution.id in self._live]
+        self._offer(target)
+        return removed
+
+    def _queue(self, attempt: QueuedAttempt) -> None:
+        target = attempt.target
+        heappush(target.waiting, attempt)
+        if target.waiting[0] is attempt and target.running < target.bound:
+            self._push_head(target)
+
+    def _push_head(self, target: TargetQueue) -> None:
+        heappush(self._heads, (target.turn_at(self._turns.turn), target.waiting[0]))
+
+    def _offer(self, target: TargetQueue) -> None:
+        """Make a free target's first attempt eligible, or delete the target if it is idle."""
+        if target.waiting:
+            self._push_head(target)
+        elif not target.running:
+            del self._targets[target.name]
+
+    def _acquire_job_slot(self, attempt: QueuedAttempt) -> bool:
+        """Acquire a job slot for an attempt, or queue it for one and return False."""
+        job_id = attempt.request.execution.job_id
+        job = self._jobs.get(job_id)
+        if job is None:
+            job = self._jobs[job_id] = _JobSlots()
+        if job.running < self._per_job_max:
+            job.running += 1
+            return True
+        heappush(job.waiting.setdefault(attempt.target.name, []), attempt)
+        return False
+
+    def _requeue_for_job(self, job_id: str) -> None:
+        """If a job has a free slot, requeue its first waiting attempt at each target."""
+        job = self._jobs.get(job_id)
+        if job is None or job.running >= self._per_job_max:
+            return
+        for name, waiting in tuple(job.waiting.items()):
+            while waiting:
+                attempt = heappop(waiting)
+                if self._live.get(attempt.request.execution.id) is attempt:
+                    attempt.target = self._target(name)  # its old entry may have been deleted
+                    self._queue(attempt)
+                    break
+            if not waiting:
+                del job.waiting[name]
+        if not job.running and not job.waiting:
+            del self._jobs[job_id]

@@ -1,0 +1,261 @@
+"""Leader task that records open circuit breakers and waiting runs in the Raft log.
+
+Only state that must survive a leader change is recorded. A waiting run is started again when its
+target accepts it, and is given up when its deadline passes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+import structlog
+
+from engine.core.clock import SECOND_US
+from engine.core.containment import contained
+from engine.core.errors import ChronosError
+from engine.core.ids import Instant, JobId
+from engine.dispatch.guards.guard import ALL, DeferredAttempt, Guards, TargetStatus
+from engine.dispatch.guards.limits import TargetLimitTable
+from engine.dispatch.target_names import job_target_name
+from engine.model.circuit import Circuit, State
+from engine.model.jobs.job import MissedRunPolicy
+from engine.model.runs.execution import Execution, Trigger
+from engine.raft.store import Store, accepted
+from engine.state.messages.executions import Begin, StartExecutions
+from engine.state.messages.targets import (
+    GiveUpRuns,
+    PutOff,
+    PutOffAttempts,
+    RecordTargets,
+)
+from engine.state.view import View
+
+log = structlog.get_logger(__name__)
+
+POLL_INTERVAL_S: Final = 0.25
+BATCH_MAX: Final = 1_000
+
+
+def wait_deadline(view: View, aside: DeferredAttempt, now: Instant) -> Instant:
+    """Return the time until which a deferred run may wait for its target.
+
+    A scheduled run waits for its job's catch-up window, if there is one. Otherwise the target's own
+    wait limit applies. Unless the job runs all missed fire times, the wait ends before its next
+    fire time, which replaces this one.
+    """
+    execution, spec = aside.request.execution, aside.request.job.spec
+    if execution.due_us > now:  # the run was deferred before, so keep its deadline
+        return execution.due_us
+    until = (execution.started_us or now) + aside.wait_us
+    if execution.trigger is Trigger.SCHEDULE:
+        if spec.catch_up_us is not None:
+            until = execution.scheduled_us + spec.catch_up_us
+        following = view.next_us(execution.job_id)
+        if following is not None and spec.missed_run_policy is not MissedRunPolicy.EXECUTE_ALL:
+            until = min(until, following - SECOND_US)
+    return max(until, now)
+
+
+class TargetCoordinator:
+    """Synchronizes target guards with the Raft log, and restarts runs that wait for targets.
+
+    Args:
+        node: this node's ID, recorded as the actor of its proposals.
+        guards: the target guards of this node's dispatcher.
+        epoch: returns this node's leadership epoch, or 0 if it is not the leader.
+        level: returns the log format level that all members support.
+    """
+
+    def __init__(
+        self,
+        node: str,
+        store: Store,
+        guards: Guards,
+        *,
+        epoch: Callable[[], int],
+        level: Callable[[], int],
+    ):
+        self._node = node
+        self._store = store
+        self._guards = guards
+        self._epoch = epoch
+        self._level = level
+        self._reset()
+
+    def _reset(self) -> None:
+        self._applied: tuple[list[Circuit], int] | None = None
+        self._book = TargetLimitTable()
+        self._seen: Mapping[str, TargetStatus] | None = None
+        self._may_wait = True
+        """Whether any run might currently be waiting for a target."""
+
+    async def run(self) -> None:
+        """Run until cancelled. A round that fails is retried in the next one."""
+        self._reset()
+        while True:
+            epoch = self._epoch()
+            if epoch and self._level() >= PutOffAttempts.LEVEL:
+                try:
+                    await self.look(epoch)
+                except (ChronosError, ValueError) as error:
+                    log.warning(
+                        "failed to record the state of targets, will retry", error=str(error)
+                    )
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def look(self, epoch: int) -> None:
+        """Run one round of synchronizing guards with the log, as leader of `epoch`."""
+        view = self._store.view
+        self._update_guards(view)
+        if self._guards.aside:
+            await self._put_off(epoch)
+        statuses = self._guards.shown
+        if statuses is None or statuses is self._seen:
+            return
+        circuits = view.circuits()
+        if statuses or circuits:
+            await self._record_breakers(epoch, statuses, circuits)
+        if self._may_wait:
+            await self._resume_waiting_runs(epoch, statuses)
+        self._seen = statuses
+
+    def _update_guards(self, view: View) -> None:
+        """Pass any changed breaker states and target limits to the guards."""
+        current = view.circuits(), view.resource_changes
+        if current == self._applied:
+            return
+        if self._applied is None or current[1] != self._applied[1]:
+            described = view.resources("target")
+            self._book = TargetLimitTable(described) if described or self._book else self._book
+        self._applied = current
+        self._guards.heed(current[0], self._book, self._failed_jobs() if current[0] else ())
+
+    def _failed_jobs(self) -> list[tuple[str, JobId]]:
+        """Return the target and job of each waiting run whose job is failing."""
+        runs = self._store.view.open_executions()
+        return [(run.awaits, run.job_id) for run in runs if run.awaits and self._failures(run)]
+
+    async def _put_off(self, epoch: int) -> None:
+        """Record deferred attempts as waiting in the Raft log."""
+        view, now = self._store.view, self._store.now_us()
+        batch = tuple(self._guards.aside.copy().items())[:BATCH_MAX]
+        attempts = tuple(
+            PutOff(
+                execution_id=key[0],
+                attempt=key[1],
+                begun_us=deferred.request.execution.attempt_started_us,
+                target=deferred.target,
+                waited=deferred.waited,
+                until_us=wait_deadline(view, deferred, now),
+            )
+            for key, deferred in batch
+        )
+        command = PutOffAttempts(epoch=epoch, attempts=attempts)
+        if accepted(await self._store.propose(command, actor=self._node)):
+            self._may_wait = True
+            for key, _ in batch:
+                self._guards.aside.pop(key, None)
+
+    async def _record_breakers(
+        self, epoch: int, statuses: Mapping[str, TargetStatus], circuits: Sequence[Circuit]
+    ) -> None:
+        """Record changes of circuit breaker state in the Raft log, for the next leader."""
+        recorded, now = {circuit.target: circuit for circuit in circuits}, self._store.now_us()
+        opened = tuple(
+            Circuit(
+                target=name,
+                is_open=True,
+                reason=status.reason,
+                is_tried=status.state is State.HALF_OPEN,
+            )
+            for name, status in statuses.items()
+            if status.state is not State.CLOSED
+            and (name not in recorded or recorded[name].state is not status.state)
+        )
+        closed = tuple(
+            name
+            for name, circuit in recorded.items()
+            if (
+                circuit.until_us <= now
+                if circuit.by
+                else name not in statuses or _is_closed(statuses[name])
+            )
+        )
+        if opened or closed:
+            for circuit in opened:
+                if circuit.target not in recorded:
+                    log.warning(
+                        "circuit breaker opened", target=circuit.target, reason=circuit.reason
+                    )
+            command = RecordTargets(epoch=epoch, opened=opened, closed=closed)
+            await self._store.propose(command, actor=self._node)
+
+    async def _resume_waiting_runs(self, epoch: int, statuses: Mapping[str, TargetStatus]) -> None:
+        """Start the runs that their targets accept, oldest first, and give up on overdue ones."""
+        now = self._store.now_us()
+        waiting = [run for run in self._store.view.open_executions() if run.awaits]
+        self._may_wait = bool(waiting)
+        late = tuple(run.id for run in waiting if run.due_us <= now)[:BATCH_MAX]
+        if late:
+            await self._store.propose(GiveUpRuns(epoch=epoch, executions=late), actor=self._node)
+        able = self._startable_runs([run for run in waiting if run.due_us > now], statuses)
+        if able:
+            begins = tuple(Begin(run.id, run.attempt) for run in able[:BATCH_MAX])
+            await self._store.propose(StartExecutions(epoch=epoch, begins=begins), actor=self._node)
+
+    def _startable_runs(
+        self, waiting: Sequence[Execution], statuses: Mapping[str, TargetStatus]
+    ) -> list[Execution]:
+        """Return the waiting runs whose targets have capacity or whose jobs changed target.
+
+        The probes of a half-open breaker go to the jobs with the fewest failures. A job that the
+        breaker does not hold back may start one new run in each round without being a probe.
+        """
+        exempt: defaultdict[str, set[JobId]] = defaultdict(set)
+        begun: defaultdict[tuple[str, bool], int] = defaultdict(int)
+        able = []
+        if tried := {name for name, status in statuses.items() if status.state is State.HALF_OPEN}:
+            waiting = sorted(waiting, key=lambda run: run.awaits in tried and self._failures(run))
+        for execution in waiting:
+            target, is_retry = statuses.get(execution.awaits), execution.failures > 0
+            capacity, retries = (target.room, target.retries) if target else (ALL, ALL)
+            all_begun = begun[execution.awaits, False] + begun[execution.awaits, True]
+            if all_begun < capacity and (not is_retry or begun[execution.awaits, True] < retries):
+                begun[execution.awaits, is_retry] += 1
+                able.append(execution)
+            elif target and _is_exempt(execution, target, exempt[execution.awaits]):
+                exempt[execution.awaits].add(execution.job_id)
+                able.append(execution)
+            elif execution.change is None and self._target_changed(execution):
+                able.append(execution)
+        return able
+
+    def _failures(self, run: Execution) -> int:
+        """Return a run's failed attempts plus the consecutive failed runs of its job."""
+        last = self._store.view.last_run(run.job_id)
+        return run.failures + (last.failures if last else 0)
+
+    def _target_changed(self, run: Execution) -> bool:
+        view = self._store.view
+        job = view.job(run.job_id)
+        if job is not None:
+            with contained("run", run.id):
+                return job_target_name(view.asked(job, run.job_version).spec) != run.awaits
+        return False
+
+
+def _is_exempt(run: Execution, target: TargetStatus, begun: set[JobId]) -> bool:
+    """Return whether a run may bypass an open breaker, after those of the jobs in `begun`."""
+    return (
+        not run.failures
+        and run.job_id not in target.failed_jobs
+        and run.job_id not in begun
+        and len(begun) < target.exempt_room
+    )
+
+
+def _is_closed(status: TargetStatus) -> bool:
+    return status.state is State.CLOSED

@@ -1,0 +1,127 @@
+"""Follows HTTP redirects when the job or the node's settings enable that."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+from urllib.parse import urljoin, urlsplit
+
+import msgspec
+from msgspec import structs
+
+from engine.dispatch.dispatcher import Ended, Request, Unsendable
+from engine.dispatch.http.outbound import HttpSettings
+from engine.model.credentials.redaction import is_sensitive
+from engine.model.jobs.job import Webhook
+from engine.model.runs.execution import AttemptResult
+
+REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
+SEE_OTHER: Final = (302, 303)
+"""Redirect codes with which a target reports that the work is done and the result is elsewhere."""
+REDIRECTS_MAX: Final = 10
+
+_PORTS: Final = {"http": 80, "https": 443}
+_steps = msgspec.json.Decoder(list[tuple[str, int, dict[str, Any]]])
+_encode = msgspec.json.Encoder().encode
+
+
+class Redirected(Ended, frozen=True, gc=False):
+    """HTTP attempt that received a redirect. Its result is final unless that is followed."""
+
+    request: Request
+    status: int
+    location: str
+
+
+def follows_redirects_for(webhook: Webhook, settings: HttpSettings) -> bool:
+    """Return whether to follow redirects. The job's setting overrides the node's."""
+    job_setting = webhook.follow_redirects
+    return settings.follows_redirects if job_setting is None else job_setting
+
+
+def ended_or_redirected(
+    request: Request, status: int, location: str, make: Callable[[], AttemptResult]
+) -> Ended:
+    """Return a finished HTTP attempt, marked as `Redirected` if it received a redirect."""
+    key = request.execution.id, request.execution.attempt
+    if location and status in REDIRECTS:
+        return Redirected(*key, make, request, status, location)
+    return Ended(*key, make)
+
+
+def next_request(redirected: Redirected) -> Request:
+    """Return the request that follows an attempt's redirect.
+
+    Raises:
+        Unsendable: the redirect location is not an HTTP URL.
+    """
+    request = redirected.request
+    spec = request.job.spec
+    try:
+        webhook = next_webhook(spec.webhook, redirected.status, redirected.location)
+    except ValueError as error:
+        raise Unsendable(str(error)) from error
+    job = structs.replace(request.job, spec=structs.replace(spec, webhook=webhook))
+    server = request.server if is_trusted(spec.webhook.url, webhook.url) else None
+    return structs.replace(request, job=job, server=server, lines="")
+
+
+def next_webhook(webhook: Webhook, status: int, location: str) -> Webhook:
+    """Return the webhook to send to a redirect's location, as browsers and curl would.
+
+    A 303 is followed with GET, and so are 301 and 302 after a POST. Other redirects repeat the
+    request. Credentials are only sent to the same host, with the same scheme and port or on an
+    upgrade to HTTPS.
+
+    Raises:
+        ValueError: the redirect location is not an HTTP URL.
+    """
+    url = urljoin(webhook.url, location)
+    parts = urlsplit(url)
+    if parts.scheme not in _PORTS or not parts.hostname:
+        raise ValueError("the redirect location is not an HTTP URL")
+    redirected = structs.replace(webhook, url=url)
+    if (status == 303 and webhook.method != "HEAD") or (
+        status in (301, 302) and webhook.method == "POST"
+    ):
+        redirected = structs.replace(redirected, method="GET", body="")
+    if is_trusted(webhook.url, url):
+        return redirected
+    headers = {name: value for name, value in webhook.headers.items() if not is_sensitive(name)}
+    return structs.replace(redirected, auth=None, headers=headers, signing_keys=())
+
+
+def is_trusted(old: str, new: str) -> bool:
+    """Return whether credentials for the `old` URL may be sent to the `new` URL.
+
+    >>> is_trusted("http://a.example/x", "https://a.example/x")
+    True
+    >>> is_trusted("https://a.example/", "https://b.example/")
+    False
+    """
+    before, after = urlsplit(old), urlsplit(new)
+    if before.hostname != after.hostname:
+        return False
+    ports = [parts.port or _PORTS[parts.scheme] for parts in (before, after)]
+    return (before.scheme, ports[0]) == (after.scheme, ports[1]) or (
+        after.scheme == "https" and ports == [80, 443]
+    )
+
+
+def merge_redirected_results(first: AttemptResult, last: AttemptResult) -> AttemptResult:
+    """Merge two requests of a redirected attempt: the last outcome and the steps of both.
+
+    The first request received a response, so the job may have run even if the last one failed.
+    """
+    since_us = last.started_us - first.started_us
+    steps = [step for step in _steps.decode(first.trace) if step[0] != "error"]
+    steps += [
+        (kind, max(steps[-1][1], offset + since_us), detail)
+        for kind, offset, detail in _steps.decode(last.trace)
+        if kind not in ("schedule", "prepare", "auth")
+    ]
+    trace = _encode(steps).decode()
+    is_ambiguous = first.is_ambiguous or last.is_ambiguous or first.status_code in SEE_OTHER
+    return structs.replace(
+        last, started_us=first.started_us, reached=True, trace=trace, is_ambiguous=is_ambiguous
+    )

@@ -1,0 +1,260 @@
+"""Incremental parser for HTTP/1.1 responses. It does no I/O.
+
+It finds where a response ends, stores the start of its body, and determines whether the connection
+can be reused.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import Enum
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from engine.dispatch.http.prepared import trace_headers
+from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
+
+READ_BYTES_MAX: Final = 1 << 20
+"""Longer response bodies are cut off. The status code has been read by then."""
+
+HEAD_BYTES_MAX: Final = 256 << 10
+LINE_BYTES_MAX: Final = 4096
+"""Maximum length of a chunk-size line, including its extensions."""
+
+SWITCHING_PROTOCOLS: Final = 101
+BODILESS: Final = (SWITCHING_PROTOCOLS, 204, 304)
+
+_HEAD_CACHED_MAX: Final = 2048
+_IDLE_MARGIN_US: Final = 1_000_000
+"""An idle connection is retired this long before the target would close it."""
+
+_END: Final = re.compile(rb"\n\r?\n")
+_STATUS: Final = re.compile(rb"HTTP/1\.([01]) +([1-9][0-9][0-9])(?: .*)?\r?")
+_SIZE: Final = re.compile(rb"[0-9A-Fa-f]{1,15}(?=$|[; \t])")
+_IDLE: Final = re.compile(r"(?:^|[ ,])timeout=(\d{1,6})")
+_encode = msgspec.json.Encoder().encode
+
+
+class MalformedResponse(Exception):
+    """A target's response is not valid HTTP. The message gives the reason."""
+
+
+@dataclass(frozen=True, slots=True)
+class ResponseHead:
+    """The status line and headers of an HTTP response.
+
+    Attributes:
+        version: the HTTP version, such as 1.1.
+        length: the body length in bytes, or None if the body is chunked or ends with the
+            connection.
+        keeps: whether the connection can be reused.
+        idle_us: how long the connection may stay idle, if the target specified it. Otherwise 0.
+        shown: the headers as a JSON object, with secrets redacted.
+        notes: other information parsed from the headers.
+    """
+
+    version: str
+    status: int
+    length: int | None
+    chunked: bool
+    keeps: bool
+    idle_us: int
+    shown: str
+    notes: ResponseMetadata
+
+
+def read_head(data: bytes) -> ResponseHead:
+    """Parse the status line and headers of an HTTP response.
+
+    Raises:
+        MalformedResponse: the bytes are not a valid response head.
+    """
+    return _cached(data) if len(data) <= _HEAD_CACHED_MAX else _parse_head_bytes(data)
+
+
+def _parse_head_bytes(data: bytes) -> ResponseHead:
+    lines = data.split(b"\n")
+    status = _STATUS.fullmatch(lines[0])
+    if status is None:
+        raise MalformedResponse("the response is not HTTP/1")
+    headers: dict[str, str] = {}
+    lengths: set[str] = set()
+    codings = connection = ""
+    for line in lines[1:]:
+        name, mark, value = line.decode("latin-1").partition(":")
+        if not mark:
+            continue
+        headers[name] = value = value.strip()
+        lowered = name.strip().lower()
+        if lowered == "content-length":
+            lengths.update(part.strip() for part in value.split(","))
+        elif lowered == "transfer-encoding":
+            codings = f"{codings},{value.lower()}" if codings else value.lower()
+        elif lowered == "connection":
+            connection += f",{value.lower()}"
+    version, code = f"1.{status[1].decode()}", int(status[2])
+    chunked = codings.split(",")[-1].strip() == "chunked"
+    length = None if codings else _content_length(lengths)
+    options = {option.strip() for option in connection.split(",")}
+    keeps = "close" not in options and (version == "1.1" or "keep-alive" in options)
+    idle = _IDLE.search(next((headers[n] for n in headers if n.lower() == "keep-alive"), ""))
+    idle_us = max(1, int(idle[1]) * 1_000_000 - _IDLE_MARGIN_US) if idle else 0
+    redacted = _encode(trace_headers(headers)).decode()
+    return ResponseHead(
+        version, code, length, chunked, keeps, idle_us, redacted, parse_response_metadata(headers)
+    )
+
+
+_cached = lru_cache(maxsize=1024)(_parse_head_bytes)
+
+
+def _content_length(values: set[str]) -> int | None:
+    if not values:
+        return None
+    text = values.pop()
+    if values or not text.isascii() or not text.isdigit() or len(text) > 18:
+        raise MalformedResponse("the response has an invalid Content-Length")
+    return int(text)
+
+
+class _ChunkState(Enum):
+    """The part of a chunked HTTP response that the parser expects next."""
+
+    SIZE = 1
+    DATA = 2
+    END = 3
+    TRAILER = 4
+
+
+class ResponseParser:
+    """Incremental HTTP response parser. Pass received bytes to `take` until it returns True.
+
+    Args:
+        kept_max: the maximum number of body bytes to store.
+        bodiless: whether the response has no body regardless of its headers, as for a HEAD request.
+
+    Attributes:
+        head: the status and headers, or None until they have arrived.
+        body: the stored part of the body. `total` counts all body bytes so far, and `cut` is set
+            once they exceed `READ_BYTES_MAX`.
+        clean: whether the response ended where its headers said, with no trailing data.
+    """
+
+    __slots__ = (
+        "_bodiless",
+        "_buffer",
+        "_chunk",
+        "_kept_max",
+        "_left",
+        "body",
+        "clean",
+        "cut",
+        "head",
+        "total",
+    )
+
+    def __init__(self, kept_max: int, *, bodiless: bool) -> None:
+        self._kept_max = kept_max
+        self._bodiless = bodiless
+        self._buffer = b""
+        self._chunk: _ChunkState | None = None
+        self._left: int | None = 0
+        self.head: ResponseHead | None = None
+        self.body = b""
+        self.total = 0
+        self.cut = self.clean = False
+
+    def take(self, data: bytes) -> bool:
+        """Parse newly received bytes, and return whether the response is complete.
+
+        Raises:
+            MalformedResponse: the bytes are not a valid HTTP response.
+        """
+        if self.head is None:
+            data = self._parse_head(self._buffer + data if self._buffer else data)
+            if self.head is None:
+                return False
+        if self._chunk is not None:
+            return self._parse_chunks(self._buffer + data)
+        if self._left is None:
+            self._append_body(data)
+            return self.cut
+        self._append_body(data[: self._left])
+        self._left -= len(data)
+        self.clean = self._left == 0
+        return self._left <= 0 or self.cut
+
+    @property
+    def ends_with_connection(self) -> bool:
+        """Whether the response body ends only when the connection closes."""
+        return self.head is not None and self._chunk is None and self._left is None
+
+    def _parse_head(self, data: bytes) -> bytes:
+        """Parse the final response's head if it is complete, and return the bytes after it."""
+        while (end := _END.search(data)) is not None:
+            head = read_head(data[: end.start()])
+            data = data[end.end() :]
+            if head.status // 100 == 1 and head.status != SWITCHING_PROTOCOLS:
+                continue  # an interim response; the final one follows
+            self._buffer = b""
+            self.head = head
+            if self._bodiless or head.status in BODILESS:
+                self._left = 0
+            else:
+                self._left = head.length
+                self._chunk = _ChunkState.SIZE if head.chunked else None
+            return data
+        if len(data) > HEAD_BYTES_MAX:
+            raise MalformedResponse(f"the response headers are longer than {HEAD_BYTES_MAX} bytes")
+        self._buffer = data
+        return b""
+
+    def _parse_chunks(self, data: bytes) -> bool:
+        while data:
+            if self._chunk is _ChunkState.DATA:
+                assert self._left is not None
+                self._append_body(data[: self._left])
+                consumed = min(self._left, len(data))
+                self._left -= consumed
+                data = data[consumed:]
+                if self.cut:
+                    return True
+                if not self._left:
+                    self._chunk = _ChunkState.END
+                continue
+            line, mark, behind = data.partition(b"\n")
+            if not mark or len(line) > LINE_BYTES_MAX:
+                if len(line) > LINE_BYTES_MAX:
+                    raise MalformedResponse("the response contains a malformed chunk")
+                break
+            data = behind
+            if self._chunk is _ChunkState.TRAILER and not line.strip():
+                self.clean = not data
+                return True
+            self._turn(line.strip())
+        self._buffer = data
+        return False
+
+    def _turn(self, line: bytes) -> None:
+        """Parse a chunk-size line, or the line break that ends a chunk's data."""
+        if self._chunk is _ChunkState.SIZE:
+            size = _SIZE.match(line)
+            if size is None:
+                raise MalformedResponse("the response contains a malformed chunk")
+            self._left = int(size[0], 16)
+            self._chunk = _ChunkState.DATA if self._left else _ChunkState.TRAILER
+        elif self._chunk is _ChunkState.END:
+            if line:
+                raise MalformedResponse("a chunk of the response is longer than its declared size")
+            self._chunk = _ChunkState.SIZE
+
+    def _append_body(self, data: bytes) -> None:
+        self.total += len(data)
+        if self.total > READ_BYTES_MAX:
+            self.cut = True
+        capacity = self._kept_max - len(self.body)
+        if capacity > 0 and data:
+            self.body += data[:capacity]

@@ -1,0 +1,211 @@
+"""Runs one HTTP attempt as a libcurl transfer: sets up the handle and reads the result.
+
+libcurl does not follow redirects. A 3xx is a response like any other, and is checked against the
+job's success codes.
+"""
+
+from __future__ import annotations
+
+from io import BytesIO
+from typing import Any
+
+import msgspec
+import pycurl
+
+from engine.core.ids import Instant
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.headers import identity_header_lines
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.prepared import Prepared, sends_body, trace_headers
+from engine.dispatch.http.recording import (
+    AttemptFailure,
+    HttpTimings,
+    ReceivedResponse,
+    attempt_result,
+    timed_out,
+)
+from engine.dispatch.http.response import READ_BYTES_MAX
+from engine.dispatch.http.response_headers import parse_response_metadata
+from engine.model.jobs.job import Guarantee
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+
+_encode = msgspec.json.Encoder().encode
+_VERSIONS = {
+    pycurl.CURL_HTTP_VERSION_1_0: "1.0",
+    pycurl.CURL_HTTP_VERSION_1_1: "1.1",
+    pycurl.CURL_HTTP_VERSION_2_0: "2",
+    pycurl.CURL_HTTP_VERSION_3: "3",
+}
+_ERROR_MESSAGES = {
+    pycurl.E_COULDNT_CONNECT: "connection refused or not reachable",
+    pycurl.E_COULDNT_RESOLVE_HOST: "the host name does not resolve",
+    pycurl.E_GOT_NOTHING: "the server disconnected without a response",
+    pycurl.E_RECV_ERROR: "the connection broke while reading",
+    pycurl.E_SEND_ERROR: "the connection broke while sending",
+    pycurl.E_SSL_CONNECT_ERROR: "TLS could not be set up",
+    pycurl.E_PEER_FAILED_VERIFICATION: "the server's certificate is not trusted",
+    pycurl.E_PARTIAL_FILE: "the connection broke before the whole response arrived",
+}
+
+
+class ResponseBuffer:
+    """Collects an HTTP response's headers and the first `kept_max` bytes of its body.
+
+    The response to a status poll is parsed, so all of it is kept. The transfer is aborted after
+    `READ_BYTES_MAX` bytes. `refusals` is filled in by `CurlNetwork`.
+    """
+
+    __slots__ = ("_body_max", "body", "cut", "head", "kept_max", "refusals", "total")
+
+    def __init__(self, kept_max: int, *, is_poll: bool = False) -> None:
+        self.kept_max = kept_max
+        self._body_max = READ_BYTES_MAX if is_poll else kept_max
+        self.head: list[bytes] = []
+        self.body = BytesIO()
+        self.total = 0
+        self.cut = False
+        self.refusals: list[str] = []
+
+    def write(self, data: bytes) -> int:
+        """Receive a chunk of the response body. Returning a short count makes libcurl stop."""
+        self.total += len(data)
+        if self.total > READ_BYTES_MAX:
+            self.cut = True
+            return 0
+        remaining = self._body_max - self.body.tell()
+        if remaining > 0:
+            self.body.write(data[:remaining])
+        return len(data)
+
+    def headers(self) -> dict[str, str]:
+        """Return the headers of the final HTTP response, ignoring interim (1xx) responses."""
+        headers: dict[str, str] = {}
+        for line in self.head:
+            if line.startswith(b"HTTP/"):
+                headers.clear()
+                continue
+            name, mark, value = line.decode("latin-1").partition(":")
+            if mark:
+                headers[name] = value.strip()
+        return headers
+
+
+def prepare(
+    handle: Any,
+    request: Request,
+    prepared: Prepared,
+    answer: ResponseBuffer,
+    ways: CurlNetwork,
+    *,
+    connect_us_max: int,
+    idle_us_max: int,
+    fresh: bool,
+) -> None:
+    """Configure a curl handle to send an attempt's HTTP request.
+
+    Args:
+        handle: a new or reset curl handle.
+        request: the request to send.
+        prepared: the prepared HTTP request of the job.
+        answer: receives the response.
+        ways: the node's network settings.
+        connect_us_max: the connect timeout, in microseconds.
+        idle_us_max: connections that are idle for longer are not reused, in microseconds.
+        fresh: whether to open a new connection because the existing ones may be dead.
+    """
+    job = request.job
+    webhook = job.spec.webhook
+    ways.set_up(handle, prepared.url, request.server, request.reach, answer.refusals)
+    handle.setopt(pycurl.TCP_NODELAY, 1)
+    handle.setopt(pycurl.CONNECTTIMEOUT_MS, max(1, connect_us_max // 1000))
+    if request.job.spec.guarantee is not Guarantee.AT_LEAST_ONCE:
+        # If a reused connection closes without a response, libcurl resends the request by itself.
+        handle.setopt(pycurl.FRESH_CONNECT, 1)
+        handle.setopt(pycurl.FORBID_REUSE, 1)
+    elif fresh:
+        handle.setopt(pycurl.FRESH_CONNECT, 1)
+    handle.setopt(pycurl.MAXAGE_CONN, max(1, idle_us_max // 1_000_000))
+    handle.setopt(pycurl.TIMEOUT_MS, max(1, job.spec.timeout_us // 1000))
+    handle.setopt(pycurl.WRITEFUNCTION, answer.write)
+    handle.setopt(pycurl.HEADERFUNCTION, answer.head.append)
+    if webhook.method == "HEAD":
+        handle.setopt(pycurl.NOBODY, 1)
+    elif sends_body(webhook):
+        handle.setopt(pycurl.POSTFIELDSIZE, len(prepared.body))
+        handle.setopt(pycurl.COPYPOSTFIELDS, prepared.body)
+        handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
+    else:
+        handle.setopt(pycurl.CUSTOMREQUEST, webhook.method)
+    identity_lines = identity_header_lines(request).encode().split(b"\r\n")
+    handle.setopt(pycurl.HTTPHEADER, [*prepared.lines, *identity_lines, b"Expect:"])
+
+
+def transfer_result(
+    handle: Any,
+    request: Request,
+    prepared: Prepared,
+    answer: ResponseBuffer,
+    settings: HttpSettings,
+    *,
+    started_us: Instant,
+    fault: tuple[int, str] | None,
+) -> AttemptResult:
+    """Return the attempt result for a finished libcurl transfer.
+
+    Args:
+        handle: the curl handle, not yet reset.
+        request: the request that was sent.
+        prepared: the prepared HTTP request of the job.
+        answer: the response that was received.
+        settings: the node's HTTP settings.
+        started_us: wall time at which the attempt started.
+        fault: libcurl's error number and text, if the transfer failed.
+    """
+
+    def at_us(moment: int) -> int:
+        return int(handle.getinfo(moment) * 1e6)
+
+    sent_us, first_us = at_us(pycurl.PRETRANSFER_TIME), at_us(pycurl.STARTTRANSFER_TIME)
+    times = HttpTimings(
+        lookup_us=at_us(pycurl.NAMELOOKUP_TIME),
+        connected_us=at_us(pycurl.CONNECT_TIME),
+        secured_us=at_us(pycurl.APPCONNECT_TIME),
+        sent_us=sent_us,
+        # For a fast response, libcurl can report the first byte just before the request.
+        first_us=max(first_us, sent_us) if first_us else 0,
+        total_us=at_us(pycurl.TOTAL_TIME),
+    )
+    if fault is not None and answer.cut and fault[0] == pycurl.E_WRITE_ERROR:
+        fault = None
+    reached = handle.getinfo(pycurl.REQUEST_SIZE) > 0
+    is_barred = fault is not None and bool(answer.refusals) and all(answer.refusals)
+    failure = None if fault is None else _describe_failure(*fault, times.total_us, reached=reached)
+    headers = answer.headers()
+    return attempt_result(
+        request,
+        prepared,
+        settings,
+        started_us=started_us,
+        times=times,
+        received=ReceivedResponse(
+            _VERSIONS.get(handle.getinfo(pycurl.INFO_HTTP_VERSION), ""),
+            int(handle.getinfo(pycurl.RESPONSE_CODE)),
+            _encode(trace_headers(headers)).decode(),
+            answer.body.getvalue(),
+            answer.total,
+            answer.cut,
+            parse_response_metadata(headers),
+            answer.kept_max,
+        ),
+        fault=(AttemptOutcome.FAILED, answer.refusals[-1]) if is_barred else failure,
+        reached=reached,
+        is_final=is_barred,
+    )
+
+
+def _describe_failure(number: int, text: str, total_us: int, *, reached: bool) -> AttemptFailure:
+    if number == pycurl.E_OPERATION_TIMEDOUT:
+        return timed_out(total_us, reached=reached)
+    plain = _ERROR_MESSAGES.get(number)
+    return AttemptOutcome.FAILED, f"{plain}: {text}" if plain else text

@@ -1,0 +1,158 @@
+"""Replaces known secret values with `***` in any text that a run stores, logs or sends.
+
+`SecretMatcher` finds all spans in the original text before anything is replaced, so masking one
+secret cannot keep another from matching. Secrets whose values are unknown are redacted separately,
+by their field names.
+"""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+import structlog
+from msgspec import structs
+
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.runs.execution import AttemptResult
+
+if TYPE_CHECKING:
+    from engine.dispatch.dispatcher import Request
+    from engine.dispatch.secrets.secret_matcher import SecretMatcher, Span
+    from engine.model.connection import Connection
+
+log = structlog.get_logger(__name__)
+
+
+def credentials_of(server: Connection | None) -> tuple[str, ...]:
+    """Return the secret values of a connection."""
+    if server is None:
+        return ()
+    vaulted = (value for _, value in server.vaulted)
+    return tuple(filter(None, (server.password, server.private_key, *vaulted)))
+
+
+def secrets_of(request: Request) -> tuple[str, ...]:
+    """Return the secret values of a resolved request for any protocol other than HTTP."""
+    return (*request.secrets.values(), *credentials_of(request.server))
+
+
+def redact(text: str, secrets: Iterable[str]) -> str:
+    """Redact a text that users read. It may be truncated, so parts of secrets are masked too."""
+    values = tuple(filter(None, secrets))
+    return _masked(text, _matcher(values).find(text)) if values and text else text
+
+
+def redact_data(text: str, secrets: tuple[str, ...]) -> str:
+    """Redact a text that a program reads. Only whole secrets are masked: a part may be data."""
+    return _masked(text, _matcher(secrets).find_whole(text)) if secrets else text
+
+
+def log_exception(event: str, error: Exception, secrets: Iterable[str], **fields: str) -> None:
+    """Log an unexpected error with its traceback, whose messages may quote a secret."""
+    exception = "".join(traceback.format_exception(error)).rstrip()
+    log.error(event, exception=redact(exception, secrets), **fields)
+
+
+def log_protocol_failure(request: Request, error: Exception, secrets: Iterable[str]) -> None:
+    """Log an unexpected error raised by a request's protocol, with secrets redacted."""
+    log_exception("a protocol failed", error, secrets, protocol=request.job.spec.protocol)
+
+
+def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptResult:
+    """Redact the error, response, steps and output of an attempt."""
+    if not secrets:
+        return result
+    trace = result.trace
+    if _matcher(secrets).may_match_json(trace):
+        steps = msgspec.json.decode(trace)
+        steps = [[*step[:2], *_redact_json(step[2:], secrets)] for step in steps]
+        trace = msgspec.json.encode(steps).decode()
+    return structs.replace(
+        result,
+        error=redact(result.error, secrets),
+        response=redact(result.response, secrets),
+        trace=trace,
+        output=result.output and redact_data(result.output, secrets),
+    )
+
+
+def _redact_json(value: Any, secrets: tuple[str, ...]) -> Any:
+    if isinstance(value, str):
+        return redact(value, secrets)
+    if isinstance(value, list):
+        return [_redact_json(item, secrets) for item in value]
+    if isinstance(value, dict):
+        return {name: _redact_json(item, secrets) for name, item in value.items()}
+    return value
+
+
+@lru_cache(maxsize=1024)
+def _matcher(secrets: tuple[str, ...]) -> SecretMatcher:
+    from engine.dispatch.secrets.secret_matcher import SecretMatcher  # most nodes never need it
+
+    return SecretMatcher(secrets)
+
+
+def _masked(text: str, spans: Iterable[Span]) -> str:
+    """Replace each span of the text with `***`. Spans must be sorted and must not overlap."""
+    parts, position = [], 0
+    for start, end in spans:
+        parts.append(text[position:start])
+        position = end
+    return HIDDEN.join([*parts, text[position:]])
+
+
+class StreamRedactor:
+    """Redacts a text that arrives in chunks, including secrets that span several of them."""
+
+    def __init__(self, secrets: Iterable[str]):
+        values = tuple(filter(None, secrets))
+        self._matcher = _matcher(values) if values else None
+        self._buffer = ""
+        self._returned = 0
+        """Length of the buffer prefix that was already returned and is kept only for matching."""
+        self._is_at_start = True
+        self._ends_masked = False
+
+    def feed(self, chunk: str) -> str:
+        """Add a chunk and return the redacted text, holding back a possible start of a secret."""
+        if self._matcher is None or not chunk:
+            return chunk
+        text = self._buffer = self._buffer + chunk
+        earliest = len(text) - self._matcher.span_max  # or endless whitespace would fill the buffer
+        stop = pending = max(earliest, self._matcher.pending_start(text, shortest=1))
+        if text.endswith("\n"):  # do not delay a line whose last letter is the first of a secret
+            stop = max(earliest, self._matcher.pending_start(text))
+        spans = self._matcher.find(text, is_start=self._is_at_start, is_end=False)
+        released = self._release(spans, stop)
+        if (dropped := pending - self._matcher.CONTEXT) > 0:
+            self._buffer, self._is_at_start = text[dropped:], False
+            self._returned -= dropped
+        return released
+
+    def flush(self) -> str:
+        """Redact and return the text that was held back. Call this at the end of the stream."""
+        if self._matcher is None:
+            return ""
+        spans = self._matcher.find(self._buffer, is_start=self._is_at_start)
+        released = self._release(spans, len(self._buffer))
+        self._buffer, self._returned = "", 0
+        return released
+
+    def _release(self, spans: Iterable[Span], stop: int) -> str:
+        """Return the buffer up to `stop`, or up to the end of a span that includes `stop`."""
+        parts: list[str] = []
+        for start, end in spans:
+            if end <= self._returned or start >= stop:
+                continue
+            if start > self._returned or not self._ends_masked:
+                parts += self._buffer[self._returned : start], HIDDEN
+            self._returned, self._ends_masked = end, True
+        if stop > self._returned:
+            parts.append(self._buffer[self._returned : stop])
+            self._returned, self._ends_masked = stop, False
+        return "".join(parts)

@@ -1,0 +1,111 @@
+"""Resolves a job's secrets and connections at send time, and redacts them from results."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from msgspec import UNSET, structs
+
+from engine.dispatch.dispatcher import Unsendable
+from engine.dispatch.fair_queue import QueuedAttempt
+from engine.dispatch.http.async_targets import (
+    Callbacks,
+    NoCallbacks,
+    seal_status_url,
+    with_callback,
+)
+from engine.dispatch.secrets.redactor import redact_result
+from engine.dispatch.secrets.substitution import (
+    OpenConnection,
+    OpenSecret,
+    no_connections,
+    no_secrets,
+    with_secrets,
+    with_server,
+)
+from engine.model.egress import EgressPolicy, combined_egress_policy
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+
+NO_CALLBACKS: Final = NoCallbacks()
+AUTH_FAILURE_CODES: Final = (401, 403)
+"""HTTP status codes with which a target rejects credentials."""
+
+
+class Resolver:
+    """Adds secrets and connections to requests, and redacts them from results.
+
+    It is used only in the dispatch worker's thread.
+
+    Args:
+        open_secret: returns a secret that a job refers to.
+        open_connection: returns a connection that a job refers to.
+        reach_of: returns the hosts that a namespace's jobs may call, or None if unrestricted.
+        barred: returns why this node must not send a job, or an empty string if it may.
+        callbacks: lets targets that keep working after they respond report their result later.
+        doubt: called with the names and values of secrets that a target rejected. Returns whether a
+            retry might get different values.
+    """
+
+    def __init__(
+        self,
+        *,
+        open_secret: OpenSecret = no_secrets,
+        open_connection: OpenConnection = no_connections,
+        reach_of: Callable[[str], EgressPolicy | None] = lambda _: None,
+        barred: Callable[[Job], str] = lambda _: "",
+        callbacks: Callbacks = NO_CALLBACKS,
+        doubt: Callable[[Mapping[str, str]], bool] = lambda _: False,
+    ):
+        self._open_secret = open_secret
+        self._open_connection = open_connection
+        self._reach_of = reach_of
+        self._barred = barred
+        self._callbacks = callbacks
+        self._doubt = doubt
+
+    def resolve(self, taken: QueuedAttempt) -> None:
+        """Add secrets and the connection to an attempt's request, and record the values used.
+
+        Raises:
+            Awaited: a secret is still being fetched.
+            Unsendable: a secret or connection is unavailable, or is not allowed for this target.
+        """
+        spec = taken.request.job.spec
+        if reason := self._barred(taken.request.job):
+            raise Unsendable(reason, is_final=True)
+        if spec.target is None and not spec.webhook.connection:
+            reach = self._reach_of(spec.namespace)
+        else:
+            reach = combined_egress_policy(self._reach_of, spec.namespace, spec.connection)
+        if reach is not None:
+            taken.request = structs.replace(taken.request, reach=reach)
+        if spec.target is not None:
+            taken.request, taken.secrets = with_server(
+                taken.request, self._open_secret, self._open_connection
+            )
+        elif spec.secrets or spec.webhook.connection or spec.has_escapes:
+            taken.request, taken.secrets = with_secrets(
+                taken.request, self._open_secret, self._open_connection
+            )
+        if spec.webhook.accepted is not None:
+            taken.request, secret = with_callback(taken.request, self._callbacks)
+            taken.secrets = (*taken.secrets, secret)
+
+    def shown(self, taken: QueuedAttempt, result: AttemptResult) -> AttemptResult:
+        """Redact a result, and make it retryable if rejected secrets may have been rotated."""
+        # Only a success needs its output. It is dropped here, after plugins have set the outcome.
+        if result.output and (result.outcome is not AttemptOutcome.SUCCESS or result.lease):
+            result = structs.replace(result, output=UNSET)
+        result = redact_result(result, taken.secrets)
+        if result.lease is not UNSET:
+            return seal_status_url(result, self._callbacks)
+        if taken.secrets and result.status_code in AUTH_FAILURE_CODES:
+            request = taken.request
+            sent = dict(zip(request.job.spec.secrets, taken.secrets, strict=False))
+            if request.server is not None:
+                sent |= dict(request.server.vaulted)
+            if self._doubt(sent):
+                return structs.replace(result, retry_after_us=result.retry_after_us or 0)
+        return result

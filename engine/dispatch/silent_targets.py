@@ -1,0 +1,48 @@
+"""Detects targets that may have disappeared without closing their connections."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from engine.core.clock import Clock
+from engine.core.ids import Instant
+from engine.model.credentials.hosts import HostPort, host_port_of
+
+TRACKED_TARGETS_MAX: Final = 10_000
+
+
+class SilentTargets:
+    """Tracks targets that sent no responses at all while a run was waiting for one.
+
+    With HTTP/2, many runs share a connection, and libcurl would keep using a dead one. A target
+    that responded to other runs in the meantime is only slow.
+
+    Args:
+        clock: the node's clock.
+        kept_us: how long a connection may be idle before it is closed, in microseconds.
+    """
+
+    def __init__(self, clock: Clock, kept_us: int):
+        self._clock = clock
+        self._idle_timeout_us = kept_us
+        self._heard: dict[HostPort | None, Instant] = {}
+        self._suspect_until: dict[HostPort | None, Instant] = {}
+
+    def heard(self, url: str) -> None:
+        """Record that the target at this URL has responded."""
+        self._note(self._heard, url, 0)
+
+    def waited(self, url: str, waited_us: int) -> None:
+        """Record that a run waited `waited_us` microseconds for a target without a response."""
+        if self._heard.get(host_port_of(url), 0) < self._clock.monotonic_us() - waited_us:
+            self._note(self._suspect_until, url, self._idle_timeout_us)
+
+    def has(self, url: str) -> bool:
+        """Return whether the existing connections to a target may be dead."""
+        until_us = self._suspect_until.get(host_port_of(url), 0) if self._suspect_until else 0
+        return self._clock.monotonic_us() < until_us
+
+    def _note(self, times: dict[HostPort | None, Instant], url: str, ahead_us: int) -> None:
+        if len(times) >= TRACKED_TARGETS_MAX:
+            times.clear()
+        times[host_port_of(url)] = self._clock.monotonic_us() + ahead_us

@@ -1,0 +1,160 @@
+"""Reads finished runs from the exported Parquet segments, for processes outside the node."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
+
+import duckdb
+import pyarrow as pa
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.export.exporter import export_progress
+from engine.history.export.segments import live_paths
+from engine.history.queries.imported import ImportedName, imported_names
+from engine.history.storage.sqlfiles import sql
+from engine.model.finding import Finding, FindingState
+
+MEMORY_MB: Final = 512
+FAILURES_MAX: Final = 20_000
+TABLES: Final = ("executions", "injections")
+"""The exported tables that the reader opens, in the reverse of their export order."""
+TRIES: Final = 3
+T = TypeVar("T")
+
+
+class FailureRow(NamedTuple):
+    """A failed run. `at_us` is its fire time."""
+
+    job_id: JobId
+    execution_id: ExecutionId
+    at_us: Instant
+    error: str
+
+
+Rows: TypeAlias = list[tuple[Any, ...]]
+NamedQueryRunner: TypeAlias = Callable[[str], Rows]
+"""Function that runs a named SQL query over the selected runs and returns its rows."""
+
+
+class SegmentReader:
+    """Queries the exported history, which lags the node by a few seconds at most.
+
+    It keeps no files open between queries.
+
+    Args:
+        export_dir: the node's `export/` directory.
+        rows: the SQL condition for the runs that the caller may see.
+    """
+
+    def __init__(self, export_dir: Path, rows: str = "true"):
+        self._export_dir = export_dir
+        self._rows = rows
+
+    def jobs_with_runs_after(self, raft_index: int) -> tuple[list[JobId], int]:
+        """Return the jobs with runs that finished after a log entry, and the newest such entry."""
+        values = {"after": raft_index}
+        rows = self._ask(lambda db: db.execute(sql("jobs_after"), values).fetchall())
+        newest = max((int(row[1]) for row in rows), default=raft_index)
+        return [str(row[0]) for row in rows], newest
+
+    def runs(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
+        """Return the latest `most` runs of each job that no chaos experiment affected."""
+        values = {"jobs": list(job_ids), "most": most, "with_injected": False}
+        return self._ask(lambda db: db.sql(sql("job_runs"), params=values).to_arrow_table())
+
+    def job_hours(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
+        """Return the latest `most` hours in which each of the jobs ran, oldest first."""
+        values = {"jobs": list(job_ids), "most": most}
+        return self._ask(lambda db: db.sql(sql("job_hours"), params=values).to_arrow_table())
+
+    def findings(self) -> list[Finding]:
+        """Return every recorded anomaly, in the state that users or the detector last gave it."""
+        paths = [str(path) for path in live_paths(self._export_dir, "findings")]
+        if not paths:
+            return []
+
+        def told(db: duckdb.DuckDBPyConnection) -> Rows:
+            db.read_parquet(paths, union_by_name=True).create_view("findings")
+            return db.execute(sql("findings_told")).fetchall()
+
+        return [_finding(row) for row in self._ask(told)]
+
+    def load_hours(
+        self, job_ids: Sequence[JobId] | None, since: Instant, until: Instant, known_by: Instant
+    ) -> pa.Table:
+        """Return the runs and busy seconds of each hour, for some jobs or the whole cluster."""
+        values = {
+            "jobs": None if job_ids is None else list(job_ids),
+            "since": since,
+            "until": until,
+            "known_by": known_by,
+        }
+        return self._ask(lambda db: db.sql(sql("load_hours"), params=values).to_arrow_table())
+
+    def busiest(self, since: Instant, until: Instant) -> list[JobId]:
+        """Return the jobs that ran in a time window, those with the most runs first."""
+        values = {"since": since, "until": until}
+        rows = self._ask(lambda db: db.execute(sql("busiest"), values).fetchall())
+        return [str(row[0]) for row in rows]
+
+    def failures(self, since_us: Instant) -> tuple[list[FailureRow], dict[JobId, float]]:
+        """Return failed scheduled runs due since a time, oldest first, and failure rates by job."""
+        since = {"since": since_us}
+        values = {**since, "most": FAILURES_MAX}
+        rows = self._ask(lambda db: db.execute(sql("failures"), values).fetchall())
+        rates = self._ask(lambda db: db.execute(sql("failure_rates"), since).fetchall())
+        return [FailureRow(*row) for row in rows], {str(job): float(rate) for job, rate in rates}
+
+    def imported(self, job_ids: Sequence[JobId]) -> dict[JobId, ImportedName]:
+        """Return those of the given jobs that exist only in imported runs."""
+        names = self._ask(lambda db: list(imported_names(db, job_ids)))
+        return {job.id: job for job in names}
+
+    def _ask(self, question: Callable[[duckdb.DuckDBPyConnection], T]) -> T:
+        """Run a query on the current segments, retrying if a merge removes files meanwhile."""
+        for _ in range(TRIES - 1):
+            with contextlib.suppress(duckdb.IOException), self._open() as db:
+                return question(db)
+        with self._open() as db:
+            return question(db)
+
+    def choose(self, selection: Mapping[str, Any], summarize: Callable[[NamedQueryRunner], T]) -> T:
+        """Select runs once, then pass a query runner over them to a function and return its result.
+
+        The keys of `selection` are the parameters of the `report_runs` query.
+        """
+
+        def chosen(db: duckdb.DuckDBPyConnection) -> T:
+            db.execute(sql("report_runs"), dict(selection))
+            return summarize(lambda name: db.execute(sql(name)).fetchall())
+
+        return self._ask(chosen)
+
+    def reached(self) -> tuple[int, Instant]:
+        """Return the last exported log index and the time of that export, in microseconds UTC."""
+        return export_progress(self._export_dir)
+
+    @contextlib.contextmanager
+    def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:
+        with duckdb.connect(config={"threads": "1", "memory_limit": f"{MEMORY_MB}MB"}) as db:
+            for table in TABLES:
+                paths = [str(path) for path in live_paths(self._export_dir, table)]
+                if paths:
+                    relation = db.read_parquet(paths, union_by_name=True)
+                    relation.filter(self._rows).create_view(table)
+                else:
+                    db.execute(sql(f"no_{table}"))
+            yield db
+
+
+def _finding(row: tuple[Any, ...]) -> Finding:
+    *_, state, author, note = row
+    names = (
+        *("id", "job_id", "detector", "signal", "first_us", "last_us", "runs", "score"),
+        *("value", "low", "high", "unit", "execution_id", "evidence"),
+    )
+    fields = dict(zip(names, row, strict=False))
+    return Finding(**fields, state=FindingState(state), by=author, note=note)

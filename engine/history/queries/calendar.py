@@ -1,0 +1,98 @@
+"""Summarizes a year of runs in local time, by day and by hour of the week."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+import duckdb
+
+from engine.core.clock import from_datetime
+from engine.core.ids import Instant, JobId
+from engine.history.queries.load import LOAD_HOURS, LOAD_QUARTERS
+from engine.history.queries.zone_offsets import wall_segments
+from engine.history.readable import Readable
+from engine.history.storage.derived import derived_progress, transaction, up_to_date_cte
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.job import Document
+from engine.timing.zones import find_zone
+
+_EPOCH: Final = date(1970, 1, 1)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CalendarScope:
+    """The year, IANA time zone and optional job or namespace that a run calendar covers."""
+
+    year: int
+    zone: str = "UTC"
+    job_id: JobId | None = None
+    namespace: str | None = None
+
+
+def calendar(history: Readable, year: CalendarScope) -> Document:
+    """Return runs, failures, skips and quantiles for each day and hour of the week with data.
+
+    Quantiles are exact for one job or namespace. For all jobs they come from hourly aggregates and
+    are off by less than 10%. In zones whose offset is not a whole hour, they are then for hours
+    that begin up to 45 minutes earlier.
+
+    Raises:
+        InvalidDocument: the time zone does not exist.
+    """
+    find_zone(year.zone)  # reject an unknown zone before running any query
+    since, until = (_midnight(number, year.zone) for number in (year.year, year.year + 1))
+    wall = {"since": since, "until": until, **wall_segments(year.zone, since, until)}
+    with history.cursor() as db:
+        if year.job_id is None and year.namespace is None:
+            rows = _all_jobs_rows(db, wall, history.watermark)
+        else:
+            parameters = {**wall, "namespace": year.namespace, "job_id": year.job_id}
+            rows = db.execute(sql("calendar"), parameters).fetchall()
+    days = [row for row in rows if row[0] is not None]
+    return {
+        "days": [{"date": _date(row[0]), **_numbers(row)} for row in days],
+        "hours": [
+            {"weekday": row[1], "hour": row[2], **_numbers(row)} for row in rows if row[0] is None
+        ],
+        "runs": sum(row[3] for row in days),
+        "failed": sum(row[4] for row in days),
+        "skipped": sum(row[5] for row in days),
+    }
+
+
+def _all_jobs_rows(
+    db: duckdb.DuckDBPyConnection, wall: dict[str, Any], upto: int
+) -> list[tuple[Any, ...]]:
+    """Return the run calendar's rows for all jobs, computed from the stored aggregates."""
+    with transaction(db):
+        counts = db.execute(
+            up_to_date_cte(LOAD_QUARTERS) + sql("calendar_counts"),
+            {**wall, "after": derived_progress(db, LOAD_QUARTERS), "upto": upto},
+        ).fetchall()
+        quantiles = db.execute(
+            up_to_date_cte(LOAD_HOURS) + sql("calendar_quantiles"),
+            {**wall, "after": derived_progress(db, LOAD_HOURS), "upto": upto},
+        ).fetchall()
+    p95 = {row[:3]: row[3:] for row in quantiles}
+    return [(*row, *p95.get(row[:3], (None, None))) for row in counts]
+
+
+def _midnight(year: int, zone: str) -> Instant:
+    return from_datetime(datetime(year, 1, 1, tzinfo=ZoneInfo(zone)))
+
+
+def _date(day: int) -> str:
+    return (_EPOCH + timedelta(days=day)).isoformat()
+
+
+def _numbers(row: tuple[Any, ...]) -> Document:
+    return {
+        "runs": row[3],
+        "failed": row[4],
+        "skipped": row[5],
+        "duration_p95_ms": row[6],
+        "lateness_p95_ms": row[7],
+    }

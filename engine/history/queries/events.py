@@ -1,0 +1,92 @@
+"""Stores the events that triggers receive as history rows, and queries them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import msgspec
+import orjson
+
+from engine.core.ids import ExecutionId, Instant
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.events.event import DATA
+from engine.state.messages.events import EventsLeft, EventsTaken
+
+if TYPE_CHECKING:
+    from engine.history.store import History
+
+EVENT_MAX: Final = 8_192
+"""Size above which an event's data is not stored. Its run's request has the parts it used."""
+
+
+class _EventHeader(msgspec.Struct, gc=False):
+    """The attributes of an event that have their own history columns. Others are ignored."""
+
+    id: str
+    source: str
+    type: str
+
+
+_header_decoder: Final = msgspec.json.Decoder(_EventHeader)
+
+
+class TriggerEventRecord(NamedTuple):
+    """An event that a trigger received. `status` is that of its run, once that has finished."""
+
+    at_us: Instant
+    event_id: str
+    source: str
+    type: str
+    key: str
+    execution_id: ExecutionId
+    reason: str
+    event: str
+    status: str
+
+
+def event_rows(fact: EventsTaken | EventsLeft) -> Iterator[tuple[Any, ...]]:
+    """Yield the history row values for each event, without the log position columns."""
+    trigger = fact.batch.trigger if isinstance(fact, EventsTaken) else fact.trigger
+    _, namespace, name = trigger.split("/", 2)
+    identity = name, namespace, fact.job.id if fact.job else "", fact.job.name if fact.job else ""
+    if isinstance(fact, EventsTaken):
+        for accepted in fact.events:
+            yield (
+                *identity,
+                *_values(accepted.event, accepted.key, accepted.mark, fact.batch.id, ""),
+            )
+    else:
+        for ignored in fact.events:
+            yield (*identity, *_values(ignored.event, "", ignored.mark, "", ignored.reason))
+
+
+def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tuple[Any, ...]:
+    event = _header_decoder.decode(text)
+    if len(text) > EVENT_MAX:
+        attributes = orjson.loads(text)
+        text = orjson.dumps(
+            {name: attributes[name] for name in attributes if name not in DATA}
+        ).decode()
+    return event.id, event.source, event.type, key, mark, run, reason, text
+
+
+def runs_of_accepted_events(history: History, marks: Collection[int]) -> dict[int, ExecutionId]:
+    """Return the run id, by event mark, for each of these events that a trigger has accepted."""
+    if not (marks := history.marks.possibly_present(marks)):
+        return {}
+    with history.cursor() as db:
+        return dict(db.execute(sql("taken_events"), {"marks": marks}).fetchall())
+
+
+def latest_events(
+    history: Readable, namespace: str, trigger: str, most: int
+) -> list[TriggerEventRecord]:
+    """Return the latest events that a trigger accepted or ignored, newest first."""
+    parameters = {"namespace": namespace, "trigger": trigger, "most": most}
+    with history.cursor() as db:
+        return [
+            TriggerEventRecord(*row)
+            for row in db.execute(sql("latest_events"), parameters).fetchall()
+        ]

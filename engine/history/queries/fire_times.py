@@ -1,0 +1,146 @@
+"""Queries the history for what happened at a job's fire time, and for the job at that time."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FireTimeDecision:
+    """The recorded outcome of a fire time, or of a range with it. Times are microseconds UTC."""
+
+    trigger: str
+    id: ExecutionId
+    status: str
+    reason: str
+    error: str
+    version: int
+    attempts: int
+    fires: int
+    node: str
+    scheduled_us: Instant
+    until_us: Instant | None
+    started_us: Instant | None
+    completed_us: Instant
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobChange:
+    """A change to a job (created, updated, enabled, disabled or deleted) and the result."""
+
+    change: str
+    version: int
+    by: str
+    comment: str
+    at_us: Instant
+    config: dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class MissedRange:
+    """A range of fire times that were missed because no node decided them in time.
+
+    Times are microseconds UTC.
+    """
+
+    id: ExecutionId
+    job_id: JobId
+    job_name: str
+    namespace: str
+    reason: str
+    fires: int
+    first_us: Instant
+    last_us: Instant
+    recorded_us: Instant
+
+
+def missed_ranges(
+    history: Readable, since_us: Instant, job_id: JobId | None, most: int
+) -> list[MissedRange]:
+    """Return the missed ranges recorded since `since_us`, for one or all jobs, newest first."""
+    parameters = {"since": since_us, "job_id": job_id, "most": most}
+    with history.cursor() as db:
+        return [MissedRange(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
+
+
+def spans_needing_backfill(
+    history: Readable,
+    job_id: JobId,
+    since_us: Instant,
+    until_us: Instant,
+    *,
+    skipped: bool,
+    failed: bool,
+) -> list[tuple[Instant, Instant]]:
+    """Return the spans in [since, until) with skipped or failed fire times not yet backfilled.
+
+    Each span includes its start and excludes its end. The spans are in ascending order and may
+    overlap.
+    """
+    parameters = {"job_id": job_id, "since": since_us, "until": until_us}
+    with history.cursor() as db:
+        rows = db.execute(sql("undone"), parameters).fetchall()
+    done = sorted(first for status, first, _ in rows if status == "success")
+    included = {"skipped": skipped, "failed": failed, "unknown": failed}
+    return [
+        part
+        for status, first, last in rows
+        if included.get(status)
+        for part in _without(first, last, done)
+    ]
+
+
+def _without(
+    first: Instant, last: Instant, done: Sequence[Instant]
+) -> Iterator[tuple[Instant, Instant]]:
+    """Split the inclusive range `first` to `last` into spans without the `done` fire times."""
+    for done_us in done[bisect_left(done, first) : bisect_right(done, last)]:
+        if first < done_us:
+            yield first, done_us
+        first = done_us + 1
+    if first <= last:
+        yield first, last + 1
+
+
+def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> list[FireTimeDecision]:
+    """Return the recorded decisions about a job's fire time, newest first, if there are any."""
+    names = (
+        *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
+        *("scheduled_us", "until_us", "started_us", "completed_us"),
+    )
+    with history.cursor() as db:
+        rows = db.execute(sql("fire_time"), {"job_id": job_id, "at": at_us}).fetchall()
+    return [FireTimeDecision(**dict(zip(names, row, strict=True))) for row in rows]
+
+
+def changes_around(history: Readable, job_id: JobId, at_us: Instant) -> list[JobChange]:
+    """Return a job's changes up to a time and the next change after it, newest first."""
+    with history.cursor() as db:
+        rows = db.execute(sql("job_changes"), {"job_id": job_id, "at": at_us}).fetchall()
+    return [
+        JobChange(
+            change=row[0],
+            version=row[1],
+            by=row[2],
+            comment=row[3],
+            at_us=row[4],
+            config=orjson.loads(row[5]),
+        )
+        for row in rows
+    ]
+
+
+def was_backfilled(history: Readable, backfill_id: str) -> bool:
+    """Return whether a backfill with this id was ever started."""
+    with history.cursor() as db:
+        row = db.execute(sql("backfill_started"), {"id": backfill_id}).fetchone()
+    return bool(row and row[0])

@@ -1,0 +1,509 @@
+"""History queries that return results in the formats of the REST API.
+
+Every call uses its own cursor, so any thread may query at any time, and readers never wait for the
+writer. The history contains only finished runs; unfinished ones are in the replicated state.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+from typing import Any, Final
+
+import duckdb
+import orjson
+import pyarrow as pa
+
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, NotReady, Problem
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.queries.attempts import attempts, attempts_detail, injection_labels
+from engine.history.queries.calendar import CalendarScope, calendar
+from engine.history.queries.imported import ImportedName, imported_names
+from engine.history.queries.lanes import TimelineWindow, timeline_lanes
+from engine.history.readable import Readable
+from engine.history.storage.profile import HourOfWeek, week_profile
+from engine.history.storage.rows import imported_by
+from engine.history.storage.run_index import run_positions
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.job import Document
+from engine.model.jobs.target_document import recorded_document, request_document
+from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
+
+BUCKETS: Final = 60
+LATE_MS: Final = 5_000.0
+ATTENTION_MAX: Final = 8
+TIMELINE_JOBS: Final = 14
+TIMELINE_BARS: Final = 200
+SERIES_MAX: Final = 200
+MINUTE_US: Final = 60_000_000
+CLOCK_SKEW_MAX_US: Final = 60 * MINUTE_US  # a start may be stamped by another node's clock
+FOREVER_US: Final = 1 << 60
+_COLUMNS: Final = (
+    "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
+    "epoch_us(scheduled_time), epoch_us(scheduled_until), epoch_us(started_at), "
+    "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
+    "replay_of, url, method, fires"
+)
+_STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
+_NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
+"""Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
+_CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
+_SEARCHED_COLUMNS: Final = ("job_name", "reason", "error")
+"""Columns that a word search covers, besides the id. DuckDB scans each distinct text once."""
+_IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
+_BEFORE: Final = (
+    "completed_at <= make_timestamp(?) "
+    "AND (completed_at, raft_index, raft_pos) < (make_timestamp(?), ?, ?)"
+)
+
+
+class Queries:
+    """Queries on one node's history. Use `History.wait_for` to read your own writes."""
+
+    def __init__(self, history: Readable) -> None:
+        self._history = history
+
+    def executions(  # noqa: D417  # the filters explain themselves
+        self,
+        *,
+        job_id: JobId | None = None,
+        job_ids: Sequence[JobId] | None = None,
+        status: str | Sequence[str] | None = None,
+        namespace: str | None = None,
+        since_us: Instant | None = None,
+        until_us: Instant | None = None,
+        words: Sequence[str] = (),
+        limit: int = 20,
+        cursor: str | None = None,
+        offset: int = 0,
+    ) -> tuple[list[Document], str | None, int]:
+        """Return a page of finished runs, most recently finished first.
+
+        Args:
+            status: one status, or several as a sequence or separated by commas.
+            since_us: only runs that finished at this time or later.
+            until_us: only runs that finished before this time.
+            words: lower-case words that must each appear in the job's name, the reason, the error
+                or the id.
+            limit: the page size, from 1 to 1000.
+            cursor: the cursor from the previous page. It stays valid while new rows arrive.
+            offset: the number of rows to skip.
+
+        Returns:
+            The runs, the next page's cursor or None, and the number of matches on all pages.
+
+        Raises:
+            InvalidDocument: the cursor is not valid.
+        """
+        conditions, values = ["true"], list[Any]()
+        for column, value in (("job_id", job_id), ("namespace", namespace)):
+            if value is not None:
+                conditions.append(f"{column} = ?")
+                values.append(value)
+        if job_ids is not None:
+            conditions.append(f"job_id IN ({', '.join('?' * len(job_ids)) or 'NULL'})")
+            values.extend(job_ids)
+        if status:
+            names = status.split(",") if isinstance(status, str) else list(status)
+            conditions.append(f"status IN ({', '.join('?' * len(names))})")
+            values.extend(name.strip() for name in names)
+        if since_us is not None:
+            conditions.append("completed_at >= make_timestamp(?)")
+            values.append(since_us)
+        if until_us is not None:
+            conditions.append("completed_at < make_timestamp(?)")
+            values.append(until_us)
+        for word in words:
+            columns = [*_SEARCHED_COLUMNS, "id"] if _IN_IDS.fullmatch(word) else _SEARCHED_COLUMNS
+            conditions.append(
+                f"({' OR '.join(f'contains(lower({column}), ?)' for column in columns)})"
+            )
+            values += [word] * len(columns)
+        condition = " AND ".join(conditions)
+        page, page_values = condition, list(values)
+        if cursor:
+            page += f" AND {_BEFORE}"
+            page_values += _parse_cursor(cursor)
+        with self._history.cursor() as db:
+            counted = db.execute(
+                f"SELECT count(*) FROM executions WHERE {condition}",  # noqa: S608  # values are bound
+                values,
+            ).fetchone()
+            rows = db.execute(
+                f"SELECT {_COLUMNS} FROM executions WHERE {page} "  # noqa: S608  # values are bound
+                f"ORDER BY {_NEWEST_FIRST} LIMIT ? OFFSET ?",
+                [*page_values, limit + 1, offset],
+            ).fetchall()
+            has_more = len(rows) > limit
+            rows = rows[:limit]
+            documents = _documents(db, rows)
+        following = _cursor(rows[-1]) if has_more and rows else None
+        return documents, following, int(counted[0]) if counted else 0
+
+    def execution(self, execution_id: ExecutionId) -> Document | None:
+        """Return one finished run with its `attempts_detail`, or None."""
+        with self._history.cursor() as db:
+            rows = [
+                row
+                for position in sorted(run_positions(db, execution_id))
+                for row in db.execute(
+                    f"SELECT {_COLUMNS} FROM executions WHERE raft_index = ? AND raft_pos = ?",  # noqa: S608  # values are bound
+                    position,
+                ).fetchall()
+                if row[2] == execution_id
+            ]
+            if not rows:
+                return None
+            document = _documents(db, rows[-1:])[0]
+            started, completed = rows[-1][_STARTED], rows[-1][_COMPLETED]
+            since = max(0, started - CLOCK_SKEW_MAX_US) if started is not None else 0
+            until = completed + CLOCK_SKEW_MAX_US
+        attempt_count = document["attempts"]
+        return document | attempts_detail(self._history, execution_id, attempt_count, since, until)
+
+    def replays_of(self, execution_id: ExecutionId, most: int) -> list[Document]:
+        """Return up to `most` finished replays of a run, oldest first."""
+        with self._history.cursor() as db:
+            rows = db.execute(sql("replays_of"), {"id": execution_id, "most": most}).fetchall()
+        return [{"id": row[0], "status": row[1], "scheduled_time": rfc3339(row[2])} for row in rows]
+
+    def known(
+        self, label: str, ids: Sequence[ExecutionId], through: int, wait_s: float
+    ) -> tuple[int, dict[ExecutionId, Instant]]:
+        """Return which of these runs were already imported under `label`, and when they ended.
+
+        Args:
+            label: the label of the import.
+            ids: the ids of the runs.
+            through: a log entry that the result must include.
+            wait_s: how many seconds to wait for that entry's rows.
+
+        Returns:
+            The log entry up to which the result is valid, and the end time of each imported run.
+
+        Raises:
+            NotReady: the rows of `through` did not arrive in time.
+        """
+        if self._history.watermark < through and not self._history.wait_for(through, wait_s):
+            raise NotReady("this node's history is behind; retry after a moment")
+        watermark = self._history.watermark
+        with self._history.cursor() as db:
+            rows = db.execute(
+                "SELECT id, epoch_us(completed_at) FROM executions "
+                "WHERE node_id = ? AND id IN (SELECT unnest(?))",
+                [imported_by(label), list(ids)],
+            ).fetchall()
+        return watermark, dict(rows)
+
+    def attempts(self, execution_id: ExecutionId) -> list[Document]:
+        """Return the finished attempts of a run in order, with steps. The run may be unfinished."""
+        with self._history.cursor() as db:
+            return attempts(db, execution_id, 0, FOREVER_US)
+
+    def last_successes(self, jobs: Collection[JobId]) -> dict[JobId, Instant]:
+        """Return when each job's last successful run ended, ignoring runs over a year old."""
+        with self._history.cursor() as db:
+            return dict(db.execute(sql("last_successes"), {"jobs": list(jobs)}).fetchall())
+
+    def tallies(self, since_us: Instant) -> dict[JobId, tuple[int, int]]:
+        """Return each job's number of finished and of failed scheduled runs since `since_us`."""
+        with self._history.cursor() as db:
+            rows = db.execute(sql("tallies"), {"since": since_us}).fetchall()
+        return {job: (runs, failed) for job, runs, failed in rows}
+
+    def versions(self, job_id: JobId) -> list[Document]:
+        """Return the versions of a job, newest first, even if the job has been deleted."""
+        return self._versions(job_id, None)
+
+    def version(self, job_id: JobId, number: int) -> Document | None:
+        """Return one version of a job, or None."""
+        versions = self._versions(job_id, number)
+        return versions[0] if versions else None
+
+    def _versions(self, job_id: JobId, number: int | None) -> list[Document]:
+        with self._history.cursor() as db:
+            rows = db.execute(sql("versions"), {"job_id": job_id, "version": number}).fetchall()
+        return [
+            {
+                "job_id": row[0],
+                "version": row[1],
+                "config": recorded_document(orjson.loads(row[2])),
+                "created_at": rfc3339(row[3]),
+                "created_by": row[4],
+                "comment": row[5],
+            }
+            for row in rows
+        ]
+
+    def overview(self, window_us: int, now_us: Instant, *, bars: bool = True) -> Document:
+        """Return the cluster overview for the finished runs of the last `window_us` microseconds.
+
+        Args:
+            window_us: the length of the window.
+            now_us: the end of the window.
+            bars: whether to fill in `timeline`; otherwise it is empty.
+
+        Returns:
+            counts, runs_per_minute, success_rate (0..1 or None), lateness_ms, series (61 aligned
+            buckets, oldest first), attention and timeline, as the REST API names them. Rates count
+            from the first run of the window, if that is later than its start.
+        """
+        bucket = max(1, window_us // BUCKETS)
+        start = (now_us - window_us) // bucket * bucket
+        window = {"since": start, "until": now_us}
+        with self._history.cursor() as db:
+            totals = db.execute(sql("overview_totals"), window).fetchone()
+            series = db.execute(sql("overview_series"), {**window, "bucket": bucket}).fetchall()
+            attention = db.execute(
+                sql("attention"), {**window, "late_ms": LATE_MS, "most": ATTENTION_MAX}
+            ).fetchall()
+            drawn = {**window, "jobs": TIMELINE_JOBS, "bars": TIMELINE_BARS}
+            timeline = db.execute(sql("timeline"), drawn).fetchall() if bars else []
+        assert totals is not None  # an aggregate always gives one row
+        names = ("success", "failed", "skipped", "cancelled", "unknown")
+        counts = dict(zip(names, totals[:5], strict=True))
+        first = totals[5] if totals[5] is not None else start
+        minutes = min(max(now_us - first, MINUTE_US), window_us) / MINUTE_US
+        runs = sum(counts.values()) - counts["skipped"]
+        by_bucket = {row[0]: row[1:] for row in series}
+        buckets = (now_us - start) // bucket + 1
+        return {
+            "counts": counts,
+            "runs_per_minute": runs / minutes,
+            "success_rate": _rate(counts["success"], counts["failed"], counts["unknown"]),
+            "lateness_ms": _percentiles(totals[6]),
+            "series": [
+                _bucket(start + number * bucket, by_bucket.get(number)) for number in range(buckets)
+            ],
+            "attention": [
+                {
+                    "job_id": row[0],
+                    "job_name": row[1],
+                    "namespace": row[2],
+                    "status": row[3],
+                    "reason": row[4] or "",
+                    "count": row[5],
+                    "last_at": rfc3339(row[6]),
+                }
+                for row in attention
+            ],
+            "timeline": [
+                {
+                    "execution_id": row[0],
+                    "job_id": row[1],
+                    "job_name": row[2],
+                    "namespace": row[3],
+                    "status": row[4],
+                    "started_at": rfc3339(row[5]),
+                    "completed_at": rfc3339(row[6]),
+                }
+                for row in timeline
+            ],
+        }
+
+    def job_runs(self, job_id: JobId, most: int) -> pa.Table:
+        """Return the latest `most` scheduled runs of a job as an Arrow table, oldest first."""
+        return self.runs_of_jobs([job_id], most)
+
+    def job_hours(self, job_id: JobId, most: int) -> pa.Table:
+        """Return the latest `most` hours in which a job ran as an Arrow table, oldest first."""
+        values = {"jobs": [job_id], "most": most}
+        with self._history.cursor() as db:
+            table: pa.Table = db.sql(sql("job_hours"), params=values).to_arrow_table()
+        return table
+
+    def load_hours(
+        self, job_id: JobId | None, since: Instant, until: Instant, known_by: Instant
+    ) -> list[tuple[int, int, float, int, int]]:
+        """Return the load of each hour that had runs, for one job or for all jobs.
+
+        Each row has the hour since 1970, runs, busy seconds, jobs in that hour, and jobs in total.
+        """
+        values = {
+            "jobs": None if job_id is None else [job_id],
+            "since": since,
+            "until": until,
+            "known_by": known_by,
+        }
+        with self._history.cursor() as db:
+            rows = db.execute(sql("load_hours"), values).fetchall()
+        return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
+
+    def runs_of_jobs(
+        self, job_ids: Sequence[JobId], most: int, *, with_injected: bool = False
+    ) -> pa.Table:
+        """Return the latest `most` scheduled runs of each job as an Arrow table, oldest first."""
+        values = {"jobs": list(job_ids), "most": most, "with_injected": with_injected}
+        with self._history.cursor() as db:
+            table: pa.Table = db.sql(sql("job_runs"), params=values).to_arrow_table()
+        return table
+
+    def job_quantiles(self, job_id: JobId) -> tuple[list[float] | None, list[float] | None]:
+        """Return the p50, p90, p95 and p99 of a job's durations and of its lateness, in ms."""
+        with self._history.cursor() as db:
+            durations, latenesses = db.execute(sql("job_quantiles"), {"job_id": job_id}).fetchall()[
+                0
+            ]
+        return durations, latenesses
+
+    def week_profile(self, job_id: JobId) -> list[HourOfWeek]:
+        """Return a job's statistics for each hour of the week that had runs."""
+        return week_profile(self._history, job_id)
+
+    def imported_job(self, ref: str) -> ImportedName | None:
+        """Return a job that exists only in imported runs, by its id or `namespace/name`."""
+        with self._history.cursor() as db:
+            return next(imported_names(db, [ref], ref), None)
+
+    def job_stats(self, job_id: JobId, window_us: int, now_us: Instant) -> Document:
+        """Return a job's statistics for the last `window_us` microseconds.
+
+        `series` is ordered oldest first.
+        """
+        window = {"job_id": job_id, "since": now_us - window_us, "until": now_us}
+        with self._history.cursor() as db:
+            totals = db.execute(sql("job_totals"), window).fetchone()
+            series = db.execute(sql("job_series"), {**window, "most": SERIES_MAX}).fetchall()
+        assert totals is not None  # an aggregate always gives one row
+        runs, success, failed, unknown, duration, lateness = totals
+        return {
+            "runs": runs,
+            "success": success,
+            "failed": failed,
+            "success_rate": _rate(success, failed, unknown),
+            "duration_ms": _percentiles(duration),
+            "lateness_ms": _percentiles(lateness),
+            "series": [
+                {
+                    "scheduled_time": rfc3339(row[0]),
+                    "duration_ms": row[1],
+                    "status": row[2],
+                    "execution_id": row[3],
+                }
+                for row in reversed(series)
+            ],
+        }
+
+    def lanes(
+        self, window: TimelineWindow, *, lanes_max: int, marks_max: int
+    ) -> tuple[list[Document], int]:
+        """Return a timeline's lanes, with at most `marks_max` marks, and the total lane count."""
+        return timeline_lanes(self._history, window, lanes_max=lanes_max, marks_max=marks_max)
+
+    def calendar(self, year: CalendarScope) -> Document:
+        """Return run statistics for each day of a year and each hour of the week."""
+        return calendar(self._history, year)
+
+
+def _documents(db: duckdb.DuckDBPyConnection, rows: list[tuple[Any, ...]]) -> list[Document]:
+    """Convert rows of `_COLUMNS` to API run documents, with requests and replay counts."""
+    if not rows:
+        return []
+    ids = [row[2] for row in rows]
+    replays = dict(db.execute(sql("replays"), {"ids": ids}).fetchall())
+    changes = {
+        identity: orjson.loads(text)
+        for identity, text in db.execute(sql("changes"), {"ids": ids}).fetchall()
+    }
+    labels = injection_labels(db, ids)
+    keys = sorted({(row[3], row[6]) for row in rows})
+    request_rows = db.execute(
+        sql("requests"),
+        {
+            "job_ids": sorted({job for job, _ in keys}),
+            "keys": [f"{job}/{version}" for job, version in keys],
+        },
+    ).fetchall()
+    requests = {(row[0], row[1]): (row[2], row[4]) for row in request_rows}
+    zones = {(row[0], row[1]): row[3] or "" for row in request_rows}
+    return [
+        _document(row, requests.get((row[3], row[6]), (None, None)), replays, changes.get(row[2]))
+        | {"timezone": zones.get((row[3], row[6]), ""), "injected": labels.get((row[2], None))}
+        for row in rows
+    ]
+
+
+def _document(
+    row: tuple[Any, ...],
+    asked: tuple[str | None, str | None],
+    replays: dict[str, int],
+    change: Document | None,
+) -> Document:
+    scheduled, until, started, completed = row[10:14]
+    return {
+        "id": row[2],
+        "job_id": row[3],
+        "job_name": row[4],
+        "namespace": row[5],
+        "job_version": row[6],
+        "scheduled_time": rfc3339(scheduled),
+        "scheduled_until": rfc3339(until),
+        "started_at": rfc3339(started),
+        "completed_at": rfc3339(completed),
+        "status": row[7],
+        "reason": row[8],
+        "attempts": row[15],
+        "status_code": row[16],
+        "response": row[17],
+        "error": row[18],
+        "duration": (completed - started) * 1000 if started is not None else 0,
+        "lateness_ms": row[14],
+        "node_id": row[19],
+        "trigger": row[9],
+        "request": _request(row[21], row[22], *asked, change or {}),
+        "replay_of": row[20],
+        "change": change,
+        "replay_count": replays.get(row[2], 0),
+        "fires": row[23],
+    }
+
+
+def _request(
+    url: str, method: str, webhook: str | None, dispatch: str | None, change: Document
+) -> Document:
+    """Return a run's request: that of its job version (as JSON), with the run's changes."""
+    target = orjson.loads(dispatch) if dispatch else {}
+    if (kind := target.get("type", "report")) != "report":
+        overrides = {name: change[name] for name in HTTP_LIKE_OPTIONS if name in change}
+        options = target[kind] | overrides | change.get("options", {})
+        return public_request_from_options(kind, url, method, options)
+    request = {"headers": {}, "body": ""} | (orjson.loads(webhook) if webhook else {}) | change
+    # Redact again on reading, because rows from earlier builds have unredacted URLs and headers.
+    return request_document(url, method, request["headers"], request["body"])
+
+
+def _bucket(time_us: Instant, row: tuple[Any, ...] | None) -> Document:
+    success, failed, other_count, lateness = row or (0, 0, 0, None)
+    return {
+        "time": rfc3339(time_us),
+        "success": success,
+        "failed": failed,
+        "other": other_count,
+        "lateness_p95_ms": lateness,
+    }
+
+
+def _rate(success: int, failed: int, unknown: int) -> float | None:
+    ended = success + failed + unknown
+    return success / ended if ended else None
+
+
+def _percentiles(values: list[float] | None) -> Document:
+    p50, p95, p99 = values or (None, None, None)
+    return {"p50": p50, "p95": p95, "p99": p99}
+
+
+def _cursor(row: tuple[Any, ...]) -> str:
+    return f"{row[_COMPLETED]}:{row[0]}:{row[1]}"
+
+
+def _parse_cursor(text: str) -> tuple[Instant, Instant, int, int]:
+    """Parse a pagination cursor into the parameter values for `_BEFORE`."""
+    if not _CURSOR.fullmatch(text):
+        problem = Problem(
+            "cursor", f"{text!r} is not a cursor", "use the next_cursor of the previous page"
+        )
+        raise InvalidDocument([problem])
+    completed, index, position = map(int, text.split(":"))
+    return completed, completed, index, position

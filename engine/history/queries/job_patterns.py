@@ -1,0 +1,90 @@
+"""Queries jobs' typical start times, durations and version comments, for recommendations."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+import orjson
+
+from engine.core.ids import Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.job import Document
+from engine.model.jobs.target_document import recorded_document
+
+COMMENTED_VERSIONS_MAX: Final = 20_000
+
+
+@dataclass(frozen=True, slots=True)
+class CommentedVersion:
+    """A version of a job with its comment. `at_us` is in microseconds UTC."""
+
+    job_id: JobId
+    job_name: str
+    namespace: str
+    version: int
+    at_us: Instant
+    by: str
+    comment: str
+
+
+class ImportedVersion(NamedTuple):
+    """A job's configuration at one version, and whether an import created that version."""
+
+    config: Document
+    is_import: bool
+
+
+def hourly_starts(history: Readable, since_us: Instant, until_us: Instant) -> dict[int, int]:
+    """Return the number of scheduled runs due in a window, by hour since the epoch."""
+    window = {"since": since_us, "until": until_us}
+    with history.cursor() as db:
+        return dict(db.execute(sql("hourly_starts"), window).fetchall())
+
+
+def starts_by_minute(history: Readable, since_us: Instant) -> dict[int, int]:
+    """Return the number of scheduled runs since `since_us`, by minute of the day in UTC."""
+    with history.cursor() as db:
+        return dict(db.execute(sql("starts_by_minute"), {"since": since_us}).fetchall())
+
+
+def usual_durations(history: Readable, since_us: Instant) -> dict[JobId, float]:
+    """Return the median duration of each job's runs since `since_us`, in milliseconds."""
+    with history.cursor() as db:
+        return dict(db.execute(sql("usual_durations"), {"since": since_us}).fetchall())
+
+
+def usual_duration_ms(history: Readable, job_id: JobId) -> float | None:
+    """Return the median duration of a job's last 100 runs in ms, or None if it has none."""
+    with history.cursor() as db:
+        row = db.execute(sql("usual_duration"), {"job_id": job_id}).fetchone()
+    return row[0] if row else None
+
+
+def versions_with_comment(history: Readable, prefix: str) -> list[CommentedVersion]:
+    """Return the job versions whose comment starts with `prefix`, newest first."""
+    parameters = {"prefix": prefix, "most": COMMENTED_VERSIONS_MAX}
+    with history.cursor() as db:
+        return [
+            CommentedVersion(*row)
+            for row in db.execute(sql("noted_versions"), parameters).fetchall()
+        ]
+
+
+def imported_versions(
+    history: Readable, jobs: Collection[JobId], prefix: str
+) -> dict[JobId, list[ImportedVersion]]:
+    """Return each job's first version and the versions whose comment starts with `prefix`.
+
+    Each of the latter is preceded by the version before it.
+    """
+    versions = defaultdict[JobId, list[ImportedVersion]](list)
+    parameters = {"jobs": list(jobs), "prefix": prefix}
+    with history.cursor() as db:
+        for job, config, is_import in db.execute(sql("imported_versions"), parameters).fetchall():
+            document = recorded_document(orjson.loads(config))
+            versions[job].append(ImportedVersion(document, is_import))
+    return versions

@@ -1,0 +1,36 @@
+"""Queries the latest failed and missed runs of each job."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+
+
+class PastFailure(NamedTuple):
+    """A failed run, or a missed fire time if its status is `skipped`."""
+
+    job_id: JobId
+    execution_id: ExecutionId
+    status: str
+    trigger: str
+    scheduled_us: Instant
+    recorded_us: Instant
+    reason: str
+    error: str
+    status_code: int
+    experiment: str = ""
+
+
+def recent_failures(history: Readable, since_us: Instant, through: int) -> list[PastFailure] | None:
+    """Return the failures from `since_us` up to the log entry `through`, oldest first.
+
+    Return None while the history does not have that entry.
+    """
+    if history.watermark < through:
+        return None
+    with history.cursor() as db:
+        rows = db.execute(sql("recent_failures"), {"since": since_us, "through": through})
+        return [PastFailure(*row) for row in rows.fetchall()]

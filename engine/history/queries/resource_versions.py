@@ -1,0 +1,44 @@
+"""Reads the earlier versions of a resource. Versions restart each time it is created."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import orjson
+
+from engine.core.clock import rfc3339
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.job import Document
+
+
+class ResourceHistory(NamedTuple):
+    """The versions of a resource, newest first, and who deleted it if it no longer exists."""
+
+    versions: list[Document]
+    deleted: Document | None
+
+
+def resource_history(history: Readable, key: str) -> ResourceHistory:
+    """Return the version history of the resource with this key (see `key_of`)."""
+    kind, namespace, name = key.split("/")
+    with history.cursor() as db:
+        rows = db.execute(
+            sql("resource_versions"), {"kind": kind, "namespace": namespace, "name": name}
+        ).fetchall()
+    versions, deleted = list[Document](), None
+    for change, version, config, fields, recorded_us, author, comment in rows:
+        if change == "deleted":
+            deleted = {"at": rfc3339(recorded_us), "by": author, "comment": comment}
+            continue
+        versions.append(
+            {
+                "version": version,
+                "config": orjson.loads(config),
+                "fields": orjson.loads(fields),
+                "created_at": rfc3339(recorded_us),
+                "created_by": author,
+                "comment": comment,
+            }
+        )
+    return ResourceHistory(versions, deleted)

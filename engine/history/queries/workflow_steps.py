@@ -1,0 +1,59 @@
+"""Reads the steps of a finished workflow run from the history."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.workflows.step_output import unavailable
+
+_NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
+
+
+class PastStep(NamedTuple):
+    """The result of a workflow step, or of one fan-out item. Times are microseconds UTC."""
+
+    node: str
+    item: int | None
+    execution_id: ExecutionId
+    status: str
+    started_us: Instant | None
+    completed_us: Instant | None
+    output: str
+    error: str
+    changed_by: str
+    attempts: int
+    is_truncated: bool = False
+
+    @property
+    def reusable_output(self) -> str:
+        """The step's output for a resumed run.
+
+        If none was captured, a complete response is used.
+        """
+        return _NOT_CAPTURED if self.is_truncated else self.output
+
+
+def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:
+    """Return the steps of a workflow run in the order in which they ended."""
+    with history.cursor() as db:
+        rows = db.execute(sql("workflow_steps"), {"run": run}).fetchall()
+    return [PastStep(*row) for row in rows]
+
+
+def run_of(history: Readable, execution_id: ExecutionId) -> tuple[ExecutionId, str] | None:
+    """Return the workflow run and step that a run belonged to, or None if it was no step."""
+    with history.cursor() as db:
+        row = db.execute(
+            "SELECT run_id, step FROM workflow_steps WHERE execution_id = $id LIMIT 1",
+            {"id": execution_id},
+        ).fetchone()
+    return (row[0], row[1]) if row else None
+
+
+def usual_steps_ms(history: Readable, workflow: JobId) -> dict[str, float]:
+    """Return the typical duration in milliseconds of each workflow step that has run."""
+    with history.cursor() as db:
+        return dict(db.execute(sql("usual_steps"), {"job_id": workflow}).fetchall())

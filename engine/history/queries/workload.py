@@ -1,0 +1,38 @@
+"""Queries when runs were due and how long they took, for capacity planning."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import pyarrow as pa
+
+from engine.core.ids import Instant, JobId
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+
+
+def recent_runs_per_job(
+    history: Readable, jobs: Sequence[JobId], since: Instant, until: Instant, most: int
+) -> pa.Table:
+    """Return the latest `most` runs of each job in a time window, for capacity planning."""
+    parameters = {"jobs": list(jobs), "since": since, "until": until, "most": most}
+    return _table(history, "capacity_habits", parameters)
+
+
+def recent_runs_overall(
+    history: Readable, jobs: Sequence[JobId], since: Instant, most: int
+) -> pa.Table:
+    """Return the latest `most` runs across all of the given jobs, for capacity planning."""
+    return _table(history, "capacity_runs", {"jobs": list(jobs), "since": since, "most": most})
+
+
+def finished_run_intervals(history: Readable, jobs: Sequence[JobId], since: Instant) -> pa.Table:
+    """Return the intervals during which the runs that finished since `since` were active."""
+    return _table(history, "capacity_ended", {"jobs": list(jobs), "since": since})
+
+
+def _table(history: Readable, name: str, parameters: dict[str, Any]) -> pa.Table:
+    with history.cursor() as db:
+        table: pa.Table = db.sql(sql(name), params=parameters).to_arrow_table()
+    return table

@@ -1,0 +1,153 @@
+"""Moves the attempts of whole days from this node's tables to files in cold storage.
+
+One node writes the files. Each node deletes its own rows once cold storage has all of them, in the
+same transaction that marks the day as moved. A crash before the commit leaves the rows in place. A
+crash after it leaves exported files, which are removed at the next start.
+"""
+
+from __future__ import annotations
+
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import duckdb
+
+from engine.core.ids import Instant
+from engine.history.export.rewrite import mark_for_rewrite
+from engine.history.export.segments import segment_path
+from engine.history.retention.cold_cache import Day, Piece, sha256_of
+from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
+
+if TYPE_CHECKING:
+    from engine.history.store import History
+
+MOVED_DAY_PREFIX: Final = "moved "
+"""Prefix of the marker in the `derived` table for a day whose attempts are in cold storage."""
+TABLES: Final = (EXECUTIONS, ATTEMPTS)
+"""The tables written to cold storage. Runs are included for external readers, and stay on nodes."""
+ROWS_MAX: Final = 200_000
+"""Approximate maximum rows per cold storage file. Showing a run reads one whole file."""
+OF_DAY: Final = "recorded_at >= $day::TIMESTAMP AND recorded_at < $day::TIMESTAMP + INTERVAL 1 DAY"
+_DAY_SUMMARY: Final = f"""
+SELECT count(*), coalesce(bit_xor(hash(raft_index, raft_pos, execution_id)), 0)::VARCHAR,
+    coalesce(max(raft_index), 0)
+FROM attempts WHERE {OF_DAY}
+"""  # noqa: S608  # trusted SQL
+_DUE: Final = f"""
+SELECT DISTINCT recorded_at::DATE::VARCHAR AS day FROM attempts
+WHERE recorded_at < make_timestamp($until) AND '{MOVED_DAY_PREFIX}' || day NOT IN (SELECT name FROM derived)
+ORDER BY day
+"""  # noqa: S608  # trusted SQL
+
+
+def days_to_archive(db: duckdb.DuckDBPyConnection, until: Instant) -> list[str]:
+    """Return the days before `until` whose attempts are still on this node, oldest first."""
+    return [day for (day,) in db.execute(_DUE, {"until": until}).fetchall()]
+
+
+def archived_days(db: duckdb.DuckDBPyConnection) -> set[str]:
+    """Return the days whose attempts have been moved to cold storage."""
+    rows = db.execute(
+        "SELECT name FROM derived WHERE starts_with(name, ?)", [MOVED_DAY_PREFIX]
+    ).fetchall()
+    return {name.removeprefix(MOVED_DAY_PREFIX) for (name,) in rows}
+
+
+def write_day(db: duckdb.DuckDBPyConnection, folder: Path, day: str, depot: str) -> Day:
+    """Write a day's runs and attempts to a folder in the cold storage layout."""
+    count, digest, upto = _day_summary(db, day)
+    per_table = (write_rows(db, folder, table, day, table.name) for table in TABLES)
+    pieces = tuple(chain.from_iterable(per_table))
+    return Day(day=day, depot=depot, attempts=count, digest=digest, upto=upto, pieces=pieces)
+
+
+def delete_archived_day(history: History, day: Day) -> bool:
+    """Delete a day's local attempts. Return False instead if cold storage lacks some.
+
+    Raises:
+        NotReady: the local rows differ from the manifest, and the cold storage cannot be read.
+    """
+    with history.cursor() as db:
+        count, digest, _ = _day_summary(db, day.day)
+    if (
+        count
+        and (count, digest) != (day.attempts, day.digest)
+        and _has_unarchived_attempts(history, day)
+    ):
+        return False
+    with history.exclusive_transaction() as db:
+        # trusted SQL
+        db.execute(f"DELETE FROM attempts WHERE {OF_DAY}", {"day": day.day})  # noqa: S608
+        db.execute("INSERT INTO derived VALUES (?, ?)", [MOVED_DAY_PREFIX + day.day, day.upto])
+        mark_for_rewrite(db, ATTEMPTS.name, day.day)
+    return True
+
+
+def _day_summary(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:
+    """Return the count, digest and last log entry of a day's attempts on this node."""
+    count, digest, upto = db.execute(_DAY_SUMMARY, {"day": day}).fetchall()[0]
+    return count, digest, upto
+
+
+def _has_unarchived_attempts(history: History, day: Day) -> bool:
+    """Return whether this node, after being away, has attempts that cold storage lacks."""
+    at_hand = history.elsewhere.local_copies([day], 0, 1 << 60, patience_s=None)
+    with at_hand as paths, history.cursor() as db:
+        missing = db.execute(
+            # trusted SQL
+            f"SELECT 1 FROM (FROM attempts WHERE {OF_DAY}) ANTI JOIN read_parquet($paths) "  # noqa: S608
+            "USING (raft_index, raft_pos, execution_id) LIMIT 1",
+            {"day": day.day, "paths": [str(path) for path in paths]},
+        ).fetchone()
+    return missing is not None
+
+
+def write_rows(
+    db: duckdb.DuckDBPyConnection, folder: Path, table: Table, day: str, source: str
+) -> list[Piece]:
+    """Write a table's rows of one day to Parquet files, in log order.
+
+    No log entry is split between files. The rows come from `source`, which has the table's columns.
+    A file's name includes a hash of its content, so different rows of the same entries get a
+    different file.
+    """
+    ends = db.execute(
+        # trusted table names
+        f"SELECT max(raft_index) FROM (SELECT raft_index, row_number() OVER "  # noqa: S608
+        f"(ORDER BY raft_index, raft_pos) // {ROWS_MAX} AS part FROM {source} "
+        f"WHERE {OF_DAY}) GROUP BY part ORDER BY part",
+        {"day": day},
+    ).fetchall()
+    pieces, after = [], -1
+    for (upto,) in dict.fromkeys(ends):
+        rows = (
+            f"FROM {source} WHERE {OF_DAY.replace('$day', repr(day))} "
+            f"AND raft_index > {after} AND raft_index <= {upto}"
+        )
+        summary = db.execute(
+            "SELECT count(*), min(raft_index), epoch_us(min(recorded_at)), "  # trusted SQL
+            f"epoch_us(max(recorded_at)) {rows}"
+        ).fetchall()[0]
+        path = segment_path(folder, table.name, day, summary[1], upto)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        name = str(path).replace("'", "''")
+        db.execute(
+            f"COPY (SELECT {', '.join(table.names)} {rows} ORDER BY raft_index, raft_pos) "
+            f"TO '{name}' (FORMAT parquet, COMPRESSION zstd)"
+        )
+        sha256 = sha256_of(path)
+        path = path.rename(path.with_stem(f"{path.stem}-{sha256[:8]}"))
+        pieces.append(
+            Piece(
+                name=str(path.relative_to(folder)),
+                table=table.name,
+                rows=summary[0],
+                size=path.stat().st_size,
+                sha256=sha256,
+                first_us=summary[2],
+                last_us=summary[3],
+            )
+        )
+        after = upto
+    return pieces

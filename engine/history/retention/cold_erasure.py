@@ -1,0 +1,56 @@
+"""Erases people's personal data from the days of history that are in cold storage."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from msgspec import structs
+
+from engine.history.audit.erasure import erase_rows, erasures
+from engine.history.readable import Readable
+from engine.history.retention.cold_archive import TABLES, write_rows
+from engine.history.retention.cold_cache import Day, Piece
+from engine.model.erasure import Eraser
+
+
+def erasers_of(history: Readable, names: Mapping[str, str]) -> list[tuple[int, Eraser]]:
+    """Return an eraser for each recorded erasure of these people, with its log index.
+
+    `names` maps pseudonyms to real names.
+    """
+    with history.cursor() as db:
+        return [
+            (index, Eraser(names[erasure.value], erasure.value))
+            for index, erasure in erasures(db)
+            if erasure.value in names
+        ]
+
+
+def erase_day(
+    history: Readable, day: Day, erasers: Sequence[tuple[int, Eraser]], folder: Path
+) -> Day:
+    """Erase people from a day in cold storage, and return the day's next edition.
+
+    The files that change are written to `folder`.
+
+    Raises:
+        NotReady: the cold storage cannot be read.
+    """
+    pieces: list[Piece] = []
+    for table in TABLES:
+        at_hand = history.elsewhere.local_copies([day], 0, 1 << 60, table, patience_s=None)
+        with at_hand as paths, history.cursor() as db:
+            if not paths:
+                continue
+            files = [str(path) for path in paths]
+            db.execute("CREATE TEMP TABLE cold AS FROM read_parquet(?)", [files])
+            changed = [
+                erase_rows(db, table, "temp.cold", eraser, index) for index, eraser in erasers
+            ]
+            if any(changed):
+                pieces += write_rows(db, folder, table, day.day, "temp.cold")
+            else:
+                pieces += day.of(table.name)
+    latest, _ = erasers[-1]
+    return structs.replace(day, pieces=tuple(pieces), edition=day.edition + 1, erased=latest)

@@ -1,0 +1,358 @@
+"""Retention: deletes runs from the history once they are old enough.
+
+Expired rows are removed from the tables, the derived tables and the exported files. If an archive
+is configured, they are first written there as Parquet. Whole days are removed, by the day on which
+a row was recorded.
+
+Nothing is deleted until the clock has been stable, so that a clock that jumps ahead for an hour
+cannot empty the history.
+
+Each step is safe to repeat. Rows are archived first, then deleted, and their exported files are
+rewritten last, so the files never lack a row that the tables still have.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, fields
+from pathlib import Path
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final
+
+import duckdb
+import orjson
+
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.history.retention.expiry import (
+    JOB_REFERENCES,
+    OWNER_ID,
+    OWNER_NAME,
+    Condition,
+    bind_condition,
+    expired_incidents,
+    expired_rows,
+    held_runs,
+)
+from engine.history.storage.schema import Table
+
+if TYPE_CHECKING:
+    from engine.history.store import History
+
+DAY_US: Final = 86_400 * SECOND_US
+GRACE_US: Final = DAY_US
+CHECK_GAP_MAX_US: Final = 2 * DAY_US
+"""A longer gap between retention checks means that the node was down or the clock jumped."""
+_ARCHIVE_FILE_NAME: Final = """
+SELECT
+    count(*),
+    format('seg-{:012d}-{:012d}-{:016x}',
+           coalesce(min(raft_index), 0), coalesce(max(raft_index), 0),
+           coalesce(bit_xor(hash(raft_index, raft_pos)), 0)::UBIGINT)
+FROM temp.pruned
+"""
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rule:
+    """Retention period in days for the runs of a namespace or a job.
+
+    The job is given by its id or as `namespace/name`. If `days` is None, runs are kept forever.
+    """
+
+    days: int | None
+    namespace: str = ""
+    job: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Retention:
+    """Retention settings for the history. The first rule that matches a run applies.
+
+    `days` applies to all other runs; None keeps them forever. `incident_days` counts from the last
+    change of a resolved incident or anomaly.
+    """
+
+    days: int | None = None
+    incident_days: int | None = None
+    rules: tuple[Rule, ...] = ()
+    archive: Path | None = None
+
+    @property
+    def is_on(self) -> bool:
+        """Whether any retention limit is set."""
+        limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
+        return any(days is not None for days in limits)
+
+    def expiry_condition(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
+        """Return the SQL condition for rows that are past their retention, and its parameters."""
+        today = now_us - now_us % DAY_US
+
+        def bound(days: int | None) -> Instant | None:
+            return None if days is None else max(0, today - days * DAY_US)
+
+        values: dict[str, Any] = {"bound": bound(self.days)}
+        cases = []
+        for number, rule in enumerate(self.rules):
+            values[f"bound{number}"] = bound(rule.days)
+            values[f"of{number}"] = rule.job or rule.namespace
+            fits = (
+                f"list_contains({JOB_REFERENCES}, $of{number})"
+                if rule.job
+                else f"namespace = $of{number}"
+            )
+            cases.append(f"WHEN {fits} THEN make_timestamp($bound{number})")
+        end = "make_timestamp($bound::BIGINT)"
+        kept_from = f"CASE {' '.join(cases)} ELSE {end} END" if cases else end
+        bounds = [value for name, value in values.items() if name.startswith("bound") and value]
+        values["newest"] = max(bounds, default=0)
+        # The first part lets DuckDB skip rows that are newer than every limit.
+        return (
+            f"recorded_at < make_timestamp($newest) AND coalesce(recorded_at < {kept_from}, false)",
+            values,
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LegalHoldScope:
+    """The namespaces, jobs and runs that retention must not delete, whatever their age.
+
+    Attributes:
+        entries: the (field, entry) pairs of the legal holds. While they stay the same, whatever was
+            held stays held.
+        namespaces: the namespaces whose rows are held.
+        jobs: the jobs whose rows are held, by id or namespace/name. A workflow includes its steps.
+        runs: the held workflow runs and steps that are in progress, and so in no table yet.
+        open_runs: all workflow runs and steps in progress. They keep their rows until they end.
+    """
+
+    entries: frozenset[tuple[str, str]] = frozenset()
+    namespaces: frozenset[str] = frozenset()
+    jobs: frozenset[str] = frozenset()
+    runs: frozenset[str] = frozenset()
+    open_runs: frozenset[str] = frozenset()
+
+    def __or__(self, other: LegalHoldScope) -> LegalHoldScope:
+        """Return the union of two legal hold scopes."""
+        names = (field.name for field in fields(self))
+        return LegalHoldScope(
+            **{name: getattr(self, name) | getattr(other, name) for name in names}
+        )
+
+    @property
+    def condition(self) -> str:
+        """The SQL condition for rows under legal hold, in a table with a namespace and a job."""
+        if not (self.namespaces or self.jobs):
+            return "false"
+        namespaces = "namespace IN (SELECT unnest($held_namespaces::VARCHAR[]))"
+        jobs = (
+            f"{reference} IN (SELECT unnest($held_jobs::VARCHAR[]))"
+            for reference in ("job_id", OWNER_ID, "namespace || '/' || job_name", OWNER_NAME)
+        )
+        return f"coalesce({' OR '.join((namespaces, *jobs))}, false)"
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """The parameter values for `condition` and for the SQL expiry conditions."""
+        return {
+            "held_namespaces": [*self.namespaces],
+            "held_jobs": [*self.jobs],
+            "open_runs": [*self.runs | self.open_runs],
+        }
+
+    def count_runs(self, db: duckdb.DuckDBPyConnection) -> int:
+        """Return the number of finished runs that legal holds protect."""
+        query = f"SELECT count(*) FROM ({held_runs(self.condition)})"  # noqa: S608  # trusted SQL
+        return int(db.execute(*bind_condition(query, self.values)).fetchall()[0][0])
+
+
+NOTHING_HELD: Final = LegalHoldScope()
+
+
+class ClockStability:
+    """Tracks whether the clock has run without jumps for a day, so that retention is safe.
+
+    Args:
+        path: the file that stores the check times across restarts.
+    """
+
+    def __init__(self, path: Path):
+        self._path = path
+
+    def look(self, now_us: Instant) -> bool:
+        """Record the current time, and return whether the clock has been stable for a day.
+
+        The day restarts at the first check, after a clock jump, and after a long absence.
+        """
+        since, last = now_us, now_us
+        with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
+            noted = orjson.loads(self._path.read_bytes())
+            since, last = int(noted["since_us"]), int(noted["last_us"])
+        if not 0 <= now_us - last <= CHECK_GAP_MAX_US:
+            since = now_us
+        spare = self._path.with_suffix(".tmp")
+        spare.write_bytes(orjson.dumps({"since_us": since, "last_us": now_us}))
+        spare.replace(self._path)
+        return now_us - since >= GRACE_US
+
+
+def prune(
+    history: History,
+    retention: Retention,
+    upto: int,
+    now_us: Instant,
+    beyond: Mapping[str, Instant] = MappingProxyType({}),
+) -> int:
+    """Delete expired rows up to a log entry, except those on legal hold. Return the count.
+
+    Their exported files are marked to be rewritten. `beyond` has the namespaces that exceed their
+    quota, each with the first day that it keeps.
+
+    Raises:
+        NotReady: the legal holds cannot be evaluated; nothing is deleted.
+        OSError: the archive cannot be written; nothing is deleted.
+    """
+    of_runs, values = retention.expiry_condition(now_us)
+    for number, (namespace, from_us) in enumerate(beyond.items()):
+        if from_us:
+            values |= {f"full{number}": namespace, f"from{number}": from_us}
+            is_beyond = f"recorded_at < make_timestamp($from{number}::BIGINT)"
+            of_runs = f"{of_runs} OR (namespace = $full{number} AND {is_beyond})"
+    is_exported = f"raft_index <= {int(upto)}"
+    if retention.incident_days is not None:
+        values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
+
+    def expired(held: LegalHoldScope) -> dict[Table, Condition]:
+        conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
+        if retention.incident_days is not None:
+            is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
+            conditions |= expired_incidents(is_old, held.condition)
+        return {
+            table: bind_condition(f"({sql})", values | held.values)
+            for table, sql in conditions.items()
+        }
+
+    held = history.held()
+    days: dict[Table, list[str]] = {}
+    with history.cursor() as db:
+        for table, expiry in expired(held).items():
+            days[table] = _days(db, table, *expiry)
+            if (archive := retention.archive) is not None:
+                for day in days[table]:
+                    archive_expired_rows(
+                        db, history.export_dir, table, day, *expiry, archive, table.name
+                    )
+    if not any(days.values()):
+        return 0
+    held |= history.held()  # archiving can take long, and a hold may have been set meanwhile
+    statements = [
+        (f"DELETE FROM {table.name} WHERE {expiry.sql}", expiry.values)  # noqa: S608  # trusted SQL
+        for table, expiry in expired(held).items()
+        if days[table]
+    ]
+    removed = history.remove(
+        statements, [(table.name, day) for table in days for day in days[table]]
+    )
+    if removed:
+        _log.info("retention deleted %d rows from the history", removed)
+    return removed
+
+
+def _days(
+    db: duckdb.DuckDBPyConnection, table: Table, expired_sql: str, values: dict[str, Any]
+) -> list[str]:
+    rows = db.execute(
+        # trusted SQL
+        f"SELECT DISTINCT recorded_at::DATE::VARCHAR FROM {table.name} WHERE {expired_sql}",  # noqa: S608
+        values,
+    ).fetchall()
+    return sorted(day for (day,) in rows)
+
+
+def archive_expired_rows(
+    db: duckdb.DuckDBPyConnection,
+    spare: Path,
+    table: Table,
+    day: str,
+    expired_sql: str,
+    values: dict[str, Any],
+    archive: Path,
+    source: str,
+) -> None:
+    """Write one day's expired rows of a table, read from `source`, to the archive."""
+    condition = f"recorded_at::DATE = DATE '{day}' AND {expired_sql}"
+    with _temporary_parquet(db, spare, table, condition, values, source) as (file, rows, name):
+        if rows:
+            _move(file, archive / table.name / f"d={day}" / f"{name}.parquet")
+
+
+@contextlib.contextmanager
+def _temporary_parquet(
+    db: duckdb.DuckDBPyConnection,
+    export_dir: Path,
+    table: Table,
+    condition: str,
+    values: dict[str, Any],
+    source: str,
+) -> Iterator[tuple[Path, int, str]]:
+    """Write matching rows to a temporary Parquet file; yield it, the row count and a name.
+
+    The file is in a folder that DuckDB may write to. The name depends only on the rows, so it is
+    the same for the same rows whatever else was removed from that day before.
+    """
+    path = export_dir / "pruned.tmp"
+    chosen = (
+        # trusted SQL
+        f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608
+        "ORDER BY raft_index, raft_pos"
+    )
+    db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)
+    try:
+        name = str(path).replace("'", "''")
+        db.execute(f"COPY temp.pruned TO '{name}' (FORMAT parquet, COMPRESSION zstd)")
+        row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
+        _fsync(path)
+        assert row is not None
+        yield path, row[0], row[1]
+    finally:
+        db.execute("DROP TABLE temp.pruned")
+        path.unlink(missing_ok=True)
+
+
+def _move(file: Path, to: Path) -> None:
+    """Copy a file to its destination atomically, even if that is on another disk."""
+    to.parent.mkdir(parents=True, exist_ok=True)
+    spare = to.with_suffix(".tmp")
+    shutil.copyfile(file, spare)
+    _fsync(spare)
+    spare.replace(to)
+
+
+def _fsync(path: Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def describe_retention(retention: Retention) -> Sequence[str]:
+    """Describe the retention settings, with one phrase for each rule.
+
+    >>> describe_retention(Retention(days=90, rules=(Rule(days=None, namespace="audit"),)))
+    ['namespace audit for ever', 'all others for 90 days']
+    """
+    phrases = [
+        f"{f'job {rule.job}' if rule.job else f'namespace {rule.namespace}'} {_span(rule.days)}"
+        for rule in retention.rules
+    ]
+    return [*phrases, f"{'all others' if phrases else 'all runs'} {_span(retention.days)}"]
+
+
+def _span(days: int | None) -> str:
+    return "for ever" if days is None else f"for {days} day{'s' * (days != 1)}"

@@ -1,0 +1,84 @@
+"""Encodes the result of a user's SQL query as JSON, CSV, Arrow or Parquet.
+
+This runs inside the SQL worker.
+"""
+
+from __future__ import annotations
+
+import io
+import math
+from base64 import b64encode
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Any, Final
+
+import orjson
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from engine.history.export.csv_export import table_to_csv
+
+FORMATS: Final = ("json", "csv", "arrow", "parquet")
+
+
+def encode(table: pa.Table, kind: str) -> bytes:
+    """Encode a result table in the format `kind`.
+
+    JSON is an array of row arrays, with timestamps as RFC 3339 in UTC.
+    """
+    sink = io.BytesIO()
+    if kind == "arrow":
+        with pa.ipc.new_stream(sink, table.schema) as writer:
+            writer.write_table(table)
+        return sink.getvalue()
+    if kind == "parquet":
+        pq.write_table(table, sink, compression="zstd")
+        return sink.getvalue()
+    if kind == "csv":
+        return table_to_csv(_flatten_for_csv(table))
+    columns = [[_json_value(value) for value in column.to_pylist()] for column in table.columns]
+    rows = [list(row) for row in zip(*columns, strict=True)]
+    return orjson.dumps(rows)
+
+
+def _flatten_for_csv(table: pa.Table) -> pa.Table:
+    """Return the table with nested and binary columns converted to JSON text for CSV."""
+    arrays = []
+    for column in table.columns:
+        kind = column.type
+        if pa.types.is_nested(kind) or pa.types.is_binary(kind) or pa.types.is_interval(kind):
+            texts = [
+                None if value is None else orjson.dumps(_json_value(value)).decode()
+                for value in column.to_pylist()
+            ]
+            arrays.append(pa.array(texts, pa.string()))
+        else:
+            arrays.append(column)
+    return pa.Table.from_arrays(arrays, names=table.column_names)
+
+
+def _json_value(value: Any) -> Any:  # one branch for each type of value
+    if value is None or isinstance(value, str | bool):
+        return value
+    if isinstance(value, int):
+        return value if -(2**63) <= value < 2**64 else str(value)
+    if isinstance(value, float):
+        return value if math.isfinite(value) else None
+    if isinstance(value, datetime):
+        return value.replace(tzinfo=None).isoformat() + "Z"
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    if isinstance(value, pa.MonthDayNano):
+        seconds = value.days * 86_400 + value.nanoseconds / 1e9
+        return f"{value.months} months {seconds} s" if value.months else seconds
+    if isinstance(value, Decimal):
+        return _json_value(int(value)) if value == value.to_integral_value() else float(value)
+    if isinstance(value, bytes):
+        return b64encode(value).decode()
+    if isinstance(value, dict):
+        return {str(key): _json_value(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_json_value(item) for item in value]
+    return str(value)

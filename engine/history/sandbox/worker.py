@@ -1,0 +1,211 @@
+"""The disposable worker process that runs users' SQL, started by `SqlSandbox`.
+
+It reads length-prefixed requests from standard input and responds on standard output. It has no
+database file, only views over the exported segments. It cannot write files, its memory is limited,
+and an alarm signal ends it if a query runs too long.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import resource
+import signal
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import duckdb
+import orjson
+import pyarrow as pa
+import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are set
+
+from engine.core.errors import InvalidDocument
+from engine.history.retention.cold_cache import FOLDER, NONE, days_in_cold_storage
+from engine.history.retention.query_days import days_read, placeholder_files, publish_placeholders
+from engine.history.sandbox.parameters import bind_parameters as bound_values
+from engine.history.sandbox.plan import plan_document
+from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
+from engine.history.sandbox.published import PUBLISHED, PublishedTables
+from engine.history.sandbox.result_formats import encode
+from engine.history.sandbox.validation import ValidatedQuery, sql_error, validate_sql
+from engine.history.storage.schema import ATTEMPTS, STEPS
+
+ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
+FILES_MAX: Final = 256
+BATCH_ROWS: Final = 2048
+RESULT_BYTES_MAX: Final = 64 * 1024 * 1024
+ALARM_EXTRA_S: Final = 2
+FILE_READ_TRIES: Final = 3
+SEE_SCHEMA: Final = "see the tables and columns of the schema"
+OUT_OF_MEMORY: Final = (duckdb.OutOfMemoryException, MemoryError, pa.ArrowMemoryError)
+_LINE: Final = re.compile(r"LINE (\d+):")
+
+
+def main() -> None:
+    """Handle SQL requests until standard input is closed."""
+    options = json.loads(sys.argv[1])
+    worker = Worker(Path(options["export_dir"]), options["seconds_max"], options["memory_mb"])
+    limit_process(options["memory_mb"])
+    source, sink = sys.stdin.buffer, sys.stdout.buffer
+    while (request := read_frame(source)) is not None:
+        header, payload = worker.answer(orjson.loads(request))
+        write_frame(sink, orjson.dumps(header))
+        write_frame(sink, payload)
+        sink.flush()
+
+
+def limit_process(memory_mb: int) -> None:
+    """Permanently limit this process's memory and open files, and forbid writing files."""
+    size = (memory_mb + ADDRESS_EXTRA_MB) * 1024 * 1024
+    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    for limit_kind, bound in (
+        (resource.RLIMIT_AS, size),
+        (resource.RLIMIT_FSIZE, 0),
+        (resource.RLIMIT_CORE, 0),
+        (resource.RLIMIT_NOFILE, FILES_MAX),
+    ):
+        resource.setrlimit(limit_kind, (bound, bound))
+
+
+class Worker:
+    """Validates and runs one SQL query at a time."""
+
+    def __init__(self, export_dir: Path, seconds_max: float, memory_mb: int) -> None:
+        self._export_dir = export_dir
+        self._seconds_max = seconds_max
+        self.tables = PublishedTables(export_dir, seconds_max, memory_mb)
+
+    def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], bytes]:
+        """Handle one SQL request and return the response header and body.
+
+        If the query is rejected, the header contains `problems`.
+        """
+        begun = time.monotonic_ns()
+        try:
+            with self.tables.cursor() as parser:
+                checked = validate_sql(parser, request["sql"], PUBLISHED)
+            header, payload = self._run(request, checked)
+        except InvalidDocument as error:
+            problems = [[p.field, p.reason, p.hint] for p in error.problems]
+            return {"problems": problems}, b""
+        header["elapsed_ms"] = (time.monotonic_ns() - begun) / 1e6
+        return header, payload
+
+    def _run(
+        self, request: dict[str, Any], checked: ValidatedQuery
+    ) -> tuple[dict[str, Any], bytes]:
+        question, values = request["sql"], bound_values(checked.parameters, request["parameters"])
+        older = [Path(path) for path in request["older"] or ()]
+        for attempt in range(FILE_READ_TRIES):
+            try:
+                signal.alarm(int(self._seconds_max) + ALARM_EXTRA_S)
+                if request["older"] is None and (
+                    needed_days := self._needed_cold_days(request, values, checked)
+                ):
+                    return {"wanted": needed_days}, b""
+                with (
+                    self.tables.cursor(checked.tables, request["rows"], older) as cursor,
+                    _locating_errors(cursor, question, values),
+                ):
+                    if request["explain"]:
+                        return _explain(cursor, question, values, request["explain"] == "analyze")
+                    return _fetch(cursor, question, values, request["limit"], request["format"])
+            except InvalidDocument:
+                raise
+            except Exception as error:  # the worker must respond to any error that a query causes
+                # A segment that vanished was merged into another one, which the next try will find.
+                if not _is_vanished(error) or attempt + 1 == FILE_READ_TRIES:
+                    raise self._refusal(error) from error
+            finally:
+                signal.alarm(0)
+        raise sql_error("could not be read", "try again")
+
+    def _needed_cold_days(
+        self, request: dict[str, Any], values: dict[str, Any], checked: ValidatedQuery
+    ) -> list[str]:
+        """Return the days of attempts that a query reads and that are only in cold storage."""
+        if not checked.tables & {ATTEMPTS.name, STEPS.name}:
+            return []
+        days = days_in_cold_storage(self._export_dir)
+        if not days:
+            return []
+        with (
+            self.tables.cursor(checked.tables, request["rows"]) as cursor,
+            _locating_errors(cursor, request["sql"], values),
+        ):
+            publish_placeholders(cursor, placeholder_files(self._export_dir / FOLDER / NONE, days))
+            return days_read(cursor, request["sql"], values, days)
+
+    def _refusal(self, error: Exception) -> InvalidDocument:
+        """Convert a query failure to an error for the user. Arrow may wrap DuckDB's errors."""
+        text = _reason(error)
+        if isinstance(error, duckdb.InterruptException) or "INTERRUPT Error" in text:
+            return sql_error(f"took longer than {self._seconds_max:g} s", REDUCE_QUERY_HINT)
+        if isinstance(error, OUT_OF_MEMORY) or "Out of Memory Error" in text:
+            return sql_error("exceeded the memory limit for queries", REDUCE_QUERY_HINT)
+        return sql_error(text or type(error).__name__, SEE_SCHEMA)
+
+
+@contextmanager
+def _locating_errors(
+    cursor: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any]
+) -> Iterator[None]:
+    """Add the line of the query to a binder error: execute() reports it, but sql() does not."""
+    try:
+        yield
+    except (duckdb.BinderException, duckdb.CatalogException):
+        try:
+            cursor.execute(f"EXPLAIN\n{question}", values)
+        except duckdb.Error as error:
+            text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(error))
+            raise sql_error(text, SEE_SCHEMA) from error
+        raise
+
+
+def _explain(
+    cursor: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any], analyze: bool
+) -> tuple[dict[str, Any], bytes]:
+    """Return a validated statement's plan. With `analyze`, run it and include the timings."""
+    options = "ANALYZE, FORMAT json" if analyze else "FORMAT json"
+    row = cursor.execute(f"EXPLAIN ({options})\n{question}", values).fetchone()
+    plan = plan_document(orjson.loads(row[1] if row else "[]"))
+    return {"columns": [], "row_count": 0, "truncated": False}, orjson.dumps(plan)
+
+
+def _fetch(
+    cursor: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any], limit: int, kind: str
+) -> tuple[dict[str, Any], bytes]:
+    result = cursor.sql(question, params=values or None)  # unlike execute(), it streams into Arrow
+    types = [
+        {"name": name, "type": str(kind)}
+        for name, kind in zip(result.columns, result.types, strict=True)
+    ]
+    reader: Any = result.to_arrow_reader(BATCH_ROWS)
+    batches, rows, size, truncated = [], 0, 0, False
+    for batch in reader:
+        included = batch.slice(0, limit - rows)
+        batches.append(included)
+        rows += included.num_rows
+        size += included.nbytes
+        if included.num_rows < batch.num_rows or size > RESULT_BYTES_MAX:
+            truncated = True
+            break
+    header = {"columns": types, "row_count": rows, "truncated": truncated}
+    return header, encode(pa.Table.from_batches(batches, reader.schema), kind)
+
+
+def _is_vanished(error: Exception) -> bool:
+    text = str(error)
+    return "IO Error" in text or isinstance(error, duckdb.IOException | FileNotFoundError)
+
+
+def _reason(error: BaseException) -> str:
+    return str(error).strip()[:1000]
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,199 @@
+"""Transfers history rows between nodes as packed Arrow batches, with digests to compare."""
+
+from __future__ import annotations
+
+import io
+from dataclasses import replace
+from hashlib import blake2b
+from typing import Any, Final
+
+import duckdb
+import orjson
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from engine.core.errors import CorruptData
+from engine.history.storage.schema import (
+    ATTEMPTS,
+    AUDIT,
+    EXECUTIONS,
+    FINDINGS,
+    INJECTIONS,
+    JOB_VERSIONS,
+    REPLAY_CHANGES,
+    STORED,
+    WORKFLOW_RECORDS,
+    Table,
+)
+
+FORMAT: Final = 1
+ROWS_MAX: Final = 50_000
+"""Target number of rows in one transfer between nodes. A log entry is never split."""
+
+SCHEMA: Final = 10
+"""The schema version that this build requests from peers: the migration that made its tables."""
+RELEASED_SCHEMA: Final = 4
+"""The schema version of a first-release peer, which does not state its version."""
+RELEASED: Final = (
+    *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
+    *(FINDINGS, REPLAY_CHANGES),
+)
+"""The history tables as they were in the first release."""
+_SCHEMA_9: Final = tuple(table for table in STORED if table not in (WORKFLOW_RECORDS, INJECTIONS))
+"""The history tables that a peer of the second release knows."""
+
+_MAGIC: Final = b"CHRH"
+_JSON: Final = pa.json_(pa.string())
+ARROW_CHUNK_ROWS: Final = 1_024
+"""Rows converted to Arrow arrays at once. Larger arrays would need fresh memory pages each time."""
+
+
+def batch(table: Table, rows: list[tuple[Any, ...]]) -> pa.Table:
+    """Convert rows, each in the column order of `table`, to one Arrow table."""
+    schema = table.arrow
+    types = schema.types
+    pieces = []
+    for start in range(0, len(rows), ARROW_CHUNK_ROWS):
+        columns = zip(*rows[start : start + ARROW_CHUNK_ROWS], strict=True)
+        arrays = [pa.array(values, type=kind) for values, kind in zip(columns, types, strict=True)]
+        pieces.append(pa.RecordBatch.from_arrays(arrays, schema=schema))
+    return pa.Table.from_batches(pieces, schema)
+
+
+def with_json_types(table: Table, rows: pa.Table) -> pa.Table:
+    """Mark an Arrow table's JSON columns as JSON, so that DuckDB does not parse them again."""
+    schema = table.arrow
+    for index, column in enumerate(table.columns):
+        if column.type == "JSON":
+            schema = schema.set(index, pa.field(column.name, _JSON))
+    return rows.cast(schema)
+
+
+def pack(
+    cursor: duckdb.DuckDBPyConnection,
+    after: int,
+    upto: int,
+    watermark: int,
+    rows_max: int,
+    schema: int = SCHEMA,
+) -> bytes:
+    """Pack the history rows after log entry `after` as a header and an Arrow stream per table.
+
+    The range ends at `upto`, or at the entry that reaches `rows_max` rows; the header records
+    which. `schema` is the receiver's schema version.
+
+    Raises:
+        CorruptData: `upto` is above `watermark`, so this node does not have those rows yet.
+    """
+    if upto > watermark:
+        raise CorruptData(
+            f"rows up to entry {upto} were requested, but this node has them only up to {watermark}"
+        )
+    upto = _range_end(cursor, after, upto, rows_max)
+    streams = []
+    tables = _tables_of(schema)
+    for table in tables:
+        rows: Any = cursor.sql(
+            # trusted table names
+            f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608
+            "WHERE raft_index > ? AND raft_index <= ?",
+            params=[after, upto],
+        ).to_arrow_table()
+        plain = rows.cast(table.arrow)
+        sink = io.BytesIO()
+        options = pa.ipc.IpcWriteOptions(compression="zstd")
+        with pa.ipc.new_stream(sink, table.arrow, options=options) as writer:
+            writer.write_table(plain)
+        streams.append(sink.getvalue())
+    body = b"".join(streams)
+    header = orjson.dumps(
+        {
+            "format": FORMAT,
+            "after": after,
+            "upto": upto,
+            "tables": [[table.name, len(s)] for table, s in zip(tables, streams, strict=True)],
+            "digest": blake2b(body, digest_size=16).hexdigest(),
+        }
+    )
+    return _MAGIC + len(header).to_bytes(4, "big") + header + body
+
+
+def _tables_of(schema: int) -> tuple[Table, ...]:
+    """Return the history tables that a peer with this schema version can store."""
+    if schema >= SCHEMA:
+        return STORED
+    return _SCHEMA_9 if schema > RELEASED_SCHEMA else RELEASED
+
+
+def _range_end(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:
+    """Return the entry at which the rows after `after` reach `rows_max`, otherwise `upto`."""
+    union = " UNION ALL ".join(
+        # trusted table names
+        f"SELECT raft_index FROM {table.name} WHERE raft_index > $after AND raft_index <= $upto"  # noqa: S608
+        for table in STORED
+    )
+    rows = cursor.execute(
+        # trusted table names
+        f"SELECT raft_index FROM ({union}) ORDER BY raft_index LIMIT 1 OFFSET $rows",  # noqa: S608
+        {"after": after, "upto": upto, "rows": rows_max - 1},
+    ).fetchall()
+    return int(rows[0][0]) if rows else upto
+
+
+def packed_range_end(data: bytes) -> int:
+    """Return the index of the last log entry in a packed range of history rows."""
+    return int(orjson.loads(data[8 : 8 + int.from_bytes(data[4:8], "big")])["upto"])
+
+
+def unpack(data: bytes, watermark: int) -> tuple[int, dict[str, pa.Table]]:
+    """Return a packed range's last entry, and its rows above `watermark` by table.
+
+    Tables without such rows are omitted.
+
+    Raises:
+        CorruptData: the bytes are damaged, have another format, or leave a gap after `watermark`.
+    """
+    if data[:4] != _MAGIC:
+        raise CorruptData("the data is not a range of history rows")
+    end = 8 + int.from_bytes(data[4:8], "big")
+    try:
+        header = orjson.loads(data[8:end])
+    except orjson.JSONDecodeError as error:
+        raise CorruptData(f"the header of the range is damaged: {error}") from error
+    body = memoryview(data)[end:]
+    if header["format"] != FORMAT:
+        raise CorruptData(
+            f"the range has format {header['format']}, but this build supports {FORMAT}"
+        )
+    if header["digest"] != blake2b(body, digest_size=16).hexdigest():
+        raise CorruptData("the range is damaged: its digest does not match")
+    after, upto = header["after"], header["upto"]
+    if after > watermark:
+        raise CorruptData(
+            f"the range begins after entry {after}, but this node has rows only up to {watermark}"
+        )
+    tables = {}
+    position = 0
+    for name, size in header["tables"]:
+        with pa.ipc.open_stream(body[position : position + size]) as reader:
+            rows = reader.read_all()
+        position += size
+        index = rows.column("raft_index")
+        new_rows = rows.filter(pc.greater(index, watermark))
+        if new_rows.num_rows:
+            tables[name] = new_rows
+    return upto, tables
+
+
+def content_hash(cursor: duckdb.DuckDBPyConnection, upto: int) -> str:
+    """Return a digest of the rows up to entry `upto`, independent of their write order."""
+    totals = []
+    for table in STORED:
+        row = cursor.execute(
+            # trusted table names
+            "SELECT count(*), coalesce(sum(hash(row_)), 0)::VARCHAR "  # noqa: S608
+            f"FROM (SELECT {', '.join(table.names)} FROM {table.name} WHERE raft_index <= ?) row_",
+            [upto],
+        ).fetchone()
+        totals.append([table.name, *(row or ())])
+    return blake2b(orjson.dumps(totals), digest_size=16).hexdigest()

@@ -1,0 +1,132 @@
+"""Incoming webhooks: verifies each sender's signature and converts requests to events."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final, Literal, NamedTuple, TypeAlias
+from urllib.parse import parse_qs
+
+import msgspec
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.model.events.event import TOO_DEEP, Event
+from engine.model.events.signatures import SCHEMES, Hook, constant_time_equal
+
+
+class Sender(NamedTuple):
+    """The functions that handle one webhook sender's requests.
+
+    `is_signed` verifies a request against a secret at a given time. `event` extracts the event's ID
+    and type.
+    """
+
+    is_signed: Callable[[str, Hook, Instant], bool]
+    event: Callable[[Hook, Any], tuple[Any, Any]]
+
+
+def _verify_gitlab(secret: str, hook: Hook, now: Instant) -> bool:
+    """Verify a GitLab webhook by its signature, or else by the legacy plain-text token."""
+    if hook.said("webhook-signature"):
+        return SCHEMES["standard"].is_signed(secret, hook, now)
+    return constant_time_equal(hook.said("x-gitlab-token"), secret)
+
+
+def _verify_bearer_token(secret: str, hook: Hook, _: Instant) -> bool:
+    return constant_time_equal(hook.said("authorization"), f"Bearer {secret}")
+
+
+def _github_identity(hook: Hook, data: Any) -> tuple[Any, Any]:
+    return hook.said("x-github-delivery"), _with_action(hook.said("x-github-event"), data)
+
+
+def _gitlab_identity(hook: Hook, data: Any) -> tuple[Any, Any]:
+    identity = hook.said("webhook-id") or hook.said("idempotency-key")
+    return identity, _with_action(
+        _get_field(data, "object_kind"), _get_field(data, "object_attributes")
+    )
+
+
+def _with_action(kind: Any, data: Any) -> str:
+    action = _get_field(data, "action")
+    return f"{kind}.{action}" if action and isinstance(action, str) else str(kind)
+
+
+def _get_field(data: Any, name: str) -> Any:
+    return (data.get(name) or "") if isinstance(data, Mapping) else ""
+
+
+def _identity_from_headers(identity: str, kind: str = "") -> Callable[[Hook, Any], tuple[Any, Any]]:
+    """Return a function that reads an event's ID and type from the named headers.
+
+    The type falls back to the `type` field of the payload.
+    """
+    return lambda hook, data: (hook.said(identity), hook.said(kind) or _get_field(data, "type"))
+
+
+def _slack_identity(_: Hook, data: Any) -> tuple[Any, Any]:
+    """Return the event ID and type of a request from the Slack Events API."""
+    return _get_field(data, "event_id"), _get_field(
+        _get_field(data, "event"), "type"
+    ) or _get_field(data, "type")
+
+
+SenderName: TypeAlias = Literal[
+    "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
+]
+SENDERS: Final[dict[SenderName, Sender]] = {
+    "github": Sender(SCHEMES["github"].is_signed, _github_identity),
+    "gitlab": Sender(_verify_gitlab, _gitlab_identity),
+    "stripe": Sender(
+        SCHEMES["stripe"].is_signed,
+        lambda _, data: (_get_field(data, "id"), _get_field(data, "type")),
+    ),
+    "standard": Sender(SCHEMES["standard"].is_signed, _identity_from_headers("webhook-id")),
+    "bitbucket": Sender(
+        SCHEMES["bitbucket"].is_signed, _identity_from_headers("x-request-uuid", "x-event-key")
+    ),
+    "shopify": Sender(
+        SCHEMES["shopify"].is_signed,
+        _identity_from_headers("x-shopify-event-id", "x-shopify-topic"),
+    ),
+    "token": Sender(_verify_bearer_token, _identity_from_headers("idempotency-key")),
+    "slack": Sender(SCHEMES["slack"].is_signed, _slack_identity),
+}
+"""Webhook senders by the name used in triggers. `token` suits any that can set a header."""
+
+
+def hook_event(name: SenderName, hook: Hook) -> Event | None:
+    """Convert a verified webhook request to an event; return None for a test ping.
+
+    Raises:
+        InvalidDocument: the request body is not JSON.
+    """
+    if hook.said("x-github-event") == "ping":
+        return None
+    body = hook.body
+    if hook.said("content-type").startswith("application/x-www-form-urlencoded"):
+        body = parse_qs(body.decode(errors="replace")).get("payload", [""])[0].encode()
+    try:
+        data = msgspec.json.decode(body)
+    except msgspec.DecodeError:
+        raise InvalidDocument(
+            [Problem("body", "is not JSON", "configure the sender to send JSON")]
+        ) from None
+    except RecursionError:
+        raise InvalidDocument([TOO_DEEP]) from None
+    identity, kind = SENDERS[name].event(hook, data)
+    event: Event = {"source": name, "type": kind, "data": data}
+    return event | {"id": identity} if identity else event
+
+
+def challenge_of(hook: Hook) -> str:
+    """Return the challenge of a Slack URL verification request, or "" for other requests."""
+    if b"url_verification" not in hook.body:
+        return ""
+    try:
+        data = msgspec.json.decode(hook.body)
+    except (msgspec.DecodeError, RecursionError):
+        return ""
+    return (
+        str(_get_field(data, "challenge")) if _get_field(data, "type") == "url_verification" else ""
+    )

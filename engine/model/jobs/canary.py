@@ -1,0 +1,88 @@
+"""Canaries: a new version of a job gets a share of the runs, alongside the old version."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from engine.core.ids import Instant
+from engine.core.value import Value
+from engine.model.jobs.job import JobSpec
+
+CANARY_FIELDS: Final = frozenset(
+    {
+        *("webhook", "report", "target", "steps", "secrets", "written", "description"),
+        *("retry_policy", "timeout_us", "guarantee", "has_escapes"),
+    }
+)
+"""Job fields in which a canary's two versions may differ: those that define what a run does."""
+_GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
+_WHOLE: Final = 1 << 64
+_PUBLIC_FIELD_NAMES: Final = {"timeout_us": "timeout", "target": "dispatch"}
+
+
+class CanaryRule(Value, frozen=True, kw_only=True):
+    """The rollout steps of a canary and its conditions for automatic promotion or rollback.
+
+    Each step lasts until `good_runs` runs have succeeded or `after_us` has passed, whichever comes
+    first. If both are 0, it lasts until a user ends it. After the last step, the new version gets
+    all runs.
+
+    With `rolls_back`, the new version is rolled back if it clearly fails more often, or takes more
+    than `may_take` times as long (0 means no limit).
+    """
+
+    steps: tuple[int, ...]
+    good_runs: int = 0
+    after_us: int = 0
+    rolls_back: bool = True
+    may_take: float = 1.2
+
+
+class Canary(Value, frozen=True, kw_only=True):
+    """A canary in progress: job versions from `version` on are tested against version `base`.
+
+    `runs` counts the runs that were split between them. `begun_us` has the start time of each step
+    so far.
+    """
+
+    base: int
+    version: int
+    rule: CanaryRule
+    begun_us: tuple[Instant, ...]
+    runs: int = 0
+
+    @property
+    def percent(self) -> int:
+        """The percentage of runs that the canary's new version currently gets."""
+        return self.rule.steps[len(self.begun_us) - 1]
+
+    @property
+    def is_last_step(self) -> bool:
+        """Whether this is the canary's last step before the new version gets all runs."""
+        return len(self.begun_us) == len(self.rule.steps)
+
+    @property
+    def words(self) -> str:
+        """A sentence that describes how the runs are split between the two versions."""
+        return f"version {self.version} takes {self.percent} % of the runs, {self.base} the rest"
+
+    def takes(self, run: int) -> bool:
+        """Return whether the run with this sequence number goes to the new version.
+
+        A golden ratio sequence keeps the share accurate for small numbers of runs, and for every
+        second or seventh run. No version therefore gets all the nights or all the Sundays.
+
+        >>> canary = Canary(base=1, version=2, rule=CanaryRule(steps=(20,)), begun_us=(0,))
+        >>> [run for run in range(20) if canary.takes(run)]
+        [0, 5, 10, 13, 18]
+        """
+        return run * _GOLDEN_RATIO_STEP % _WHOLE * 100 < self.percent * _WHOLE
+
+
+def first_unsupported_difference(before: JobSpec, after: JobSpec) -> str:
+    """Return the public name of the first changed field that a canary cannot vary, or ""."""
+    for field in JobSpec.__struct_fields__:
+        if field not in CANARY_FIELDS and getattr(before, field) != getattr(after, field):
+            return _PUBLIC_FIELD_NAMES.get(field, field.removesuffix("_us"))
+    kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
+    return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""

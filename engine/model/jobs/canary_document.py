@@ -1,0 +1,69 @@
+"""Parses requests to start a canary."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.job import SECOND_US, Document
+from engine.model.validation.reader import Reader, shown
+
+RUNS_MAX: Final = 1_000
+STEPS_MAX: Final = 10
+_STEPS: Final = "increasing percentages from 1 to 99, such as [5, 25, 50]"
+LONGEST_US: Final = 366 * 86_400 * SECOND_US
+COMMENT_BYTES_MAX: Final = 500
+
+
+class CanaryRequest(NamedTuple):
+    """A request for a canary: the changes as a merge patch, the rollout rule and a comment."""
+
+    changes: Document
+    rule: CanaryRule
+    comment: str
+
+
+def parse_canary(document: Mapping[str, Any]) -> CanaryRequest:
+    """Parse and validate a user's request to start a canary.
+
+    Raises:
+        InvalidDocument: the request is invalid, with one problem for each error.
+    """
+    problems: list[Problem] = []
+    reader = Reader(document, "", problems)
+    changes = reader.take("changes")
+    if not isinstance(changes, dict) or not changes:
+        reader.fault(
+            "changes",
+            "must be an object with at least one change",
+            'such as {"webhook": {"url": "https://..."}}',
+        )
+    request = CanaryRequest(
+        changes=changes,
+        rule=CanaryRule(
+            steps=_steps(reader),
+            good_runs=reader.number("after_runs", 0, 0, RUNS_MAX, int),
+            after_us=reader.duration("after", 0, low=0, high=LONGEST_US),
+            rolls_back=reader.flag("roll_back", True),
+            may_take=reader.number("may_take", 1.2, 0, 1_000, float),
+        ),
+        comment=reader.text("comment", most=COMMENT_BYTES_MAX),
+    )
+    reader.close()
+    if problems:
+        raise InvalidDocument(problems)
+    return request
+
+
+def _steps(reader: Reader) -> tuple[int, ...]:
+    """Read and validate the percentages of a canary's steps."""
+    supplied = reader.take("steps")
+    if supplied is None:
+        return (10,)
+    steps = tuple(supplied) if isinstance(supplied, list) else ()
+    is_right = all(type(percent) is int and 1 <= percent <= 99 for percent in steps)
+    if not is_right or not 1 <= len(steps) <= STEPS_MAX or list(steps) != sorted(set(steps)):
+        reader.fault("steps", f"{shown(supplied)} is not a valid list of steps", _STEPS)
+    return steps

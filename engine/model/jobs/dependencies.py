@@ -1,0 +1,159 @@
+"""Parses and formats a job's `dependencies` field: the other jobs that it waits for."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
+from enum import StrEnum
+from typing import Any, Final
+
+from engine.core.clock import SECOND_US
+from engine.core.durations import format_duration
+from engine.core.value import Value
+from engine.model.validation.reader import Reader
+
+DEPENDENCIES_MAX: Final = 100
+TIMEOUT_US: Final = 24 * 3600 * SECOND_US
+TIMEOUT_US_MAX: Final = 31 * TIMEOUT_US
+FIELD: Final = "dependencies"
+DEPENDENCY_ALIASES: Final = ("depends_on", "dependsOn")
+"""Aliases of the `dependencies` field that other systems use."""
+_HINT: Final = "names of jobs, such as [extract, billing/close]"
+
+
+class Condition(StrEnum):
+    """The outcome that the runs of a job's dependencies must have before the job starts.
+
+    A skipped fire time is not waited for, and counts as neither successful nor complete.
+    """
+
+    ALL_SUCCESS = "all_success"
+    ALL_COMPLETE = "all_complete"
+    ANY_SUCCESS = "any_success"
+    ANY_COMPLETE = "any_complete"
+
+
+class Dependencies(Value, frozen=True, kw_only=True):
+    """The jobs, as `namespace/name`, that a job waits for until `condition` holds.
+
+    It waits for at most `timeout_us` microseconds.
+    """
+
+    depends_on: tuple[str, ...]
+    condition: Condition = Condition.ALL_SUCCESS
+    timeout_us: int = TIMEOUT_US
+
+
+def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | None:
+    """Parse a job's dependencies, which are given as a list of names or as an object.
+
+    Args:
+        job: the reader of the job's document.
+        namespace: the job's namespace.
+        name: the job's name.
+    """
+    present = [
+        key for key in (FIELD, *DEPENDENCY_ALIASES) if job.take(key) not in (None, "", [], {})
+    ]
+    if not present:
+        return None
+    field = present[0]
+    if len(present) > 1:
+        job.fault(present[1], f"cannot be combined with {field}", "use only one of them")
+    if isinstance(job.take(field), Mapping):
+        dependencies = _read(Reader(job.take(field), field, job.problems), namespace)
+    else:
+        dependencies = Dependencies(
+            depends_on=job.names(field, namespace, most=DEPENDENCIES_MAX, hint=_HINT)
+        )
+    if f"{namespace}/{name}" in dependencies.depends_on:
+        job.fault(field, f"{name} would wait for itself", "name other jobs")
+    return dependencies if dependencies.depends_on else None
+
+
+def _read(reader: Reader, namespace: str) -> Dependencies:
+    key = next(
+        (key for key in DEPENDENCY_ALIASES if reader.take(key) is not None), DEPENDENCY_ALIASES[0]
+    )
+    dependencies = Dependencies(
+        depends_on=reader.names(key, namespace, most=DEPENDENCIES_MAX, hint=_HINT),
+        condition=reader.choice("condition", Condition, Condition.ALL_SUCCESS),
+        timeout_us=reader.duration("timeout", TIMEOUT_US, low=SECOND_US, high=TIMEOUT_US_MAX),
+    )
+    reader.close()
+    return dependencies
+
+
+def dependencies_document(
+    dependencies: Dependencies | None, namespace: str
+) -> dict[str, Any] | None:
+    """Return a job's dependencies for the API, omitting the job's own namespace from names."""
+    if dependencies is None:
+        return None
+    return {
+        "depends_on": [name.removeprefix(f"{namespace}/") for name in dependencies.depends_on],
+        "condition": str(dependencies.condition),
+        "timeout": format_duration(dependencies.timeout_us),
+    }
+
+
+def sort_by_dependencies(waits: Mapping[str, Collection[str]]) -> tuple[list[str], list[str]]:
+    """Sort jobs after the jobs that they wait for, and return them with one cycle, if any.
+
+    Jobs that are in a cycle, or that depend on one, come last.
+
+    >>> sort_by_dependencies({"report": ["extract", "else"], "extract": []})
+    (['extract', 'report'], [])
+    >>> sort_by_dependencies({"a": ["b"], "b": ["c"], "c": ["b"], "d": []})
+    (['d', 'a', 'b', 'c'], ['b', 'c', 'b'])
+
+    Args:
+        waits: the jobs that each job waits for. Names that are not keys are ignored.
+    """
+    unmet = {
+        name: {dependency for dependency in upstream if dependency in waits}
+        for name, upstream in waits.items()
+    }
+    users = defaultdict(list)
+    for name, upstream in unmet.items():
+        for dependency in upstream:
+            users[dependency].append(name)
+    ordered = [name for name, upstream in unmet.items() if not upstream]
+    for name in ordered:  # the list grows during the loop
+        for user in users[name]:
+            unmet[user].discard(name)
+            if not unmet[user]:
+                ordered.append(user)
+    blocked = [name for name, upstream in unmet.items() if upstream]
+    if not blocked:
+        return ordered, []
+    seen: dict[str, None] = {}
+    current = blocked[0]
+    while current not in seen:
+        seen[current] = None
+        current = min(unmet[current])
+    path = [*seen, current]
+    return ordered + blocked, path[path.index(current) :]
+
+
+def find_dependency_cycle(
+    waits: Mapping[str, Collection[str]], existing: Callable[[str], Collection[str]]
+) -> list[str]:
+    """Return a dependency cycle that these dependencies would create, or an empty list.
+
+    Args:
+        waits: the jobs that each new or edited job will wait for.
+        existing: returns the existing dependencies of any other job.
+    """
+    waits = dict(waits)
+    following = [dependency for upstream in waits.values() for dependency in upstream]
+    for job in following:  # the list grows during the loop
+        if job not in waits:
+            waits[job] = existing(job)
+            following += waits[job]
+    return sort_by_dependencies(waits)[1]
+
+
+def cycle_message(circle: Sequence[str]) -> str:
+    """Return the error message for a dependency cycle."""
+    return f"these would wait for each other for ever: {' -> '.join(circle)}"

@@ -1,0 +1,436 @@
+"""Parses and formats job documents, with one parser for REST, YAML, the CLI and console.
+
+The parser collects all errors at once, each with the field's path, the reason and a hint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from msgspec import structs
+
+from engine.core.clock import rfc3339
+from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.model.calendar import NAME as CALENDAR_NAME
+from engine.model.credentials.references import (
+    has_escapes,
+    is_level_4_name,
+    secrets_in_options,
+    secrets_in_webhook,
+)
+from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
+from engine.model.jobs.job import (
+    CALL_TIMEOUT_US_MAX,
+    COMMAND_PROTOCOLS,
+    HEARTBEAT,
+    WORKFLOW,
+    AfterLastRun,
+    Concurrency,
+    Document,
+    Guarantee,
+    Job,
+    JobSpec,
+    MissedRunPolicy,
+    RetryPolicy,
+    Target,
+    Webhook,
+    WhenFull,
+    WindowStart,
+)
+from engine.model.jobs.region_config import read_region_config, region_config_document
+from engine.model.jobs.target_document import read_target, target_document
+from engine.model.runs.change import change_document, job_with_change
+from engine.model.runs.execution import Execution, Status
+from engine.model.runs.public_request import public_request
+from engine.model.validation.reader import NAME, Reader, shown
+from engine.model.validation.texts import texts_in, webhook_texts
+from engine.model.workflows.workflow_document import read_steps
+from engine.timing.closures import ClosedRule
+from engine.timing.cron import DstPolicy
+from engine.timing.dialects import Dialect
+from engine.timing.interval import shortest_interval
+from engine.timing.parse import Timing, is_reboot, schedule_of
+from engine.timing.schedule import Schedule
+
+WINDOW_US_MAX = 24 * 3600 * 1_000_000
+LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
+"""Maximum timeout of a command or a workflow, in microseconds."""
+NO_RETRIES = RetryPolicy(max_attempts=1)
+CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
+ATTEMPTS_MAX = 200
+SEMAPHORES_MAX = 20
+MULTIPLIER_MAX = 10.0
+
+READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
+_READ_ONLY_EXTRA = (
+    "last_status",
+    "generation",
+    "paused",
+    "ping",
+    "waited_for_by",
+    "canary",
+    "suspended_reason",
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Defaults:
+    """Default values for fields that a job document omits, from the node's configuration."""
+
+    timeout_us: int = 300_000_000
+    missed_run_policy: MissedRunPolicy = MissedRunPolicy.EXECUTE_ONE
+    retry_policy: RetryPolicy = field(default_factory=RetryPolicy)
+    report_kinds: tuple[str, ...] = ()
+    """The kinds of reports that a job may request. If empty, any kind is allowed."""
+
+
+_BUILT_IN = Defaults()
+
+
+def parse_job(
+    document: Mapping[str, Any], stored: Job | None = None, defaults: Defaults = _BUILT_IN
+) -> tuple[JobSpec, bool]:
+    """Validate a job document, and return its spec and whether it is enabled.
+
+    Args:
+        document: the user's document. Read-only fields from an earlier response are ignored.
+        stored: the job that it replaces; `"***"` keeps one of that job's secrets.
+        defaults: the values for fields that the document omits.
+
+    Raises:
+        InvalidDocument: the document is invalid, with a field path, reason and hint for each error.
+    """
+    problems: list[Problem] = []
+    reader = Reader(document, "", problems)
+    name = reader.text("name", stored.name if stored else "")
+    if not NAME.match(name) and not any(p.field == "name" for p in problems):
+        reason = f"{shown(name)} is not a name" if name else "is missing"
+        reader.fault(
+            "name", reason, "1 to 128 letters, digits, '.', '_' or '-', e.g. nightly-backup"
+        )
+    namespace = reader.text("namespace", stored.namespace if stored else "default") or "default"
+    if not NAME.match(namespace):
+        reader.fault("namespace", f"{shown(namespace)} is not a name", "letters, digits, . _ -")
+    timed = _timing_spec(reader, stored.id if stored else "")
+    webhook, report, target = read_target(reader, stored, defaults.report_kinds, namespace)
+    guarantee = reader.choice("guarantee", Guarantee, Guarantee.AT_LEAST_ONCE)
+    calls = bool(webhook.url or webhook.connection)
+    if guarantee is Guarantee.EFFECT_ONCE and calls and not webhook.status_url:
+        reason = "needs a webhook.status_url to check the result"
+        reader.fault("guarantee", reason, "webhook: {status_url: /runs/{execution_id}}")
+    if guarantee is Guarantee.EFFECT_ONCE and target and target.protocol != HEARTBEAT:
+        reader.fault(
+            "guarantee",
+            "effect_once works only with a webhook target",
+            "at_least_once, at_most_once",
+        )
+    is_workflow = target is not None and target.protocol == WORKFLOW
+    retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, CALL_TIMEOUT_US_MAX
+    if is_workflow:  # its steps have their own
+        retries, timeout_us, most_us = NO_RETRIES, CALL_TIMEOUT_US_MAX, LONG_TIMEOUT_US_MAX
+    elif target is not None and target.protocol in COMMAND_PROTOCOLS:
+        most_us = LONG_TIMEOUT_US_MAX
+    spec = structs.replace(
+        timed,
+        guarantee=guarantee,
+        name=name or "-",
+        namespace=namespace,
+        description=reader.text("description"),
+        webhook=webhook,
+        secrets=_secrets(webhook, target, namespace, stored),
+        has_escapes=has_escapes(texts_in(target.options) if target else webhook_texts(webhook)),
+        report=report,
+        target=target,
+        retry_policy=_retry_policy(reader, retries),
+        timeout_us=reader.duration("timeout", timeout_us, low=1000, high=most_us),
+        concurrency=reader.choice("concurrency", Concurrency, Concurrency.FORBID),
+        missed_run_policy=reader.choice(
+            "missed_run_policy", MissedRunPolicy, defaults.missed_run_policy
+        ),
+        catch_up_us=_catch_up(reader),
+        tags=reader.strings("tags", stored=stored.spec.tags if stored else {}),
+        semaphores=_semaphores(reader, namespace),
+        on_full=reader.choice("on_full", WhenFull, WhenFull.WAIT),
+        after_last_run=reader.choice("after_last_run", AfterLastRun, AfterLastRun.KEEP),
+        dependencies=read_dependencies(reader, namespace, name),
+        region_config=read_region_config(reader),
+    )
+    if spec.is_workflow and target is not None:
+        spec = _with_steps(spec, target, defaults, problems)
+    if spec.dependencies and spec.runs_elsewhere:
+        reader.fault(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
+    enabled = reader.flag("enabled", stored.enabled if stored else False)
+    reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
+    if problems:
+        raise InvalidDocument(problems)
+    return spec, enabled
+
+
+def _with_steps(
+    spec: JobSpec, target: Target, defaults: Defaults, problems: list[Problem]
+) -> JobSpec:
+    """Return a workflow's spec with its steps' requests and all secrets that they refer to."""
+    usual = replace(defaults, report_kinds=())
+    try:
+        steps = read_steps(
+            spec, target, lambda step_document: parse_job(step_document, None, usual)[0]
+        )
+    except InvalidDocument as error:
+        problems += [
+            replace(problem, field=f"dispatch.workflow.{problem.field}")
+            for problem in error.problems
+        ]
+        return spec
+    secrets = {name for step in steps.values() for name in step.secrets}
+    return structs.replace(spec, steps=steps, secrets=tuple(sorted(secrets)))
+
+
+def _secrets(
+    webhook: Webhook, target: Target | None, namespace: str, stored: Job | None
+) -> tuple[str, ...]:
+    """Return the secrets that a job's target refers to.
+
+    Text that was not treated as a secret reference when the job was stored remains literal.
+    """
+    if target is not None:
+        return tuple(sorted(secrets_in_options(target.options, namespace)))
+    named = secrets_in_webhook(webhook, namespace)
+    if stored is not None:
+        literal = secrets_in_webhook(stored.spec.webhook, stored.namespace).difference(
+            stored.spec.secrets
+        )
+        # A name with `!` was meant as a reference, but release 0.1.0 did not recognize it.
+        named -= {name for name in literal if not is_level_4_name(name)}
+    return tuple(sorted(named))
+
+
+def _semaphores(reader: Reader, namespace: str) -> tuple[str, ...]:
+    """Return a job's semaphores as `namespace/name`, sorted so all jobs use the same order."""
+    hint = "a list of names, such as [db-load]"
+    return tuple(sorted(reader.names("semaphores", namespace, most=SEMAPHORES_MAX, hint=hint)))
+
+
+def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
+    """Validate only the timing fields of a job, and return an otherwise blank spec.
+
+    Args:
+        document: the job's timing fields, from `schedule` to `window_start`.
+        key: the job's id, if it has one.
+
+    Raises:
+        InvalidDocument: the timing is invalid, with one problem for each error.
+    """
+    problems: list[Problem] = []
+    reader = Reader(document, "", problems)
+    spec = _timing_spec(reader, key)
+    reader.close()
+    if problems:
+        raise InvalidDocument(problems)
+    return spec
+
+
+def document_timing(document: Mapping[str, Any]) -> JobSpec:
+    """Parse the timing fields of a recorded job document into an otherwise blank spec.
+
+    Raises:
+        InvalidDocument: a timing field is invalid.
+    """
+    problems: list[Problem] = []
+    spec = _timing_spec(Reader(document, "", problems), "")
+    if problems:
+        raise InvalidDocument(problems)
+    return spec
+
+
+def _timing(reader: Reader) -> Timing:
+    return Timing(
+        text=reader.text("schedule"),
+        timezone=reader.text("timezone", "UTC") or "UTC",
+        dialect=reader.choice("dialect", Dialect, Dialect.DEBIAN),
+        dst=reader.choice("dst", DstPolicy, DstPolicy.DEBIAN),
+        starts_us=reader.moment("starts_at"),
+        ends_us=reader.moment("ends_at"),
+    )
+
+
+def _timing_spec(reader: Reader, key: str) -> JobSpec:
+    timing, calendar = _timing(reader), _calendar(reader)
+    if calendar and is_reboot(timing.text):
+        reader.fault("calendar", "cannot be combined with @reboot", "remove the calendar")
+    return JobSpec(
+        name="-",
+        schedule=timing.text,
+        timezone=timing.timezone,
+        dialect=timing.dialect,
+        dst=timing.dst,
+        starts_us=timing.starts_us,
+        ends_us=timing.ends_us,
+        calendar=calendar,
+        on_closed=reader.choice("on_closed", ClosedRule, ClosedRule.SKIP),
+        window_us=_window(reader, _parse_schedule(timing, key, reader)),
+        window_start=reader.choice("window_start", WindowStart, WindowStart.DRAWN),
+    )
+
+
+def _parse_schedule(timing: Timing, key: str, reader: Reader) -> Schedule | None:
+    if timing.text:
+        try:
+            return schedule_of(timing, key)
+        except InvalidDocument as error:
+            reader.problems.extend(error.problems)
+    elif not any(problem.field == "schedule" for problem in reader.problems):
+        reader.fault("schedule", "is missing", 'e.g. "*/5 * * * *", "@daily" or "@every 90s"')
+    return None
+
+
+def _calendar(reader: Reader) -> str:
+    name = reader.text("calendar")
+    if name and not CALENDAR_NAME.fullmatch(name):
+        reader.fault("calendar", f"{shown(name)} is not a valid calendar name", "such as de-berlin")
+        return ""
+    return name
+
+
+def _catch_up(reader: Reader) -> int | None:
+    """Read the maximum age of a missed fire time that is still run; None means no limit."""
+    if reader.take("catch_up_window") in (None, ""):
+        return None
+    return reader.duration("catch_up_window", 0, low=1_000_000, high=CATCH_UP_US_MAX)
+
+
+def _window(reader: Reader, schedule: Schedule | None) -> int:
+    """Read a job's start window, which must be shorter than the time between fire times."""
+    window = reader.duration("window", 0, low=0, high=WINDOW_US_MAX)
+    interval = shortest_interval(schedule) if window and schedule else None
+    if interval is not None and window >= interval:
+        reason = f"{format_duration(window)} reaches the next fire time"
+        shorter = (
+            f"shorter than {format_duration(interval)}, the shortest time between two fire times"
+        )
+        reader.fault("window", reason, shorter)
+    return window
+
+
+def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
+    value = parent.take("retry_policy")
+    if value is None:
+        return default
+    reader = Reader(value, "retry_policy", parent.problems)
+    initial = reader.duration(
+        "initial_interval", default.initial_interval_us, low=1000, high=CALL_TIMEOUT_US_MAX
+    )
+    policy = RetryPolicy(
+        max_attempts=reader.number("max_attempts", default.max_attempts, 1, ATTEMPTS_MAX, int),
+        initial_interval_us=initial,
+        max_interval_us=reader.duration(
+            "max_interval",
+            max(initial, default.max_interval_us),
+            low=1000,
+            high=CALL_TIMEOUT_US_MAX,
+        ),
+        multiplier=reader.number("multiplier", default.multiplier, 1.0, MULTIPLIER_MAX, float),
+    )
+    if policy.max_interval_us < policy.initial_interval_us:
+        reader.fault("max_interval", "is shorter than initial_interval", "make it at least as long")
+    reader.close()
+    return policy
+
+
+# ---- writing ------------------------------------------------------------------------------------
+
+
+def job_document(
+    job: Job, *, next_us: Instant | None = None, last_us: Instant | None = None
+) -> Document:
+    """Return a job for the API: durations as text, times in RFC 3339, secrets as `"***"`."""
+    spec, policy = job.spec, job.spec.retry_policy
+    return {
+        "id": job.id,
+        "name": spec.name,
+        "namespace": spec.namespace,
+        "description": spec.description,
+        "schedule": spec.schedule,
+        "timezone": spec.timezone,
+        "dialect": str(spec.dialect),
+        "dst": str(spec.dst),
+        "starts_at": rfc3339(spec.starts_us),
+        "ends_at": rfc3339(spec.ends_us),
+        "calendar": spec.calendar,
+        "on_closed": str(spec.on_closed),
+        **target_document(spec),
+        "retry_policy": {
+            "max_attempts": policy.max_attempts,
+            "initial_interval": format_duration(policy.initial_interval_us),
+            "max_interval": format_duration(policy.max_interval_us),
+            "multiplier": policy.multiplier,
+        },
+        "timeout": format_duration(spec.timeout_us),
+        "concurrency": str(spec.concurrency),
+        "guarantee": str(spec.guarantee),
+        "missed_run_policy": str(spec.missed_run_policy),
+        "catch_up_window": None if spec.catch_up_us is None else format_duration(spec.catch_up_us),
+        "tags": dict(spec.tags),
+        "semaphores": [name.removeprefix(f"{spec.namespace}/") for name in spec.semaphores],
+        "on_full": str(spec.on_full),
+        "after_last_run": str(spec.after_last_run),
+        "dependencies": dependencies_document(spec.dependencies, spec.namespace),
+        "region_config": region_config_document(spec.region_config),
+        "window": format_duration(spec.window_us),
+        "window_start": str(spec.window_start),
+        "enabled": job.enabled,
+        "version": job.version,
+        "created_at": rfc3339(job.created_at),
+        "updated_at": rfc3339(job.updated_at),
+        "updated_by": job.updated_by,
+        "next_run": rfc3339(next_us),
+        "last_run": rfc3339(last_us),
+    }
+
+
+def execution_document(execution: Execution, job: Job | None) -> Document:
+    """Return an unfinished run as an API document. Finished runs come from the history."""
+    spec = job_with_change(job, execution.change).spec if job else None
+    label = execution.injection
+    return {
+        "id": execution.id,
+        "job_id": execution.job_id,
+        "job_name": job.name if job else "",
+        "namespace": job.namespace if job else "",
+        "job_version": execution.job_version,
+        "timezone": job.spec.timezone if job else "",
+        "scheduled_time": rfc3339(execution.scheduled_us),
+        "started_at": rfc3339(execution.started_us or None),
+        "completed_at": None,
+        "status": execution.status.value,
+        "reason": _pending_reason(execution),
+        "attempts": execution.attempt,
+        "status_code": 0,
+        "response": execution.said,
+        "error": "",
+        "duration": 0,
+        "node_id": execution.node,
+        "trigger": execution.trigger.value,
+        "request": public_request(spec) if spec else None,
+        "replay_of": execution.replay_of,
+        "change": change_document(execution.change),
+        "replay_count": 0,
+        "injected": {"experiment": label.experiment, "effect": label.effect} if label else None,
+    }
+
+
+def _pending_reason(execution: Execution) -> str:
+    """Return what a pending run is waiting for, or "" if it is not pending."""
+    if execution.status is not Status.PENDING:
+        return ""
+    if execution.waits_for:
+        return f"waits for {execution.waits_for}"
+    if execution.failures:
+        due = rfc3339(execution.due_us // 1_000_000 * 1_000_000)
+        return f"waits for its next attempt, due at {due}"
+    if execution.planned_us:
+        return f"starts at {rfc3339(execution.planned_us)}, a random time in its job's window"
+    return ""

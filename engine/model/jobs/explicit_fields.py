@@ -1,0 +1,210 @@
+"""Tracks which fields of a job the user set explicitly, as opposed to defaults.
+
+A job stores values, not its original text. A value that differs from the default counts as set by
+the user. `JobSpec.written` lists the exceptions by field path: a plain path if the user wrote the
+default value, and a path prefixed with `-` if the value came from a node's settings.
+
+For jobs stored by releases that did not record this, and for edits that change nothing else, only
+the values count. An HTTP job whose user specified no retry policy also has `NO_RETRY_POLICY` in
+that list.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
+
+from engine.model.jobs.dependencies import DEPENDENCY_ALIASES, FIELD
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import (
+    NO_RETRY_POLICY,
+    Document,
+    JobSpec,
+    ReportOrder,
+    Webhook,
+    WindowStart,
+    unsaved_job,
+)
+from engine.model.jobs.target_document import report_document
+
+_BLANK: Final = JobSpec(
+    name="-", schedule="-", webhook=Webhook(url="-"), window_start=WindowStart.DRAWN
+)
+
+
+class _Field(NamedTuple):
+    """A job field that has a default, with its document path and its spec attribute."""
+
+    path: str
+    parts: tuple[str, ...]
+    attribute: str
+    default: Any
+
+
+def _field(path: str, attribute: str = "") -> _Field:
+    attribute = attribute or path
+    return _Field(path, tuple(path.split(".")), attribute, attrgetter(attribute)(_BLANK))
+
+
+FIELDS: Final = (
+    _field("description"),
+    _field("timezone"),
+    _field("dialect"),
+    _field("dst"),
+    _field("starts_at", "starts_us"),
+    _field("ends_at", "ends_us"),
+    _field("calendar"),
+    _field("on_closed"),
+    _field("webhook.method"),
+    _field("webhook.headers"),
+    _field("webhook.body"),
+    _field("webhook.auth"),
+    _field("webhook.success_codes"),
+    _field("webhook.status_url"),
+    _field("webhook.cloudevent"),
+    _field("webhook.connection"),
+    _field("webhook.retry_codes"),
+    _field("webhook.follow_redirects"),
+    _field("webhook.signing_keys"),
+    _field("webhook.accepted"),
+    _field("retry_policy.max_attempts"),
+    _field("retry_policy.initial_interval", "retry_policy.initial_interval_us"),
+    _field("retry_policy.max_interval", "retry_policy.max_interval_us"),
+    _field("retry_policy.multiplier"),
+    _field("timeout", "timeout_us"),
+    _field("concurrency"),
+    _field("guarantee"),
+    _field("missed_run_policy"),
+    _field("catch_up_window", "catch_up_us"),
+    _field("tags"),
+    _field("window", "window_us"),
+    _field("window_start"),
+    _field("semaphores"),
+    _field("on_full"),
+    _field("after_last_run"),
+    _field("dependencies"),
+    _field("region_config"),
+)
+_values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
+    *(field.attribute for field in FIELDS)
+)
+ALWAYS_SHOWN_FIELDS: Final = ("name", "namespace", "schedule", "enabled")
+"""The fields that every job document shows, whether or not the user set them."""
+_POLICY: Final = "retry_policy"
+_READ_BACK: Final = "updated_at"
+"""The field that marks a document as read back from the API, with all defaults filled in."""
+_ORIGIN: Final = re.compile(r"[^/]*//[^/?#]*")
+
+
+def explicit_field_markers(
+    document: Mapping[str, Any],
+    spec: JobSpec,
+    stored: JobSpec | None = None,
+    said: Mapping[str, Any] | None = None,
+) -> tuple[str, ...]:
+    """Compute `JobSpec.written` for a job document.
+
+    Args:
+        document: the complete job document.
+        spec: the spec parsed from the document.
+        stored: the spec of the job being replaced.
+        said: the part of the document that the user wrote, if the rest came from the stored job.
+    """
+    document = _normalize_aliases(document)
+    is_read_back = stored is not None and (said is not None or _READ_BACK in document)
+    user_document = _normalize_aliases(said) if said is not None else document
+    reads_text = not is_read_back or said is not None
+    markers = []
+    lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
+    for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
+        differs = value is not field.default and value != field.default
+        wrote = reads_text and _has_path(user_document, field.parts)
+        if not wrote and is_read_back and stored is not None:
+            wrote = (
+                _was_explicit(stored, field, value) if value == before else differs or said is None
+            )
+        if wrote is not differs:
+            markers.append(field.path if wrote else f"-{field.path}")
+        if wrote and field.parts[0] == _POLICY:
+            lacks_policy = False
+    if lacks_policy and spec.calls_a_url:
+        markers.append(NO_RETRY_POLICY)
+    return tuple(markers)
+
+
+def toggles_retry_policy(before: tuple[str, ...], after: tuple[str, ...]) -> bool:
+    """Return whether two `written` lists differ only in whether a retry policy is specified.
+
+    >>> stated = ("retry_policy.max_attempts",)
+    >>> toggles_retry_policy((NO_RETRY_POLICY,), stated), toggles_retry_policy((), stated)
+    (True, False)
+    """
+    changes = {path.removeprefix("-") for path in {*before} ^ {*after}}
+    is_about_policy = all(path.startswith(_POLICY) for path in changes)
+    return is_about_policy and _POLICY in changes and len(changes) > 1
+
+
+def _normalize_aliases(document: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Normalize a job document's field aliases, treating `dispatch.http` as `webhook`."""
+    for name in DEPENDENCY_ALIASES:
+        if name in document:
+            document = {**document, FIELD: document.get(FIELD) or document[name]}
+    dispatch = document.get("dispatch")
+    if isinstance(dispatch, Mapping) and "http" in dispatch:
+        return {**document, "webhook": dispatch["http"]}
+    return document
+
+
+def _has_path(document: Any, parts: tuple[str, ...]) -> bool:
+    for part in parts:
+        if document is None:
+            return False
+        document = document.get(part)  # the document's structure is already validated
+    return document is not None
+
+
+def _was_explicit(spec: JobSpec, field: _Field, value: Any) -> bool:
+    """Return whether the user explicitly set a stored job's field, given its value."""
+    if value is field.default or value == field.default:
+        return field.path in spec.written
+    return not spec.written or f"-{field.path}" not in spec.written
+
+
+def as_written(spec: JobSpec, enabled: bool) -> Document:
+    """Return a job's document with only the fields that the user set, and secrets redacted.
+
+    The URL's scheme and host are lower-cased, since they are case-insensitive.
+    """
+    full_document = job_document(unsaved_job(spec, enabled=enabled))
+    document = {name: full_document[name] for name in ALWAYS_SHOWN_FIELDS}
+    for field, value in zip(FIELDS, _values(spec), strict=True):
+        if not _was_explicit(spec, field, value):
+            continue
+        first, *rest = field.parts
+        if first not in full_document:
+            continue  # the job has no webhook
+        if not rest:
+            document[first] = full_document[first]
+        else:
+            document.setdefault(first, {})[rest[0]] = full_document[first][rest[0]]
+    if spec.calls_a_url:
+        url = _ORIGIN.sub(lambda match: match[0].lower(), full_document["webhook"]["url"], count=1)
+        document["webhook"] = {"url": url, **document.get("webhook", {})}
+    else:
+        document["dispatch"] = _dispatch(spec, full_document["dispatch"])
+    return document
+
+
+def _dispatch(spec: JobSpec, dispatch: Document) -> Document:
+    """Return the `dispatch` section of a non-HTTP job, without its protocol's defaults."""
+    kind = dispatch["type"]
+    if spec.target is not None:
+        explicit = {
+            name: value for name, value in dispatch[kind].items() if name in spec.target.options
+        }
+        return {"type": kind, kind: explicit}
+    usual = report_document(ReportOrder(kind=""))
+    explicit = {name: value for name, value in dispatch[kind].items() if usual.get(name) != value}
+    return {"type": kind, kind: explicit}

@@ -1,0 +1,426 @@
+"""Job definitions: what to run and when. All values are immutable, and none reads a clock."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Any, Final
+
+from msgspec import field
+
+from engine.core.ids import Instant, JobId
+from engine.core.value import Value
+from engine.model.jobs.dependencies import Dependencies
+from engine.model.jobs.region_config import RegionConfig
+from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
+from engine.timing.cron import DstPolicy
+from engine.timing.dialects import Dialect
+from engine.timing.parse import Timing, schedule_of
+from engine.timing.schedule import Schedule
+from engine.timing.windows import jittered_start
+from engine.timing.zones import find_zone
+
+SECOND_US = 1_000_000
+COMMAND: Final = "command"
+"""The protocol of jobs that run a shell command."""
+HEARTBEAT: Final = "heartbeat"
+"""The protocol of jobs that run outside Chronos and report by pinging it."""
+WORKFLOW: Final = "workflow"
+"""The protocol of jobs that run a graph of steps."""
+COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"})
+"""The protocols that start a process, which may run for days."""
+CALL_TIMEOUT_US_MAX: Final = 24 * 3600 * SECOND_US
+"""The longest timeout of a job that is neither a command nor a workflow."""
+COMMAND_ATTEMPTS: Final = 1
+COMMAND_TIMEOUT: Final = "24h"
+"""Defaults for a new command job in the console and the assistant, but not in the REST API."""
+
+
+class Concurrency(StrEnum):
+    """What happens at a fire time while an earlier run of the same job is unfinished."""
+
+    ALLOW = "allow"
+    FORBID = "forbid"
+    REPLACE = "replace"
+    QUEUE = "queue"
+
+
+QUEUED_RUNS_MAX: Final = 100
+"""The most runs that wait behind the first open run of a job with `concurrency: queue`."""
+
+
+class MissedRunPolicy(StrEnum):
+    """What happens to fire times that passed while the scheduler could not process them."""
+
+    IGNORE = "ignore"
+    EXECUTE_ONE = "execute_one"
+    EXECUTE_ALL = "execute_all"
+
+
+class WhenFull(StrEnum):
+    """What happens at a fire time if a semaphore or a namespace quota has no capacity left."""
+
+    WAIT = "wait"
+    SKIP = "skip"
+
+
+class AfterLastRun(StrEnum):
+    """What happens to a job with no more fire times once its last run has finished."""
+
+    KEEP = "keep"
+    DELETE = "delete"
+
+
+class WindowStart(StrEnum):
+    """How a job's start time is chosen within its start window.
+
+    - DRAWN: at a random moment for each fire time, which spreads the load of many jobs.
+    - FIXED: at the fire time; the balancer may move the job within the window.
+    """
+
+    DRAWN = "drawn"
+    FIXED = "fixed"
+
+
+class Guarantee(StrEnum):
+    """The delivery guarantee: what to do if it is unknown whether an attempt took effect.
+
+    That is the case if the dispatcher was lost, the attempt timed out, or the connection broke
+    after sending began. If the target responded, the outcome is known and the retry policy applies.
+
+    - AT_LEAST_ONCE: send the request again with the same execution ID.
+    - AT_MOST_ONCE: do not send it again; the run ends as `unknown`.
+    - EFFECT_ONCE: check with the target, and send it again only if the target has not seen it.
+    """
+
+    AT_LEAST_ONCE = "at_least_once"
+    AT_MOST_ONCE = "at_most_once"
+    EFFECT_ONCE = "effect_once"
+
+
+class RetryPolicy(Value, frozen=True, kw_only=True):
+    """The attempt limit and backoff for retrying a failed run; intervals are microseconds."""
+
+    max_attempts: int = 3
+    initial_interval_us: int = SECOND_US
+    max_interval_us: int = 60 * SECOND_US
+    multiplier: float = 2.0
+
+
+class WebhookAuth(Value, frozen=True, kw_only=True):
+    """Credentials of a webhook; `type` is basic, bearer or api_key."""
+
+    type: str
+    username: str = ""
+    password: str = ""
+    token: str = ""
+    api_key: str = ""
+    header: str = "X-API-Key"
+
+
+class Acceptance(Value, frozen=True, kw_only=True):
+    """Time limits for a target that keeps working after responding `202 Accepted`.
+
+    `timeout_us` limits the total time, and `silence_us` the time without a report (0 for no limit).
+    """
+
+    timeout_us: int = 3600 * SECOND_US
+    silence_us: int = 0
+
+
+class Webhook(Value, frozen=True, kw_only=True):
+    """The HTTP request that a job sends.
+
+    Attributes:
+        success_codes: single status codes (int) and ranges ("200-299").
+        status_url: a URL that reports whether the target has seen a run, whose ID replaces
+            `{execution_id}`. A bare path is relative to the host of `url`.
+        cloudevent: the attributes of the CloudEvent as which each run is sent.
+        connection: a connection as `namespace/name`. If set, `url` and `status_url` are paths under
+            the connection's URL.
+        retry_codes: the status codes to retry; by default, all that may be temporary.
+        follow_redirects: None uses the node's setting.
+        signing_keys: the names of secrets, each of which signs the request.
+        accepted: if set, a 202 response means that the target has not finished yet.
+    """
+
+    url: str
+    method: str = "GET"
+    headers: dict[str, str] = field(default_factory=dict)
+    body: str = ""
+    auth: WebhookAuth | None = None
+    success_codes: tuple[int | str, ...] = ("200-299",)
+    status_url: str = ""
+    cloudevent: dict[str, str] | None = None
+    connection: str = ""
+    retry_codes: tuple[int | str, ...] = ()
+    follow_redirects: bool | None = None
+    signing_keys: tuple[str, ...] = ()
+    accepted: Acceptance | None = None
+
+
+class ReportOrder(Value, frozen=True, kw_only=True):
+    """The settings of a report job: the kind of report, and the runs that it covers.
+
+    The report covers the `span_us` microseconds before the fire time, measured in the job's time
+    zone. Empty filters match all runs, and the tag value "" matches any value.
+    """
+
+    kind: str
+    span_us: int = 7 * 86_400 * SECOND_US
+    namespace: str = ""
+    job: str = ""
+    tags: dict[str, str] = field(default_factory=dict)
+    slo: float = 0.99
+
+
+class Target(Value, frozen=True, kw_only=True):
+    """The target of a job that uses a protocol other than HTTP.
+
+    `options` holds what the user wrote, without defaults. `address` and `method` are recorded in
+    the history instead of a URL and an HTTP method.
+    """
+
+    protocol: str
+    options: dict[str, Any] = field(default_factory=dict)
+    address: str = ""
+    method: str = ""
+
+
+NO_RETRY_POLICY = "-retry_policy"
+"""The marker in `JobSpec.written` for a job whose user specified no retry policy.
+
+Such a job does not retry an HTTP response that will not change. Jobs stored by earlier releases
+lack the marker, because they may have specified a policy.
+"""
+
+
+class JobSpec(Value, frozen=True, kw_only=True):
+    """A validated job definition, shared by the REST API, YAML files, CLI and console.
+
+    Each run calls `webhook`, unless `report` or `target` is set. The defaults must match what an
+    old log entry means when it omits a field.
+
+    Attributes:
+        window_us: how long after its fire time the job may start.
+        window_start: whether to start at a random moment in the window or leave that to the
+            balancer.
+        catch_up_us: missed fire times older than this are not caught up; None means no limit.
+        calendar: the name of the calendar that the job observes, if any.
+        on_closed: what happens to fire times during that calendar's closures.
+        secrets: the secrets that the webhook refers to, each as `namespace/name`.
+        semaphores: the semaphores from which each run takes a permit, each as `namespace/name`.
+        dependencies: the other jobs that this job waits for.
+        region_config: the regions in which the job may run.
+        written: details of what the user wrote that the values alone do not show.
+        steps: the requests of a workflow's inline steps, by node.
+        has_escapes: set if the request contains escaped literal text such as `${!secret:NAME}`.
+    """
+
+    name: str
+    namespace: str = "default"
+    description: str = ""
+    schedule: str
+    timezone: str = "UTC"
+    webhook: Webhook = Webhook(url="")
+    report: ReportOrder | None = None
+    target: Target | None = None
+    retry_policy: RetryPolicy = RetryPolicy()
+    timeout_us: int = 300 * SECOND_US
+    concurrency: Concurrency = Concurrency.FORBID
+    missed_run_policy: MissedRunPolicy = MissedRunPolicy.EXECUTE_ONE
+    tags: dict[str, str] = field(default_factory=dict)
+    window_us: int = 0
+    window_start: WindowStart = WindowStart.FIXED
+    dialect: Dialect = Dialect.DEBIAN
+    dst: DstPolicy = DstPolicy.DEBIAN
+    starts_us: Instant | None = None
+    ends_us: Instant | None = None
+    catch_up_us: int | None = None
+    calendar: str = ""
+    on_closed: ClosedRule = ClosedRule.SKIP
+    guarantee: Guarantee = Guarantee.AT_LEAST_ONCE
+    secrets: tuple[str, ...] = ()
+    semaphores: tuple[str, ...] = ()
+    on_full: WhenFull = WhenFull.WAIT
+    after_last_run: AfterLastRun = AfterLastRun.KEEP
+    dependencies: Dependencies | None = None
+    region_config: RegionConfig | None = None
+    written: tuple[str, ...] = ()
+    steps: dict[str, JobSpec] = field(default_factory=dict)
+    has_escapes: bool = False
+
+    def fires(self, key: str, closures: Closures | None) -> Schedule:
+        """Return the schedule of a job with this spec, whether or not the job is enabled.
+
+        Args:
+            key: the job's ID.
+            closures: the closures of the job's calendar, or None if it observes no calendar.
+
+        Raises:
+            InvalidDocument: the timing settings are invalid.
+        """
+        schedule = schedule_of(self.timing, key)
+        if closures is None:
+            return schedule
+        return CalendarSchedule(schedule, closures, self.on_closed, find_zone(self.timezone))
+
+    def has_same_fire_times(self, other: JobSpec) -> bool:
+        """Return whether both specs produce the same fire times for the same job ID."""
+        own_timing, other_timing = (
+            (spec.timing, spec.calendar, spec.on_closed if spec.calendar else None)
+            for spec in (self, other)
+        )
+        return own_timing == other_timing
+
+    def has_same_request(self, other: JobSpec) -> bool:
+        """Return whether both specs have the same webhook, report and target."""
+        return (self.webhook, self.report, self.target) == (
+            other.webhook,
+            other.report,
+            other.target,
+        )
+
+    @property
+    def timing(self) -> Timing:
+        """The settings that determine when the job fires, apart from its ID."""
+        return Timing(
+            text=self.schedule,
+            timezone=self.timezone,
+            dialect=self.dialect,
+            dst=self.dst,
+            starts_us=self.starts_us,
+            ends_us=self.ends_us,
+        )
+
+    @property
+    def depends_on(self) -> tuple[str, ...]:
+        """The jobs that this job waits for, as `namespace/name`."""
+        return self.dependencies.depends_on if self.dependencies else ()
+
+    @property
+    def protocol(self) -> str:
+        """The name of the protocol used to dispatch the job's attempts."""
+        if self.target:
+            return self.target.protocol
+        return "report" if self.report else "http"
+
+    @property
+    def calls_a_url(self) -> bool:
+        """Whether the job's runs are HTTP requests."""
+        return self.protocol == "http"
+
+    @property
+    def runs_elsewhere(self) -> bool:
+        """Whether this is a heartbeat job, which runs externally and is never dispatched."""
+        return self.target is not None and self.target.protocol == HEARTBEAT
+
+    @property
+    def is_workflow(self) -> bool:
+        """Whether the job is a workflow."""
+        return self.target is not None and self.target.protocol == WORKFLOW
+
+    @property
+    def has_target(self) -> bool:
+        """Whether the job calls a target itself, unlike heartbeat jobs and workflows."""
+        return not (self.runs_elsewhere or self.is_workflow)
+
+    @property
+    def parts(self) -> tuple[JobSpec, ...]:
+        """The specs of all requests that the job sends: its own, or those of its steps."""
+        return tuple(self.steps.values()) if self.is_workflow else (self,)
+
+    @property
+    def has_at_most_once_request(self) -> bool:
+        """Whether the job's own request, or that of any of its steps, is `at_most_once`."""
+        return any(part.guarantee is Guarantee.AT_MOST_ONCE for part in (self, *self.parts))
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """The labels, such as `host=db1`, of the job's worker; empty if the leader runs the job."""
+        if self.target is None or self.target.protocol != COMMAND:
+            return ()
+        labels = self.target.options.get("labels") or {}
+        return tuple(sorted(f"{name}={value}" for name, value in labels.items()))
+
+    @property
+    def url(self) -> str:
+        """The job's target address: a URL, "report:weekly", or "http:etl/name/run".
+
+        The last form is a path under a connection.
+        """
+        if self.target:
+            return self.target.address
+        if self.report:
+            return f"report:{self.report.kind}"
+        webhook = self.webhook
+        return f"http:{webhook.connection}{webhook.url}" if webhook.connection else webhook.url
+
+    @property
+    def connection(self) -> str:
+        """The connection that the job uses, as `namespace/name`; empty if it uses none."""
+        if self.target is None:
+            return self.webhook.connection
+        name = self.target.options.get("connection", "")
+        return f"{self.namespace}/{name}" if name and "/" not in name else name
+
+    @property
+    def method(self) -> str:
+        """The method used to call the target, such as an HTTP method, or "WRITE" for a report."""
+        if self.target:
+            return self.target.method
+        return "WRITE" if self.report else self.webhook.method
+
+
+class Job(Value, frozen=True, kw_only=True):
+    """A job stored in the cluster: its spec, ID and version information.
+
+    `version` counts every edit. `generation` counts edits of the schedule, so that a fire time of
+    an old schedule is never claimed again. `ping_key` is the random UUID in a heartbeat job's ping
+    URL. It is empty for jobs created before log format level 4, whose UUID is derived from their
+    ID.
+    """
+
+    id: JobId
+    spec: JobSpec
+    enabled: bool
+    version: int
+    generation: int
+    created_at: Instant
+    updated_at: Instant
+    updated_by: str
+    ping_key: str = ""
+
+    def planned_start(self, fire_us: Instant) -> Instant:
+        """Return when a fire time's run should start: at that time, or later in the window."""
+        spec = self.spec
+        if not spec.window_us or spec.window_start is WindowStart.FIXED:
+            return fire_us
+        return jittered_start(self.id, fire_us, spec.window_us)
+
+    @property
+    def name(self) -> str:
+        """The job's name, unique within its namespace."""
+        return self.spec.name
+
+    @property
+    def namespace(self) -> str:
+        """The namespace that contains the job."""
+        return self.spec.namespace
+
+
+def unsaved_job(spec: JobSpec, *, enabled: bool = True, at: Instant = 0, job_id: JobId = "") -> Job:
+    """Wrap a spec in a job that is not stored, to preview it or send its request."""
+    return Job(
+        id=job_id,
+        spec=spec,
+        enabled=enabled,
+        version=0,
+        generation=0,
+        created_at=at,
+        updated_at=at,
+        updated_by="",
+    )
+
+
+Document = dict[str, Any]
+"""A JSON object in the form that users read and write."""

@@ -1,0 +1,116 @@
+"""Parses the change that a user requests for a replay, validating it like a job.
+
+A replay therefore cannot send anything that a job could not. A secret that is shown as `***` and
+submitted unchanged keeps its stored value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from msgspec import structs
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import revealed_body
+from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.job import Job
+from engine.model.runs.change import FIELDS, REQUEST_FIELDS, job_with_change
+from engine.model.runs.execution import Change
+from engine.model.runs.target_change import parse_target_change
+from engine.model.validation.request_checks import malformed_references
+
+_HINT: Final = 'e.g. {"body": "{}"}; any of ' + ", ".join(FIELDS)
+
+
+def parse_change(document: Any, job: Job) -> Change:
+    """Parse and validate the change for a replay. `***` keeps a secret that the job stores.
+
+    Args:
+        document: any of url, method, headers (the whole set), body, and timeout ("30s"). For
+            protocols other than HTTP, see `parse_target_change`.
+        job: the job that is run again.
+
+    Raises:
+        InvalidDocument: one problem for each error, with a field path that starts with `change`.
+    """
+    change = _read_change(document, job)
+    stored = {*malformed_references(job.spec)}
+    problems = [
+        replace(problem, field=f"change.{problem.field}")
+        for problem in malformed_references(job_with_change(job, change).spec)
+        if problem not in stored
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return change
+
+
+def _read_change(document: Any, job: Job) -> Change:
+    if not isinstance(document, Mapping):
+        raise InvalidDocument([Problem("change", "is not an object", _HINT)])
+    if job.spec.is_workflow:
+        reason, hint = (
+            "is not supported for a workflow",
+            "to use other inputs, run chronosctl workflow restart",
+        )
+        raise InvalidDocument([Problem("change", reason, hint)])
+    if job.spec.target is not None and not job.spec.runs_elsewhere:
+        return parse_target_change(document, job)
+    problems = [
+        Problem(f"change.{str(name)[:60]}", "is not a known field", "one of " + ", ".join(FIELDS))
+        for name in document
+        if name not in FIELDS
+    ]
+    problems += [
+        Problem(f"change.{name}", "is null", "leave it out to keep what the job sends")
+        for name in FIELDS
+        if name in document and document[name] is None
+    ]
+    if not job.spec.calls_a_url:
+        reason, hint = (
+            "cannot be changed because the job does not call a URL",
+            "only the timeout can be changed",
+        )
+        problems += [
+            Problem(f"change.{name}", reason, hint) for name in REQUEST_FIELDS if name in document
+        ]
+    if not document:
+        problems.append(Problem("change", "changes nothing", _HINT))
+    if problems:
+        raise InvalidDocument(problems)
+    checked = _validated_job(document, job)
+    webhook = checked.spec.webhook
+    body, missing = revealed_body(webhook.body, job.spec.webhook.body)
+    if "body" in document and missing:
+        reason = f"has a redacted {missing[0]}, and nothing is stored for it"
+        raise InvalidDocument([Problem("change.body", reason, "the real value instead of ***")])
+    return Change(
+        url=webhook.url if "url" in document else None,
+        method=webhook.method if "method" in document else None,
+        headers=dict(webhook.headers) if "headers" in document else None,
+        body=body if "body" in document else None,
+        timeout_us=checked.spec.timeout_us if "timeout" in document else None,
+    )
+
+
+def _validated_job(document: Mapping[str, Any], job: Job) -> Job:
+    """Apply a change to the job's document, and validate the result with the job parser."""
+    merged_document = job_document(job)
+    if job.spec.calls_a_url:
+        merged_document["webhook"] |= {
+            name: document[name] for name in REQUEST_FIELDS if name in document
+        }
+    if "timeout" in document:
+        merged_document["timeout"] = document["timeout"]
+    try:
+        spec, _ = parse_job(merged_document, job)
+    except InvalidDocument as error:
+        raise InvalidDocument(
+            [
+                replace(problem, field=f"change.{problem.field.removeprefix('webhook.')}")
+                for problem in error.problems
+            ]
+        ) from None
+    return structs.replace(job, spec=spec)

@@ -1,0 +1,225 @@
+"""Parsing and validation of runs that finished in another system and are being imported.
+
+The functions are pure: the caller passes the current time, and job names are not looked up.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+from engine.core.clock import SECOND_US, from_datetime, rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.model.runs.execution import Status, Trigger
+
+FIELDS: Final = (
+    "job_id",
+    "job_name",
+    "namespace",
+    "scheduled_time",
+    "started_at",
+    "completed_at",
+    "status",
+    "attempts",
+    "status_code",
+    "error",
+    "trigger",
+    "run_id",
+)
+STATUSES: Final = tuple(s.value for s in Status if s not in (Status.PENDING, Status.RUNNING))
+TRIGGERS: Final = tuple(trigger.value for trigger in Trigger)
+NAME_MAX: Final = 128
+ERROR_MAX: Final = 2_000
+RUN_ID_MAX: Final = 500
+NUMBER_MAX: Final = 1_000_000
+CLOCK_SKEW_MAX_US: Final = 60 * SECOND_US
+_JOINERS: Final = dict.fromkeys((0x200C, 0x200D))
+"""Zero-width joiners and non-joiners, which occur in Persian and Hindi words and in emoji."""
+_TIME_HINT: Final = "an RFC 3339 time with a UTC offset, such as 2026-01-31T09:00:00Z"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FinishedRun:
+    """A finished run that is imported from another system.
+
+    Attributes:
+        job_id: set if the job was identified by its ID.
+        run_id: the other system's identifier, which distinguishes runs with the same job and time.
+        is_fire_time: whether `scheduled_us` was given explicitly. A job has only one run per fire
+            time.
+    """
+
+    namespace: str
+    name: str
+    scheduled_us: Instant
+    started_us: Instant | None
+    completed_us: Instant
+    status: Status
+    trigger: Trigger = Trigger.SCHEDULE
+    attempts: int = 1
+    status_code: int = 0
+    error: str = ""
+    job_id: str = ""
+    run_id: str = ""
+    is_fire_time: bool = False
+
+
+def parse_finished(document: object, now_us: Instant, namespace: str = "default") -> FinishedRun:
+    """Parse and validate a document that describes a finished run.
+
+    `scheduled_time` defaults to the start time, or to the completion time if the start is unknown.
+
+    >>> parse_finished({"job_name": "shop/orders", "status": "success",
+    ...     "completed_at": "2026-01-31T09:00:00Z"}, 1 << 60).namespace
+    'shop'
+
+    Args:
+        document: an object with the fields in `FIELDS`.
+        now_us: the current time. Runs must have ended by then, allowing one minute of clock skew.
+        namespace: the namespace for a job name that has none.
+
+    Raises:
+        InvalidDocument: lists every problem in the document.
+    """
+    if not isinstance(document, Mapping):
+        raise InvalidDocument([Problem("", "is not an object", 'such as {"job_name": ...}')])
+    reader = _Reader(document)
+    job_id, space, name = reader.job(namespace)
+    completed = reader.time("completed_at")
+    if completed is None:
+        reader.fault("completed_at", "is missing", "give the time when it ended: " + _TIME_HINT)
+    started = reader.time("started_at")
+    scheduled = reader.time("scheduled_time")
+    status = reader.word("status", STATUSES, None)
+    trigger = reader.word("trigger", TRIGGERS, Trigger.SCHEDULE.value)
+    attempts = reader.number("attempts", 0 if started is None else 1)
+    status_code = reader.number("status_code", 0)
+    error = reader.text("error")
+    run_id = reader.text("run_id")
+    if len(run_id) > RUN_ID_MAX:
+        reader.fault(
+            "run_id", f"is longer than {RUN_ID_MAX} characters", "use a short name or number"
+        )
+    if completed is not None:
+        reader.order(scheduled, started, completed, now_us)
+    if reader.problems or completed is None:
+        raise InvalidDocument(reader.problems)
+    return FinishedRun(
+        job_id=job_id,
+        namespace=space,
+        name=name,
+        scheduled_us=_first(scheduled, started, completed),
+        started_us=started,
+        completed_us=completed,
+        status=Status(status),
+        trigger=Trigger(trigger),
+        attempts=attempts,
+        status_code=status_code,
+        run_id=run_id,
+        is_fire_time=scheduled is not None,
+        error=error if len(error) <= ERROR_MAX else error[: ERROR_MAX - 1] + "…",
+    )
+
+
+def _first(*instants: Instant | None) -> Instant:
+    return next(instant for instant in instants if instant is not None)
+
+
+class _Reader:
+    """Reads the fields of a finished run's document and collects validation problems."""
+
+    def __init__(self, document: Mapping[Any, Any]):
+        self.document = document
+        self.problems = [
+            Problem(_short_repr(key), "is not a known field", "one of " + ", ".join(FIELDS))
+            for key in document
+            if key not in FIELDS
+        ]
+
+    def fault(self, field: str, reason: str, hint: str = "") -> None:
+        self.problems.append(Problem(field, reason, hint))
+
+    def text(self, field: str) -> str:
+        value = self.document.get(field)
+        if value is None:
+            return ""
+        if not isinstance(value, str):
+            self.fault(field, f"{_short_repr(value)} is not text", "a string")
+            return ""
+        return value
+
+    def job(self, namespace: str) -> tuple[str, str, str]:
+        job_id, name, space = (self.text(key) for key in ("job_id", "job_name", "namespace"))
+        if job_id:
+            return job_id, space or namespace, name
+        if not name.strip():
+            self.fault(
+                "job_name", "is missing", "give the job's name, or job_id for a job in this cluster"
+            )
+            return "", "", ""
+        if "/" in name and not space:
+            space, _, name = name.partition("/")
+        for field, text in (("job_name", name), ("namespace", space or namespace)):
+            if (
+                not 1 <= len(text) <= NAME_MAX
+                or "/" in text
+                or not text.translate(_JOINERS).isprintable()
+            ):
+                hint = f"use 1 to {NAME_MAX} printable characters and no slash"
+                self.fault(field, f"{_short_repr(text)} is not a name", hint)
+        return "", space or namespace, name
+
+    def time(self, field: str) -> Instant | None:
+        value = self.document.get(field)
+        if value is None or value == "":
+            return None
+        try:
+            return from_datetime(datetime.fromisoformat(value))
+        except (ValueError, TypeError, OverflowError):
+            self.fault(field, f"{_short_repr(value)} is not a time", _TIME_HINT)
+            return None
+
+    def word(self, field: str, choices: tuple[str, ...], default: str | None) -> str:
+        value = self.document.get(field)
+        if value in (None, "") and default is not None:
+            return default
+        if value not in choices:
+            reason = (
+                "is missing" if value in (None, "") else f"{_short_repr(value)} is not a {field}"
+            )
+            self.fault(field, reason, "one of " + ", ".join(choices))
+            return ""
+        return str(value)
+
+    def number(self, field: str, default: int) -> int:
+        value = self.document.get(field)
+        if value is None:
+            return default
+        if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= NUMBER_MAX:
+            self.fault(field, f"{_short_repr(value)} is not a count", f"0 to {NUMBER_MAX}")
+            return default
+        return value
+
+    def order(
+        self, scheduled: Instant | None, started: Instant | None, completed: Instant, now: Instant
+    ) -> None:
+        if completed < 0:
+            self.fault("completed_at", "lies before 1970", "give the time when it ended")
+        if completed > now + CLOCK_SKEW_MAX_US:
+            reason = f"{rfc3339(completed)} is in the future"
+            self.fault("completed_at", reason, "only finished runs can be imported")
+        if started is not None and not 0 <= started <= completed:
+            self.fault("started_at", "is after the end of the run", "started_at <= completed_at")
+        if scheduled is not None:
+            latest = completed if started is None else started + CLOCK_SKEW_MAX_US
+            if not 0 <= scheduled <= latest:
+                hint = "scheduled_time <= started_at"
+                self.fault("scheduled_time", "is after the start of the run", hint)
+
+
+def _short_repr(value: object) -> str:
+    text = repr(value)
+    return text if len(text) <= 60 else text[:57] + "..."

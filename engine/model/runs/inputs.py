@@ -1,0 +1,242 @@
+"""Run inputs: validates the expressions in a job's request and substitutes their values.
+
+Only workflow steps and runs started by events have input values; other runs send the text
+literally. A value must never become code or choose the server, so expressions are not allowed in
+shell commands, SQL statements or the host of a URL. Values are escaped for their destination, and
+`join_values` keeps them from being read as secret references later.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from engine.core.errors import Problem
+from engine.model.credentials.references import REFERENCE, body_escaper, join_values
+from engine.model.expressions.expression import (
+    EXPRESSION,
+    ExpressionError,
+    as_text,
+    check,
+    evaluate,
+    expressions_in,
+    interpolate,
+    json_pieces_of,
+    pieces_of,
+    url_pieces_of,
+)
+from engine.model.jobs.job import JobSpec, Target
+from engine.model.runs.execution import Change, Trigger
+from engine.model.runs.public_request import SERVER_OPTIONS
+from engine.model.targets import PROTOCOLS, Options
+from engine.model.validation.checked import problem_of
+from engine.model.validation.texts import map_texts, request_texts, texts_in
+
+MARK: Final = "${{"
+_SINGLE_EXPRESSION: Final = re.compile(r"\s*\$\{\{((?:(?!\}\}).)*)\}\}\s*", re.DOTALL)
+_PLACEHOLDER: Final = re.compile(f"{EXPRESSION.pattern}|{REFERENCE.pattern}", re.DOTALL)
+_CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
+"""The options that contain code, each mapped to the option in which to pass values instead."""
+
+
+def takes_values(spec: JobSpec) -> bool:
+    """Return whether a job's request contains expressions."""
+    return any(MARK in text for _, text in _texts(spec))
+
+
+def lacks_values(spec: JobSpec, trigger: str) -> bool:
+    """Return whether repeating a run with this trigger would send unevaluated expressions.
+
+    A scheduled run never had input values, so repeating it sends the same text.
+    """
+    had_none = trigger in (Trigger.SCHEDULE, Trigger.BACKFILL)
+    return not had_none and not spec.is_workflow and takes_values(spec)
+
+
+def expression_problems(spec: JobSpec) -> Iterator[Problem]:
+    """Yield a problem for each invalid or disallowed expression in a job's request."""
+    for field, text in _texts(spec):
+        if MARK not in text:
+            continue
+        name = field.partition(".")[0]
+        host = text.partition("://")[2].partition("/")[0]
+        if name in CODE:
+            yield Problem(
+                field,
+                "is code, so it cannot contain an expression",
+                f"pass the value in {CODE[name]}",
+            )
+        elif name in SERVER_OPTIONS and (spec.target is not None or MARK in host):
+            yield Problem(
+                field, "has an expression in the server's address", "write the address literally"
+            )
+        for expression in expressions_in(text):
+            try:
+                check(expression)
+            except ExpressionError as error:
+                yield Problem(field, str(error))
+
+
+def unsafe_expressions(spec: JobSpec) -> Iterator[Problem]:
+    """Yield a problem for each expression that a shell would run or that names a secret."""
+    texts = [(field, text) for field, text in _texts(spec) if MARK in text]
+    for field, text in texts:
+        if any(map(REFERENCE.search, expressions_in(text))):
+            reason = "has a secret reference inside an expression, where it is not resolved"
+            yield Problem(field, reason, "move the reference out of ${{ }}")
+    if not texts or spec.target is None:
+        return
+    from engine.model.expressions.command_lines import (
+        shell_scripts,  # imported late: few jobs need it
+    )
+
+    try:
+        options = _with_split_lines(spec.target)
+    except ExpressionError as error:
+        yield Problem(
+            "command", f"cannot be split into arguments: {error}", "write the arguments as a list"
+        )
+        return
+    for field, script in shell_scripts(options):
+        if MARK in script:
+            reason = "has an expression in a shell script, which would run its value"
+            yield Problem(field, reason, f"pass the value in {CODE['run']}")
+
+
+def evaluate_request(spec: JobSpec, variables: Mapping[str, Any]) -> Change | None:
+    """Evaluate the expressions in a job's request and return the overrides for one run.
+
+    Return None if the request has no expressions.
+
+    Args:
+        spec: the job's definition.
+        variables: the variables available to the expressions, by name.
+
+    Raises:
+        ExpressionError: an expression cannot be evaluated, or its value is not valid in that field.
+    """
+    if not takes_values(spec):
+        return None
+    for problem in unsafe_expressions(spec):
+        raise ExpressionError(f"{problem.field} {problem.reason}; {problem.hint}")
+    if spec.target is None:
+        return _interpolate_webhook(spec, variables)
+    kind = PROTOCOLS.get(spec.target.protocol)
+    if kind is None:
+        raise ExpressionError(f"this node does not support the protocol {spec.target.protocol}")
+    written, fill = spec.target.options, partial(_interpolate_option, kind, variables)
+    options = written | {
+        name: map_texts(value, fill, name)
+        for name, value in _with_split_lines(spec.target).items()
+        if name not in (*SERVER_OPTIONS, *CODE) and any(MARK in text for _, text in texts_in(value))
+    }
+    try:
+        checked = kind.model_validate(options)
+    except ValidationError as error:
+        first_problem = problem_of(error.errors()[0], kind)
+        raise ExpressionError(f"{first_problem.field} {first_problem.reason}") from None
+    differing = {name: value for name, value in options.items() if value != written[name]}
+    url = checked.address
+    return Change(options=differing, url=None if url == spec.target.address else url)
+
+
+def resolve_expressions(written: Any, variables: Mapping[str, Any]) -> Any:
+    """Evaluate the expressions in a nested value.
+
+    A string that consists of a single expression becomes that expression's value, with its type.
+
+    >>> resolve_expressions({"a": "${{ inputs.n }}", "b": "n${{ inputs.n }}"}, {"inputs": {"n": 2}})
+    {'a': 2, 'b': 'n2'}
+    """
+    if isinstance(written, str):
+        if (alone := _SINGLE_EXPRESSION.fullmatch(written)) is not None:
+            return evaluate(alone[1], variables)
+        return interpolate(written, variables) if MARK in written else written
+    if isinstance(written, Mapping):
+        return {name: resolve_expressions(child, variables) for name, child in written.items()}
+    if isinstance(written, list | tuple):
+        return [resolve_expressions(child, variables) for child in written]
+    return written
+
+
+def _interpolate_webhook(spec: JobSpec, known: Mapping[str, Any]) -> Change:
+    webhook = spec.webhook
+    headers = {
+        name: _interpolate_header(name, text, known) for name, text in webhook.headers.items()
+    }
+    url = join_values(url_pieces_of(webhook.url, known))
+    return Change(
+        url=None if url == webhook.url else url,
+        headers=None if headers == webhook.headers else headers,
+        body=_interpolate_body(webhook.body, webhook.headers, known)
+        if MARK in webhook.body
+        else None,
+    )
+
+
+def _interpolate_header(name: str, text: str, variables: Mapping[str, Any]) -> str:
+    pieces = pieces_of(text, variables)
+    if any(map(_CONTROL.search, pieces[1::2])):
+        raise ExpressionError(
+            f"the header {name} would have a line break or another control character"
+        )
+    return join_values(pieces)
+
+
+def _interpolate_body(body: str, headers: Mapping[str, str], variables: Mapping[str, Any]) -> str:
+    """Substitute expression values into a request body, escaped for the body's format."""
+    if body.lstrip().startswith(("{", "[", '"')):
+        return join_values(json_pieces_of(body, variables))
+    return join_values(pieces_of(body, variables, body_escaper(body, headers)))
+
+
+def _interpolate_option(
+    kind: type[Options], variables: Mapping[str, Any], field: str, text: str
+) -> Any:
+    """Substitute expression values into one string of a protocol's options."""
+    if MARK not in text:
+        return text
+    if (
+        field.partition(".")[0] in kind.TYPED
+        and (alone := _SINGLE_EXPRESSION.fullmatch(text)) is not None
+    ):
+        value = evaluate(alone[1], variables)
+        is_typed = value is None or isinstance(value, bool)
+        return value if is_typed else join_values(["", as_text(value)])
+    if is_expanded := kind.expands_dollars(field):
+        from engine.model.expressions.dollar_expansion import (  # rarely needed
+            escape_dollars,
+            isolate,
+        )
+
+        text = isolate(text, _PLACEHOLDER)
+    pieces = (
+        json_pieces_of(text, variables) if text.lstrip()[:1] in "{[" else pieces_of(text, variables)
+    )
+    if is_expanded:
+        pieces[1::2] = map(escape_dollars, pieces[1::2])
+    return join_values(pieces)
+
+
+def _with_split_lines(target: Target) -> dict[str, Any]:
+    """Return a target's options with command lines split, so values cannot add arguments."""
+    from engine.model.expressions.command_lines import split_line  # imported late: few jobs need it
+
+    lines = PROTOCOLS.get(target.protocol, Options).COMMAND_LINES
+    return {
+        name: split_line(value) if name in lines and isinstance(value, str) else value
+        for name, value in target.options.items()
+    }
+
+
+def _texts(spec: JobSpec) -> Iterator[tuple[str, str]]:
+    """Return the strings of a request that may contain expressions; credentials may not."""
+    texts = request_texts(spec)
+    if spec.target is not None:
+        return texts
+    return (pair for pair in texts if not pair[0].startswith(("auth.", "signing_keys.")))

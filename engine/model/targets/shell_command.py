@@ -1,0 +1,168 @@
+"""Options shared by the protocols that run a shell command."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated, ClassVar, Final, TypeAlias
+
+from pydantic import Field, field_validator
+
+from engine.model.connection import connection_of
+from engine.model.credentials.redaction import is_secret_reference, is_sensitive
+from engine.model.credentials.references import REFERENCE
+from engine.model.targets import Options
+
+TEXT_MAX: Final = 64 * 1024
+OUTPUT_MAX: Final = 64 * 1024
+"""The most output that a run may store, since it is replicated through the cluster's log."""
+NAMES_MAX: Final = 100
+_VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_EXPOSED_SECRET_MESSAGE: Final = (
+    "names a secret, which every user of that machine could read in the list of "
+    "processes; pass it in env or input, or write ${! instead of ${ to leave the text to "
+    "the shell"
+)
+_SECRET_HINT: Final = "store it separately, and write ${secret:NAME}"
+_DIRECTORY_VARIABLES: Final = ("PWD", "OLDPWD")
+
+SuccessCodes: TypeAlias = Annotated[
+    tuple[Annotated[int, Field(ge=0, le=255)], ...],
+    Field(min_length=1, max_length=256, description="Exit statuses that count as success."),
+]
+OutputLimit: TypeAlias = Annotated[
+    int,
+    Field(
+        ge=0,
+        le=OUTPUT_MAX,
+        description=(
+            "How many bytes of the command's output are stored, taken from its beginning and end."
+        ),
+    ),
+]
+
+
+class Line(Options):
+    """Base options for a shell command: the command, its inputs and its success codes."""
+
+    METHOD: ClassVar[str] = "RUN"
+
+    run: Annotated[
+        str,
+        Field(
+            min_length=1,
+            max_length=TEXT_MAX,
+            description="The command, passed to the shell unchanged. It may span several lines.",
+        ),
+    ]
+    directory: Annotated[
+        str,
+        Field(
+            max_length=4_000,
+            description=("The command's working directory. Defaults to the user's home directory."),
+        ),
+    ] = ""
+    env: Annotated[
+        dict[str, str],
+        Field(
+            max_length=NAMES_MAX,
+            description="The command's environment variables. Write a secret as ${secret:NAME}.",
+        ),
+    ] = Field(default_factory=dict)
+    input: Annotated[
+        str, Field(max_length=TEXT_MAX, description="The command's standard input.")
+    ] = ""
+    shell: Annotated[
+        str,
+        Field(
+            pattern=r"^/[^\x00-\x20]+$",
+            max_length=500,
+            description=("The shell that runs the command, invoked with -c."),
+        ),
+    ] = "/bin/sh"
+    success_codes: SuccessCodes = (0,)
+    output: OutputLimit = 16 * 1024
+
+    @field_validator("run")
+    @classmethod
+    def _names_no_secret(cls, run: str) -> str:
+        if REFERENCE.search(run):
+            raise ValueError(_EXPOSED_SECRET_MESSAGE)
+        return _reject_nul(run)
+
+    @field_validator("input")
+    @classmethod
+    def _is_text(cls, text: str) -> str:
+        return _reject_nul(text)
+
+    @field_validator("env")
+    @classmethod
+    def _is_an_environment(cls, env: dict[str, str]) -> dict[str, str]:
+        return checked_variables(env, _VARIABLE)
+
+    @field_validator("directory")
+    @classmethod
+    def _is_absolute(cls, path: str) -> str:
+        return check_absolute_path(path)
+
+    @property
+    def is_login(self) -> bool:
+        """Always true, because running any shell command is equivalent to logging in."""
+        return True
+
+
+def check_absolute_path(path: str) -> str:
+    """Return a path unchanged if it is absolute or empty.
+
+    Raises:
+        ValueError: the path is not absolute.
+    """
+    if path and not is_path(path):
+        raise ValueError("is not an absolute path, such as /srv/app")
+    return path
+
+
+def checked_variables(env: dict[str, str], names: re.Pattern[str]) -> dict[str, str]:
+    """Validate environment variables and return them unchanged.
+
+    Raises:
+        ValueError: a name does not match `names`, or a value is a literal secret.
+    """
+    for name, value in env.items():
+        if not names.fullmatch(name):
+            raise ValueError(f"{name[:60]!r} is not a valid variable name")
+        if holds_secret(name, _reject_nul(value)):
+            raise ValueError(f"{name!r} holds a secret; {_SECRET_HINT}")
+    return env
+
+
+def holds_secret(name: str, value: str) -> bool:
+    """Return whether a variable holds a literal secret, judging by its name or URL password.
+
+    >>> holds_secret("PGPASSWORD", "x"), holds_secret("DB", "postgres://ann:x@db/a")
+    (True, True)
+    >>> holds_secret("PGPASSWORD", "${secret:pg}"), holds_secret("PWD", "/srv")
+    (False, False)
+    """
+    try:
+        password = connection_of(value).password
+    except ValueError:  # not a URL
+        password = ""
+    if password and not is_secret_reference(password):
+        return True
+    return (
+        is_sensitive(name)
+        and name not in _DIRECTORY_VARIABLES
+        and bool(value)
+        and not is_secret_reference(value)
+    )
+
+
+def is_path(path: str) -> bool:
+    """Return whether a string is an absolute path."""
+    return path.startswith("/") and "\x00" not in path
+
+
+def _reject_nul(text: str) -> str:
+    if "\x00" in text:
+        raise ValueError("contains a NUL character, which cannot be passed to a command")
+    return text

@@ -1,0 +1,111 @@
+"""Job templates: immutable, versioned job documents with variables to fill in."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any, Final
+
+from engine.core.ids import Instant
+from engine.model.jobs.job import Document
+
+CATEGORIES: Final = (
+    "backup",
+    "monitoring",
+    "notification",
+    "data-pipeline",
+    "maintenance",
+    "security",
+    "integration",
+    "reporting",
+)
+_VERSION: Final = re.compile(r"(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})")
+
+
+class VariableType(StrEnum):
+    """The type of a template variable."""
+
+    STRING = "string"
+    INTEGER = "integer"
+    BOOLEAN = "boolean"
+    ENUM = "enum"
+    URL = "url"
+    CRON = "cron"
+    DURATION = "duration"
+    SECRET = "secret"  # noqa: S105  # the name of a type
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Variable:
+    """A template variable. `least` and `most` limit a number, duration or string length."""
+
+    name: str
+    type: VariableType
+    title: str
+    description: str = ""
+    default: Any = None
+    required: bool = False
+    example: Any = None
+    pattern: str = ""
+    least: int | str | None = None
+    most: int | str | None = None
+    choices: tuple[str | int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Template:
+    """One version of a template. `job` is a job document with `{{variable}}` placeholders."""
+
+    category: str
+    name: str
+    version: str
+    title: str
+    job: Document
+    description: str = ""
+    icon: str = "extension"
+    tags: tuple[str, ...] = ()
+    changes: str = ""
+    documentation: str = ""
+    variables: tuple[Variable, ...] = field(default_factory=tuple)
+
+    @property
+    def ref(self) -> str:
+        """The name by which users refer to the template: `category/name`."""
+        return f"{self.category}/{self.name}"
+
+    def variable(self, name: str) -> Variable | None:
+        """Return the template's variable with this name, or None."""
+        return next((variable for variable in self.variables if variable.name == name), None)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PublishedTemplate:
+    """A stored version of a custom template, with the text that was published."""
+
+    namespace: str
+    category: str
+    name: str
+    version: str
+    text: str
+    published_at: Instant
+    published_by: str
+
+
+def template_id(namespace: str, category: str, name: str) -> str:
+    """Return the key of a custom template in the replicated state.
+
+    >>> template_id("payments", "backup", "ledger")
+    'payments/backup/ledger'
+    """
+    return f"{namespace}/{category}/{name}"
+
+
+def version_order(version: str) -> tuple[int, ...] | None:
+    """Return a template version's sort key, or None if the version is invalid.
+
+    >>> version_order("1.10.0") > version_order("1.9.3"), version_order("1.0")
+    (True, None)
+    """
+    match = _VERSION.fullmatch(version)
+    return tuple(map(int, match.groups())) if match else None

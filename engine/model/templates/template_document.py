@@ -1,0 +1,522 @@
+"""Validates template documents and the values that fill them, reporting all problems at once."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from engine.core.durations import parse_duration
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Document
+from engine.model.templates.template import (
+    CATEGORIES,
+    Template,
+    Variable,
+    VariableType,
+    version_order,
+)
+from engine.model.templates.template_rendering import (
+    PLACEHOLDER,
+    as_text,
+    placeholders,
+    render_template,
+)
+from engine.model.validation.reader import one_of
+from engine.timing.parse import parse_schedule
+
+VALUE_LENGTH_MAX: Final = 4096
+VARIABLES_MAX: Final = 40
+_TEXT_MAX: Final = 2000
+_NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
+_VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
+_ICON: Final = re.compile(r"[a-z0-9_]{1,40}")
+_KEYS: Final = (
+    *("category", "name", "version", "title", "description", "icon", "tags"),
+    *("changes", "documentation", "variables", "job"),
+)
+_VARIABLE_KEYS: Final = (
+    *("type", "title", "description", "default", "required", "example"),
+    *("pattern", "min", "max", "choices"),
+)
+_SAMPLE_VALUES: Final[Mapping[VariableType, Any]] = {
+    VariableType.STRING: "x",
+    VariableType.INTEGER: 1,
+    VariableType.BOOLEAN: True,
+    VariableType.URL: "https://example.org",
+    VariableType.CRON: "@daily",
+    VariableType.DURATION: "1m",
+    VariableType.SECRET: "x",
+}
+"""The values used to validate a template whose variables have no default or example."""
+
+
+class _ProblemCollector:
+    """Collects the validation problems of one document, each under its field path."""
+
+    def __init__(self) -> None:
+        self.problems: list[Problem] = []
+
+    def add(self, field: str, reason: str, hint: str = "") -> None:
+        self.problems.append(Problem(field, reason, hint))
+
+    def unknown(self, document: Mapping[Any, Any], allowed: Iterable[str], path: str = "") -> None:
+        for key in document:
+            if key not in allowed:
+                field = f"{path}.{key}" if path else str(key)
+                self.add(field, "is not a known field", _suggestion(key, allowed))
+
+    def text(self, document: Mapping[str, Any], key: str, path: str = "", default: str = "") -> str:
+        value = document.get(key)
+        field = f"{path}.{key}" if path else key
+        if value is None:
+            return default
+        if not isinstance(value, str):
+            self.add(field, f"{_short_repr(value)} is not text", "put it in quotes")
+            return default
+        if len(value) > _TEXT_MAX:
+            self.add(field, f"is longer than {_TEXT_MAX} characters", "shorten it")
+        return value.strip()
+
+
+def _short_repr(value: object) -> str:
+    text = repr(value)
+    return text if len(text) <= 60 else text[:57] + "..."
+
+
+def _suggestion(value: object, names: Iterable[str]) -> str:
+    candidates = list(names)
+    return one_of(value, candidates) if candidates else "remove it"
+
+
+# Templates
+
+
+def parse_template(document: object) -> Template:
+    """Parse and validate a template, including its job filled with defaults and examples.
+
+    Raises:
+        InvalidDocument: lists every problem with its field path, reason and hint.
+    """
+    if not isinstance(document, Mapping):
+        raise InvalidDocument(
+            [
+                Problem(
+                    "template", f"{_short_repr(document)} is not an object", "name: ..., job: {...}"
+                )
+            ]
+        )
+    errors = _ProblemCollector()
+    errors.unknown(document, _KEYS)
+    job = document.get("job")
+    if not isinstance(job, Mapping):
+        reason = "is missing" if job is None else f"{_short_repr(job)} is not an object"
+        errors.add("job", reason, "give a job's document, as chronosctl job get shows it")
+        job = {}
+    template = Template(
+        category=errors.text(document, "category"),
+        name=errors.text(document, "name"),
+        version=errors.text(document, "version"),
+        title=errors.text(document, "title"),
+        description=errors.text(document, "description"),
+        icon=errors.text(document, "icon", default="extension"),
+        tags=_tags(document.get("tags"), errors),
+        changes=errors.text(document, "changes"),
+        documentation=errors.text(document, "documentation"),
+        variables=tuple(_variables(document.get("variables"), errors)),
+        job=dict(job),
+    )
+    _check_metadata(template, document, errors)
+    _check_placeholders(template, errors)
+    if not errors.problems:
+        _check_job(template, errors)
+    if errors.problems:
+        raise InvalidDocument(errors.problems)
+    return template
+
+
+def _check_metadata(
+    template: Template, document: Mapping[str, Any], errors: _ProblemCollector
+) -> None:
+    def wrong(key: str, value: str, hint: str) -> None:
+        is_text = document.get(key) is None or isinstance(document[key], str)
+        if is_text:  # otherwise it has already been reported
+            errors.add(key, f"{_short_repr(value)} is not a {key}" if value else "is missing", hint)
+
+    if template.category not in CATEGORIES:
+        wrong("category", template.category, _suggestion(template.category, CATEGORIES))
+    if not _NAME.fullmatch(template.name):
+        wrong(
+            "name",
+            template.name,
+            "use lower-case letters, digits and -, e.g. elasticsearch-snapshot",
+        )
+    if version_order(template.version) is None:
+        wrong("version", template.version, 'three numbers in quotes, e.g. "1.0.0"')
+    if not template.title:
+        wrong("title", "", "a few words to show on the template's card")
+    if not _ICON.fullmatch(template.icon):
+        wrong("icon", template.icon, "the name of a Material symbol, e.g. database")
+    if template.documentation and not template.documentation.startswith("https://"):
+        wrong("documentation", template.documentation, "an https:// address")
+
+
+def _tags(value: object, errors: _ProblemCollector) -> tuple[str, ...]:
+    if value is None:
+        return ()
+    if not isinstance(value, list) or not all(isinstance(tag, str) for tag in value):
+        errors.add("tags", f"{_short_repr(value)} is not a list of strings", "tags: [slack, chat]")
+        return ()
+    return tuple(value)
+
+
+def _variables(value: object, errors: _ProblemCollector) -> Iterable[Variable]:
+    if value is None:
+        return
+    if not isinstance(value, Mapping) or len(value) > VARIABLES_MAX:
+        reason = f"{_short_repr(value)} is not an object of at most {VARIABLES_MAX} variables"
+        errors.add("variables", reason, "database: {type: string, title: Database}")
+        return
+    for name, definition in value.items():
+        path = f"variables.{name}"
+        if not isinstance(name, str) or not _VARIABLE.fullmatch(name):
+            hint = "start with a lower-case letter, then use lower-case letters, digits and _"
+            errors.add(path, f"{_short_repr(name)} is not the name of a variable", hint)
+        elif not isinstance(definition, Mapping):
+            errors.add(
+                path, f"{_short_repr(definition)} is not an object", "type: string, title: ..."
+            )
+        else:
+            variable = _variable(name, definition, path, errors)
+            if variable is not None:
+                yield variable
+
+
+def _variable(
+    name: str, definition: Mapping[str, Any], path: str, errors: _ProblemCollector
+) -> Variable | None:
+    errors.unknown(definition, _VARIABLE_KEYS, path)
+    kind = definition.get("type", "string")
+    if kind not in list(VariableType):
+        errors.add(
+            f"{path}.type", f"{_short_repr(kind)} is not a type", _suggestion(kind, VariableType)
+        )
+        return None
+    required = definition.get("required", False)
+    if not isinstance(required, bool):
+        errors.add(f"{path}.required", f"{_short_repr(required)} is not a boolean", "true or false")
+        required = False
+    variable = Variable(
+        name=name,
+        type=VariableType(kind),
+        title=errors.text(definition, "title", path) or name.replace("_", " ").capitalize(),
+        description=errors.text(definition, "description", path),
+        default=None if definition.get("default") == "" else definition.get("default"),
+        required=required,
+        example=definition.get("example"),
+        pattern=errors.text(definition, "pattern", path),
+        least=definition.get("min"),
+        most=definition.get("max"),
+        choices=_choices(definition, path, errors),
+    )
+    if _check_constraints(variable, path, errors):
+        for key in ("default", "example"):
+            _check_declared_value(variable, key, getattr(variable, key), path, errors)
+    return variable
+
+
+def _choices(
+    definition: Mapping[str, Any], path: str, errors: _ProblemCollector
+) -> tuple[str | int, ...]:
+    value = definition.get("choices")
+    if value is None:
+        if definition.get("type") == "enum":
+            errors.add(f"{path}.choices", "is missing for an enum", "choices: [small, large]")
+        return ()
+    plain = (
+        isinstance(value, list) and value and all(type(choice) in (str, int) for choice in value)
+    )
+    if not plain:
+        reason = f"{_short_repr(value)} is not a list of strings or numbers"
+        errors.add(f"{path}.choices", reason, "choices: [small, large]")
+        return ()
+    return tuple(value)
+
+
+def _check_constraints(variable: Variable, path: str, errors: _ProblemCollector) -> bool:
+    """Check a variable's pattern, min and max, and return whether they are usable."""
+    before = len(errors.problems)
+    if variable.pattern:
+        try:
+            re.compile(variable.pattern)
+        except re.error as error:
+            reason = f"is not a regular expression: {error}"
+            errors.add(
+                f"{path}.pattern",
+                reason,
+                "use Python syntax; the pattern must match the whole value",
+            )
+    for key, bound in (("min", variable.least), ("max", variable.most)):
+        if bound is None:
+            continue
+        if variable.type is VariableType.DURATION:
+            if not isinstance(bound, str) or _duration(bound) is None:
+                errors.add(f"{path}.{key}", f"{_short_repr(bound)} is not a duration", '"30s"')
+        elif isinstance(bound, bool) or not isinstance(bound, int):
+            errors.add(f"{path}.{key}", f"{_short_repr(bound)} is not a whole number", "e.g. 1")
+    return len(errors.problems) == before
+
+
+def _check_declared_value(
+    variable: Variable, key: str, value: Any, path: str, errors: _ProblemCollector
+) -> None:
+    if value is None or value == "":
+        return
+    try:
+        _coerce_value(variable, value)
+    except _InvalidValue as wrong:
+        errors.add(f"{path}.{key}", wrong.reason, wrong.hint)
+
+
+def _check_placeholders(template: Template, errors: _ProblemCollector) -> None:
+    names = [variable.name for variable in template.variables]
+    used = set()
+    for path, name in placeholders(template.job):
+        used.add(name)
+        if template.variable(name) is None and f"variables.{name}" not in _fields_with_problems(
+            errors
+        ):
+            reason = f"{{{{{name}}}}} is not a variable of this template"
+            errors.add(f"job.{path}", reason, _suggestion(name, names))
+    for name in names:
+        if name not in used:
+            errors.add(f"variables.{name}", "is not used anywhere in job", "use it, or remove it")
+    for path, text in _bodies(template.job):
+        is_json = text.lstrip()[:1] in ("{", "[") and PLACEHOLDER.search(text)
+        if is_json and not PLACEHOLDER.match(text.strip()):
+            hint = "write it as an object, so that each value is correctly JSON-encoded"
+            errors.add(f"job.{path}", "is JSON with placeholders, written as text", hint)
+
+
+def _bodies(job: Mapping[str, Any]) -> Iterable[tuple[str, str]]:
+    """Yield the path and text of each request body that a job writes as a string."""
+    dispatch = job.get("dispatch")
+    sections = {"webhook": job.get("webhook")}
+    if isinstance(dispatch, Mapping):
+        sections |= {f"dispatch.{name}": options for name, options in dispatch.items()}
+    for path, section in sections.items():
+        if isinstance(section, Mapping) and isinstance(text := section.get("body"), str):
+            yield f"{path}.body", text
+
+
+def _fields_with_problems(errors: _ProblemCollector) -> set[str]:
+    return {".".join(problem.field.split(".")[:2]) for problem in errors.problems}
+
+
+def _check_job(template: Template, errors: _ProblemCollector) -> None:
+    """Parse a template's job with sample values, so that mistakes in it are found early."""
+    try:
+        parse_job(render_template(template, sample_values(template)))
+    except InvalidDocument as error:
+        for problem in error.problems:
+            errors.add(f"job.{problem.field}", problem.reason, problem.hint)
+
+
+def sample_values(template: Template) -> dict[str, Any]:
+    """Return a sample for each template variable: its example, default or a generic value."""
+    chosen = {}
+    for variable in template.variables:
+        value = variable.default if variable.example is None else variable.example
+        if value is None or value == "":
+            value = (
+                variable.choices[0] if variable.choices else _SAMPLE_VALUES.get(variable.type, "x")
+            )
+        chosen[variable.name] = value
+    return chosen
+
+
+def template_document(template: Template) -> Document:
+    """Return a template's API document."""
+    return {
+        "category": template.category,
+        "name": template.name,
+        "version": template.version,
+        "title": template.title,
+        "description": template.description,
+        "icon": template.icon,
+        "tags": list(template.tags),
+        "changes": template.changes,
+        "documentation": template.documentation,
+        "variables": {
+            variable.name: variable_document(variable) for variable in template.variables
+        },
+        "job": template.job,
+    }
+
+
+def variable_document(variable: Variable) -> Document:
+    """Return a template variable's API document, omitting fields that are not set."""
+    document: Document = {
+        "type": variable.type.value,
+        "title": variable.title,
+        "description": variable.description,
+        "required": variable.required,
+        "default": variable.default,
+        "example": variable.example,
+        "pattern": variable.pattern,
+        "min": variable.least,
+        "max": variable.most,
+        "choices": list(variable.choices),
+    }
+    return {key: value for key, value in document.items() if value not in (None, "", [])}
+
+
+# Values
+
+
+class _InvalidValue(Exception):
+    """A value is invalid for its template variable. The message never includes a secret."""
+
+    def __init__(self, reason: str, hint: str):
+        self.reason = reason
+        self.hint = hint
+        super().__init__(reason)
+
+
+def validate_template_values(template: Template, supplied: object) -> dict[str, Any]:
+    """Validate the values for a template's variables, filling in defaults.
+
+    Strings are converted to the variable's type ("5", "true"), so that forms and command lines can
+    supply them.
+
+    Raises:
+        InvalidDocument: lists every problem as `values.<variable>`, without repeating any secret.
+    """
+    if not isinstance(supplied, Mapping):
+        hint = 'send {"variable": value, ...}'
+        raise InvalidDocument(
+            [Problem("values", f"{_short_repr(supplied)} is not an object", hint)]
+        )
+    errors = _ProblemCollector()
+    errors.unknown(supplied, [variable.name for variable in template.variables], "values")
+    values = {}
+    for variable in template.variables:
+        value = supplied.get(variable.name)
+        if value is None or value == "":
+            value = variable.default
+        if value is None or value == "":
+            if variable.required:
+                errors.add(f"values.{variable.name}", "is missing", _value_hint(variable))
+            values[variable.name] = _empty_value(variable)
+            continue
+        try:
+            values[variable.name] = _coerce_value(variable, value)
+        except _InvalidValue as wrong:
+            errors.add(f"values.{variable.name}", wrong.reason, wrong.hint)
+    if errors.problems:
+        raise InvalidDocument(errors.problems)
+    return values
+
+
+def _value_hint(variable: Variable) -> str:
+    if variable.example not in (None, "") and variable.type is not VariableType.SECRET:
+        return f"{variable.title}, e.g. {variable.example}"
+    return variable.description or variable.title
+
+
+def _empty_value(variable: Variable) -> Any:
+    """Return the value of an optional template variable that has no default."""
+    return {VariableType.INTEGER: 0, VariableType.BOOLEAN: False}.get(variable.type, "")
+
+
+def _coerce_value(variable: Variable, value: Any) -> Any:
+    kind = variable.type
+    if kind is VariableType.INTEGER:
+        value = _integer(value)
+    elif kind is VariableType.BOOLEAN:
+        value = _boolean(value)
+    elif kind is VariableType.ENUM:
+        value = next(
+            (choice for choice in variable.choices if str(choice) == as_text(value)), value
+        )
+    elif not isinstance(value, str):
+        label = "it" if kind is VariableType.SECRET else _short_repr(value)
+        raise _InvalidValue(f"{label} is not text", "put it in quotes")
+    if isinstance(value, str):
+        _check_text(variable, value)
+    if variable.choices and value not in variable.choices:
+        raise _InvalidValue(
+            f"{_short_repr(value)} is not a choice", _suggestion(value, map(str, variable.choices))
+        )
+    if kind is VariableType.INTEGER:
+        _check_range(variable, value, "")
+    return value
+
+
+def _integer(value: Any) -> int:
+    if isinstance(value, str) and re.fullmatch(r"[+-]?\d{1,18}", value.strip()):
+        return int(value)
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise _InvalidValue(f"{_short_repr(value)} is not a whole number", "e.g. 7")
+    return value
+
+
+def _boolean(value: Any) -> bool:
+    if isinstance(value, str) and value.strip().lower() in ("true", "false"):
+        return value.strip().lower() == "true"
+    if not isinstance(value, bool):
+        raise _InvalidValue(f"{_short_repr(value)} is not a boolean", "true or false")
+    return value
+
+
+def _check_text(variable: Variable, value: str) -> None:
+    kind, label = variable.type, _short_repr(value)
+    if len(value) > VALUE_LENGTH_MAX:
+        raise _InvalidValue(f"is longer than {VALUE_LENGTH_MAX} characters", "shorten it")
+    if kind is VariableType.SECRET:
+        label = "it"
+        if value == HIDDEN:
+            raise _InvalidValue(
+                f"{HIDDEN} is the placeholder for a redacted secret", "write the secret itself"
+            )
+    if "\x00" in value or (kind is not VariableType.STRING and "\n" in value):
+        raise _InvalidValue("holds a line break or a control character", "one line of text")
+    if kind is VariableType.URL and not re.match(r"https?://[^/\s]+\S*\Z", value):
+        raise _InvalidValue(
+            f"{label} is not a URL", "http:// or https://, e.g. https://example.org"
+        )
+    if kind is VariableType.CRON:
+        try:
+            parse_schedule(value, "UTC")
+        except InvalidDocument as error:
+            raise _InvalidValue(error.problems[0].reason, error.problems[0].hint) from None
+    if kind is VariableType.DURATION:
+        length = _duration(value)
+        if length is None:
+            raise _InvalidValue(f"{label} is not a duration", 'such as "30s", "5m" or "1h30m"')
+        _check_range(variable, length, " long", _duration)
+    elif kind is not VariableType.ENUM:
+        _check_range(variable, len(value), " characters long")
+    if variable.pattern and not re.fullmatch(variable.pattern, value):
+        raise _InvalidValue(
+            f"{label} does not match the pattern {variable.pattern}", _value_hint(variable)
+        )
+
+
+def _check_range(variable: Variable, size: int, unit: str, read: Any = lambda bound: bound) -> None:
+    least, most = variable.least, variable.most
+    if least is not None and size < read(least):
+        raise _InvalidValue(
+            "is too small" if not unit else "is too short", f"at least {least}{unit}"
+        )
+    if most is not None and size > read(most):
+        raise _InvalidValue("is too large" if not unit else "is too long", f"at most {most}{unit}")
+
+
+def _duration(text: str) -> int | None:
+    try:
+        return parse_duration(text)
+    except InvalidDocument:
+        return None

@@ -1,0 +1,232 @@
+"""Renders a job template into a job document, and recovers the values from such a document.
+
+Each value is encoded for its position. It is percent-encoded in a URL's path and query (existing
+escapes in the path are preserved), JSON-encoded in a body that the template writes as an object,
+and unchanged elsewhere. A string that consists of a single placeholder becomes the value itself,
+with its type.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final, TypeAlias
+from urllib.parse import parse_qsl, quote, unquote, urlencode
+
+from engine.model.jobs.job import Document
+from engine.model.targets import PROTOCOLS
+from engine.model.templates.template import Template, VariableType
+
+PLACEHOLDER: Final = re.compile(r"\{\{\s*([A-Za-z_][A-Za-z0-9_]*)\s*\}\}")
+FORM: Final = "application/x-www-form-urlencoded"
+_AUTHORITY: Final = re.compile(r"(?:[a-z]+://)?[^/?#]*", re.IGNORECASE)
+_STRING_MAPPING_FIELDS: Final = ("headers", "auth")
+
+Path: TypeAlias = tuple[str, ...]
+Write: TypeAlias = Callable[[str, Any], str]
+"""A function that formats a template variable as text, given its name and value."""
+
+
+def placeholders(tree: Any, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the field path and variable name of each placeholder in a document."""
+    if isinstance(tree, str):
+        for name in PLACEHOLDER.findall(tree):
+            yield path, name
+    elif isinstance(tree, Mapping):
+        for key, value in tree.items():
+            yield from placeholders(value, f"{path}.{key}" if path else str(key))
+    elif isinstance(tree, list):
+        for position, value in enumerate(tree):
+            yield from placeholders(value, f"{path}[{position}]")
+
+
+def render_template(template: Template, values: Mapping[str, Any]) -> Document:
+    """Return a template's job document with its placeholders replaced by values.
+
+    Every variable that the template uses must have a value.
+    """
+    document: Document = {}
+    for key, value in template.job.items():
+        is_object = isinstance(value, Mapping)
+        if key == "webhook" and is_object:
+            document[key] = _render_webhook(template, value, values)
+        elif key == "dispatch" and is_object:
+            document[key] = _render_dispatch(template, value, values)
+        else:
+            document[key] = _substitute(value, values)
+    document.setdefault("name", template.name)
+    if isinstance(document.get("tags"), Mapping):
+        document["tags"] = {key: as_text(value) for key, value in document["tags"].items()}
+    return document
+
+
+def _render_dispatch(
+    template: Template, dispatch: Mapping[str, Any], values: Mapping[str, Any]
+) -> Document:
+    """Render a template's `dispatch` section, where string options may be written as JSON."""
+    document = {}
+    for name, value in dispatch.items():
+        if name == "http" and isinstance(value, Mapping):
+            document[name] = _render_webhook(template, value, values)
+            continue
+        document[name] = _substitute(value, values)
+        if name in PROTOCOLS and isinstance(value, Mapping):
+            kinds = {key: field.annotation for key, field in PROTOCOLS[name].model_fields.items()}
+            document[name] = {
+                key: _as_option(option, kinds.get(key)) for key, option in document[name].items()
+            }
+    return document
+
+
+def _as_option(value: Any, kind: Any) -> Any:
+    """Convert a rendered value to the type of the protocol option that receives it."""
+    if kind is str:
+        return (
+            _encode_body(value, form=False) if isinstance(value, Mapping | list) else as_text(value)
+        )
+    if kind == dict[str, str] and isinstance(value, Mapping):
+        return {name: as_text(item) for name, item in value.items()}
+    return value
+
+
+def _render_webhook(
+    template: Template, webhook: Mapping[str, Any], values: Mapping[str, Any]
+) -> Document:
+    filled = {key: _substitute(value, values) for key, value in webhook.items()}
+    for key in _STRING_MAPPING_FIELDS:
+        if isinstance(filled.get(key), Mapping):
+            filled[key] = {name: as_text(value) for name, value in filled[key].items()}
+    if isinstance(webhook.get("url"), str):
+        filled["url"] = _render_url(template, webhook["url"], values)
+    if isinstance(filled.get("body"), Mapping | list):
+        filled["body"] = _encode_body(filled["body"], _is_form(webhook))
+    elif "body" in filled:
+        filled["body"] = as_text(filled["body"])
+    return filled
+
+
+def _substitute(tree: Any, values: Mapping[str, Any]) -> Any:
+    if isinstance(tree, str):
+        full_match = PLACEHOLDER.fullmatch(tree.strip())
+        if full_match:
+            return values[full_match[1]]
+        return PLACEHOLDER.sub(lambda match: as_text(values[match[1]]), tree)
+    if isinstance(tree, Mapping):
+        return {key: _substitute(value, values) for key, value in tree.items()}
+    if isinstance(tree, list):
+        return [_substitute(value, values) for value in tree]
+    return tree
+
+
+def as_text(value: Any) -> Any:
+    """Format a scalar as text. Other values are left for the job parser to reject.
+
+    >>> as_text(True), as_text(5), as_text("x")
+    ('true', '5', 'x')
+    """
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    return str(value) if isinstance(value, int | float) else value
+
+
+def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str:
+    """Render a template's URL, percent-encoding the values that come after the host.
+
+    In the path, slashes and percent signs are left as they are, so that users can write `%2F` for a
+    slash that does not separate segments.
+    """
+    written = []
+    for position, piece in enumerate(_split_at_placeholders(text)):
+        if position % 2 == 0:
+            written.append(piece)
+            continue
+        value = as_text(values[piece])
+        so_far = "".join(written)
+        if _AUTHORITY.fullmatch(so_far):
+            written.append(str(value).rstrip("/") if _is_url(template, piece) else str(value))
+        else:
+            written.append(quote(str(value), safe="" if "?" in so_far else "/%"))
+    return "".join(written)
+
+
+def _split_at_placeholders(text: str) -> list[str]:
+    """Split a string into alternating literal text and placeholder names."""
+    return PLACEHOLDER.split(text)
+
+
+def _is_url(template: Template, name: str) -> bool:
+    variable = template.variable(name)
+    return variable is not None and variable.type is VariableType.URL
+
+
+def _is_form(webhook: Mapping[str, Any]) -> bool:
+    headers = webhook.get("headers") or {}
+    kinds = [str(text) for name, text in headers.items() if str(name).lower() == "content-type"]
+    return any(kind.split(";")[0].strip().lower() == FORM for kind in kinds)
+
+
+def _encode_body(tree: Any, form: bool) -> str:
+    if form and isinstance(tree, Mapping):
+        return urlencode({key: as_text(value) for key, value in tree.items()})
+    return json.dumps(tree, ensure_ascii=False)
+
+
+# Recovering values from a rendered document
+
+
+def recover_values(template: Template, document: Mapping[str, Any]) -> dict[str, str]:
+    """Infer, as text, the template values from which a job document was rendered.
+
+    Fields that were edited afterwards are ignored. A variable is omitted if two fields imply
+    different values for it.
+    """
+    candidates: dict[str, set[str]] = {}
+    for name, value in _recovered_values(template, template.job, document, ()):
+        candidates.setdefault(name, set()).add(value)
+    return {name: values.pop() for name, values in candidates.items() if len(values) == 1}
+
+
+def _recovered_values(
+    template: Template, written: Any, live: Any, path: Path
+) -> Iterator[tuple[str, str]]:
+    if isinstance(written, Mapping | list) and isinstance(live, str):  # a serialized request body
+        live = _read_body(live, _is_form(template.job.get("webhook", {})))
+    if isinstance(written, Mapping) and isinstance(live, Mapping):
+        for key, value in written.items():
+            if key in live:
+                yield from _recovered_values(template, value, live[key], (*path, str(key)))
+    elif isinstance(written, list) and isinstance(live, list) and len(written) == len(live):
+        for value, lives in zip(written, live, strict=True):
+            yield from _recovered_values(template, value, lives, path)
+    elif isinstance(written, str) and isinstance(live, str | int | float):
+        decode = unquote if path == ("webhook", "url") else str
+        yield from _match_placeholders(written, str(as_text(live)), decode)
+
+
+def _match_placeholders(
+    written: str, live: str, decode: Callable[[str], str]
+) -> Iterator[tuple[str, str]]:
+    pieces = _split_at_placeholders(
+        written.strip() if PLACEHOLDER.fullmatch(written.strip()) else written
+    )
+    names = pieces[1::2]
+    if not names:
+        return
+    pattern = "(.*?)".join(re.escape(text) for text in pieces[::2])
+    match = re.fullmatch(pattern, live, re.DOTALL)
+    if match:
+        for position, (name, value) in enumerate(zip(names, match.groups(), strict=True)):
+            is_address = position == 0 and not pieces[0]
+            yield name, value if is_address else decode(value)
+
+
+def _read_body(live: Any, form: bool) -> Any:
+    if not isinstance(live, str):
+        return None
+    if form:
+        return dict(parse_qsl(live, keep_blank_values=True))
+    try:
+        return json.loads(live)
+    except ValueError:
+        return None

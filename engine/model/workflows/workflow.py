@@ -1,0 +1,265 @@
+"""The graph of a workflow as the state machine runs it: the order and conditions of its steps.
+
+Steps are identified by node ID. A step that does work is a run of a job: either another job, or an
+inline job whose ID is the workflow's ID followed by the node's. An inline job inherits the
+workflow's tags (`step_spec`) and also matches its name (`owner_name`), so whatever selects a
+workflow also selects its steps.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from msgspec import structs
+
+from engine.core.ids import Instant, JobId
+from engine.core.value import Record
+from engine.model.jobs.job import NO_RETRY_POLICY, Job, JobSpec, Target
+from engine.model.targets import options_of
+from engine.model.targets.workflow import (
+    CONFIGS,
+    INSTANT_STEP_TYPES,
+    Node,
+    WorkflowSteps,
+    expressions_of,
+)
+
+GRAPH_CACHE_SIZE: Final = 1_000
+_STRING: Final = re.compile(r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'""")
+_DYNAMIC_REFERENCE: Final = re.compile(
+    r"(?<![\w.])steps\b(?!\s*(?:\.\s*\w+\b(?!\s*\()|\[\s*''\s*\]"
+    r"|\[[^\[\]]*\]\s*\.\s*(?:status|error)\b))"
+)
+"""Matches a use of `steps` that may read any output, after string literals are emptied."""
+
+
+class StepStatus(StrEnum):
+    """The status of a workflow step. All except `ready`, `running` and `waiting` are final."""
+
+    READY = "ready"
+    RUNNING = "running"
+    WAITING = "waiting"
+    SUCCESS = "success"
+    FAILED = "failed"
+    SKIPPED = "skipped"
+    CANCELLED = "cancelled"
+
+
+class Step(Record, frozen=True, kw_only=True):
+    """The state of one step in a workflow run.
+
+    A step that was skipped because others failed has an `error` that says so. `output` is its
+    result, as JSON or plain text, and is stored only if another step reads it. `due_us` is when a
+    waiting step continues automatically.
+    """
+
+    status: StepStatus
+    execution: str = ""
+    started_us: Instant = 0
+    ended_us: Instant = 0
+    due_us: Instant = 0
+    output: str = ""
+    error: str = ""
+
+
+class AdjacentStep(NamedTuple):
+    """A neighboring step in a workflow, and the outcome that the edge between them requires."""
+
+    node: str
+    when: str
+
+
+class Graph:
+    """The step graph of one version of a workflow.
+
+    Attributes:
+        nodes: the steps, by ID.
+        before: the predecessors of each step.
+        after: the successors of each step.
+        read: the steps whose output other steps read.
+        dynamic_readers: the steps that compute which output they read, as in `steps[item]`.
+        undoing: the compensating step for each step that has one.
+        cleanup: the steps that still run after a cancel or timeout, given a `cleanup_timeout`.
+    """
+
+    __slots__ = (
+        "after",
+        "before",
+        "cleanup",
+        "dynamic_readers",
+        "nodes",
+        "read",
+        "undoing",
+        "workflow",
+    )
+
+    def __init__(self, workflow: WorkflowSteps):
+        self.workflow = workflow
+        self.nodes: Mapping[str, Node] = workflow.nodes
+        before: defaultdict[str, list[AdjacentStep]] = defaultdict(list)
+        after: defaultdict[str, list[AdjacentStep]] = defaultdict(list)
+        for edge in workflow.edges:
+            before[edge.target_node].append(AdjacentStep(edge.source_node, edge.condition))
+            after[edge.source_node].append(AdjacentStep(edge.target_node, edge.condition))
+        self.before, self.after = dict(before), dict(after)
+        self.read = _referenced_steps(workflow.nodes)
+        self.dynamic_readers = {name for name, node in self.nodes.items() if _is_dynamic(node)}
+        self.undoing = {
+            node.compensates: name for name, node in workflow.nodes.items() if node.compensates
+        }
+        self.cleanup = {*self.undoing.values()} | self.behind(
+            edge.target_node
+            for edge in workflow.edges
+            if edge.condition == "complete"
+            or self.nodes[edge.target_node].condition.endswith("complete")
+        )
+
+    @property
+    def first(self) -> list[str]:
+        """The steps at which the workflow starts, which have no predecessor."""
+        return [
+            name
+            for name, node in self.nodes.items()
+            if name not in self.before and not node.compensates
+        ]
+
+    def handles_failure(self, node: str) -> bool:
+        """Return whether a step has an outgoing `failure` edge."""
+        return any(after.when == "failure" for after in self.after.get(node, ()))
+
+    def behind(self, nodes: Iterable[str]) -> set[str]:
+        """Return the given steps and all steps downstream of them."""
+        reached, waiting = set[str](), list(nodes)
+        while waiting:
+            if (node := waiting.pop()) not in reached:
+                reached.add(node)
+                waiting += [after.node for after in self.after.get(node, ())]
+        return reached
+
+
+def _referenced_steps(nodes: Mapping[str, Node]) -> frozenset[str]:
+    """Return the steps whose ID appears anywhere in an expression of the workflow."""
+    expressions = "\n".join(
+        expression for node in nodes.values() for expression in expressions_of(node)
+    )
+    return (
+        frozenset(name for name in nodes if name in expressions)
+        if "steps" in expressions
+        else frozenset()
+    )
+
+
+def _is_dynamic(node: Node) -> bool:
+    return any(_DYNAMIC_REFERENCE.search(_STRING.sub("''", text)) for text in expressions_of(node))
+
+
+_graphs: dict[JobId, tuple[Target, Graph]] = {}
+
+
+def graph_of(job: Job) -> Graph:
+    """Return the cached step graph of a workflow's version."""
+    target = job.spec.target
+    assert target is not None
+    key = f"{job.id}.{job.version}"
+    cached = _graphs.get(key)
+    if cached is not None and cached[0] is target:
+        return cached[1]
+    options = options_of(target)
+    assert isinstance(options, WorkflowSteps)
+    if len(_graphs) >= GRAPH_CACHE_SIZE:
+        _graphs.clear()
+    _graphs[key] = target, Graph(options)
+    return _graphs[key][1]
+
+
+def jobs_run_by(spec: JobSpec) -> frozenset[str]:
+    """Return the jobs that a workflow's steps run, each as `namespace/name`."""
+    if not spec.is_workflow or spec.target is None:
+        return frozenset()
+    return frozenset(job_run_by(spec, name) for name in spec.target.options["nodes"]) - {""}
+
+
+def job_run_by(workflow: JobSpec, step: str) -> str:
+    """Return the other job that a step runs, as `namespace/name`; "" if it runs none."""
+    assert workflow.target is not None
+    node = workflow.target.options["nodes"][step]
+    if node["type"] not in ("job", "sub_workflow"):
+        return ""
+    name = str(node["config"].get("job") or node["config"].get("workflow"))
+    return name if "/" in name else f"{workflow.namespace}/{name}"
+
+
+def semaphores_of(spec: JobSpec) -> list[str]:
+    """Return the semaphores that a job or its inline steps need, each as `namespace/name`."""
+    return [name for request in (spec, *spec.steps.values()) for name in request.semaphores]
+
+
+def is_inline_step(node: Node) -> bool:
+    """Return whether a step defines its own request, rather than having a built-in type."""
+    return node.type not in CONFIGS
+
+
+def is_instant_step(node: Node) -> bool:
+    """Return whether a workflow step finishes as soon as it starts."""
+    return node.type in INSTANT_STEP_TYPES and not node.each
+
+
+# Jobs of inline steps
+
+
+def step_job_id(workflow: JobId, node: str) -> JobId:
+    """Return the job ID of a workflow's inline step.
+
+    >>> step_job_id("job_1", "load"), workflow_id("job_1.load"), workflow_id("job_1")
+    ('job_1.load', 'job_1', 'job_1')
+    """
+    return f"{workflow}.{node}"
+
+
+def workflow_id(job_id: JobId) -> JobId:
+    """Return the ID of the workflow that owns a step's job; for other jobs, their own ID."""
+    return job_id.partition(".")[0]
+
+
+def is_step(job_id: JobId) -> bool:
+    """Return whether a job ID belongs to an inline step of a workflow."""
+    return "." in job_id
+
+
+def owner_name(job_id: JobId, name: str) -> str:
+    """Return the name of the workflow that owns a step; for any other job, its own name.
+
+    >>> owner_name("job_1.load", "etl/v1.2.load"), owner_name("job_2", "etl/v1.2")
+    ('etl/v1.2', 'etl/v1.2')
+    """
+    return name.removesuffix(job_id[len(workflow_id(job_id)) :])
+
+
+def step_spec(workflow: JobSpec, node: str) -> JobSpec | None:
+    """Return an inline step's spec with its inherited tags; None if there is no such step."""
+    spec = workflow.steps.get(node)
+    return structs.replace(spec, tags=workflow.tags) if spec and workflow.tags else spec
+
+
+def step_job(workflow: Job, node: str) -> Job | None:
+    """Return an inline step of this workflow version as a job; None if it does not exist."""
+    spec = step_spec(workflow.spec, node)
+    if spec is None:
+        return None
+    target = workflow.spec.target
+    if target and spec.calls_a_url and not target.options["nodes"][node].get("retry_policy"):
+        spec = structs.replace(spec, written=(NO_RETRY_POLICY,))
+    return Job(
+        id=step_job_id(workflow.id, node),
+        spec=spec,
+        enabled=workflow.enabled,
+        version=workflow.version,
+        generation=workflow.generation,
+        created_at=workflow.created_at,
+        updated_at=workflow.updated_at,
+        updated_by=workflow.updated_by,
+    )

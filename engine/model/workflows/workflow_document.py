@@ -1,0 +1,200 @@
+"""Workflow documents: job documents with the workflow's steps at the top level.
+
+The requests of inline steps are parsed and validated in the same way as those of jobs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any, Final, TypeAlias
+
+from msgspec import structs
+from pydantic import ValidationError
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.jobs.job import (
+    COMMAND,
+    HEARTBEAT,
+    WORKFLOW,
+    Concurrency,
+    Document,
+    Guarantee,
+    JobSpec,
+    Target,
+)
+from engine.model.jobs.target_document import TYPES, webhook_document
+from engine.model.runs.inputs import expression_problems
+from engine.model.runs.public_request import redacted_options
+from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
+from engine.model.validation.checked import problem_of
+from engine.model.validation.reader import one_of
+from engine.timing.parse import MANUALLY
+
+KIND: Final = "workflow"
+FIELDS: Final = tuple(WorkflowSteps.model_fields)
+"""The fields that a workflow document has at the top level, and a job has in its options."""
+SCRIPT: Final = "script"
+STEP_JOB_FIELDS: Final = ("timeout", "retry_policy", "guarantee", "semaphores", "on_full")
+_NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
+"""Protocols that a step cannot use directly. It can run a job that uses them."""
+STEPS: Final = (
+    *CONFIGS,
+    SCRIPT,
+    *(protocol for protocol in TYPES if protocol not in _NON_STEP_PROTOCOLS),
+)
+ReadJob: TypeAlias = Callable[[Document], JobSpec]
+
+
+def as_job(document: Mapping[str, Any]) -> Document:
+    """Convert a workflow document to the equivalent job document.
+
+    >>> as_job({"kind": "workflow", "name": "a", "nodes": {}})["dispatch"]
+    {'type': 'workflow', 'workflow': {'nodes': {}}}
+    """
+    workflow_fields = {name: document[name] for name in FIELDS if name in document}
+    job_fields = {name: value for name, value in document.items() if name not in (*FIELDS, "kind")}
+    if not workflow_fields and "dispatch" in job_fields:
+        return job_fields
+    return {
+        "schedule": MANUALLY,
+        **job_fields,
+        "dispatch": {"type": WORKFLOW, WORKFLOW: workflow_fields},
+    }
+
+
+def as_workflow(document: Mapping[str, Any]) -> Document:
+    """Convert a workflow's job document to a workflow document."""
+    job_fields = {name: value for name, value in document.items() if name != "dispatch"}
+    return {"kind": KIND, **job_fields, **document["dispatch"][WORKFLOW]}
+
+
+@contextmanager
+def workflow_field_paths() -> Iterator[None]:
+    """Rewrite the field paths of validation errors from job to workflow document form."""
+    try:
+        yield
+    except InvalidDocument as error:
+        prefix = f"dispatch.{WORKFLOW}."
+        raise InvalidDocument(
+            replace(problem, field=problem.field.replace(prefix, "", 1))
+            for problem in error.problems
+        ) from None
+
+
+def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, JobSpec]:
+    """Parse the requests of a workflow's inline steps.
+
+    Args:
+        workflow: the workflow's spec, without its steps.
+        target: the workflow's target.
+        read: the function that parses a job document.
+
+    Raises:
+        InvalidDocument: lists the problems of all steps, each with its field.
+    """
+    nodes = WorkflowSteps.model_validate(target.options).nodes
+    steps, problems = {}, []
+    for name, node in nodes.items():
+        try:
+            if node.every_worker:
+                _check_broadcast(node)
+            if node.type in CONFIGS:
+                _check_built_in_step(node)
+            else:
+                request = _read_inline_step(name, node, workflow, read)
+                steps[name] = structs.replace(request, name=f"{workflow.name}.{name}")
+        except InvalidDocument as error:
+            prefix = f"nodes.{name}"
+            problems += [
+                replace(problem, field=f"{prefix}.{problem.field}") for problem in error.problems
+            ]
+    if problems:
+        raise InvalidDocument(problems)
+    return steps
+
+
+def _check_broadcast(node: Node) -> None:
+    """Validate a step that has `every_worker` set."""
+    if node.type not in (SCRIPT, COMMAND):
+        problem = Problem("every_worker", "applies only to script steps", "remove it")
+    elif node.each:
+        problem = Problem("every_worker", "cannot be combined with each", "remove either")
+    elif not node.config.get("labels"):
+        problem = Problem("config.labels", "are required with every_worker", "labels: {role: web}")
+    else:
+        return
+    raise InvalidDocument([problem])
+
+
+def _check_built_in_step(node: Node) -> None:
+    """Validate a step of a built-in type, which the cluster handles itself."""
+    kind = CONFIGS[node.type]
+    problems = [
+        Problem(field, "applies only to steps that send a request", "leave it out")
+        for field in STEP_JOB_FIELDS
+        if getattr(node, field)
+    ]
+    try:
+        kind.model_validate(node.config)
+    except ValidationError as error:
+        problems += [problem_of(detail, kind, "config") for detail in error.errors()]
+    if problems:
+        raise InvalidDocument(problems)
+
+
+def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -> JobSpec:
+    """Parse an inline step as a job. It inherits `at_most_once` unless it sets a guarantee."""
+    protocol = "command" if node.type == SCRIPT else node.type
+    if protocol not in TYPES or protocol in _NON_STEP_PROTOCOLS:
+        hint = one_of(node.type, STEPS)
+        raise InvalidDocument([Problem("type", f"{node.type!r} is not a step type", hint)])
+    settings = {field: getattr(node, field) for field in STEP_JOB_FIELDS if getattr(node, field)}
+    if node.semaphores:
+        settings["semaphores"] = [*node.semaphores]
+    if workflow.guarantee is Guarantee.AT_MOST_ONCE:
+        settings.setdefault("guarantee", workflow.guarantee.value)
+    namespace = workflow.namespace
+    dispatch = {"dispatch": {"type": protocol, protocol: node.config}}
+    document = {"name": name.lstrip("_-") or "step", "namespace": namespace, "schedule": MANUALLY}
+    try:
+        spec = read(document | settings | dispatch)
+    except InvalidDocument as error:
+        prefix = f"dispatch.{protocol}"
+        raise InvalidDocument(
+            replace(problem, field=problem.field.replace(prefix, "config", 1))
+            for problem in error.problems
+        ) from None
+    problems = [
+        replace(problem, field=f"config.{problem.field}") for problem in expression_problems(spec)
+    ]
+    problems += [
+        Problem(
+            f"config.{field}", "holds a secret", "store it separately, and write ${secret:NAME}"
+        )
+        for field in secret_fields(spec)
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+    return structs.replace(spec, concurrency=Concurrency.ALLOW)
+
+
+def _without_key(options: Mapping[str, Any]) -> Document:
+    return {name: value for name, value in options.items() if name != "key"}
+
+
+def secret_fields(spec: JobSpec) -> Iterator[str]:
+    """Yield the request fields that contain a literal secret, ignoring an HTTP body."""
+    if spec.target is not None:
+        # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
+        options = _without_key(spec.target.options)
+        if spec.protocol == "sql":
+            options["parameters"] = _without_key(options.get("parameters", {}))
+        redacted = redacted_options(options)
+        yield from (name for name, value in options.items() if redacted[name] != value)
+        return
+    for name, value in webhook_document(spec.webhook).items():
+        if name != "body" and HIDDEN in str(value):
+            yield name

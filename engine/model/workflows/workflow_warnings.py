@@ -1,0 +1,79 @@
+"""Warns about workflows that are valid but probably do not do what their author expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from graphlib import TopologicalSorter
+from typing import Final
+
+from engine.core.durations import format_duration, parse_duration
+from engine.core.errors import Problem
+from engine.model.jobs.job import Guarantee, JobSpec
+from engine.model.targets import options_of
+from engine.model.targets.workflow import Node, WorkflowSteps
+from engine.model.workflows.workflow import Graph, job_run_by
+
+STEPS_SHOWN: Final = 5
+
+
+def workflow_warnings(spec: JobSpec) -> list[Problem]:
+    """Return the warnings for a workflow. Other jobs have none."""
+    steps = options_of(spec.target) if spec.is_workflow and spec.target else None
+    if not isinstance(steps, WorkflowSteps):
+        return []
+    graph = Graph(steps)
+    return [
+        *_waits_beyond_timeout(graph, spec.timeout_us),
+        *_bypassed_conditions(graph),
+        *_guarantee_not_inherited(spec, graph),
+    ]
+
+
+def _guarantee_not_inherited(spec: JobSpec, graph: Graph) -> Iterator[Problem]:
+    """Warn if an `at_most_once` workflow runs other jobs, which have their own guarantees."""
+    if spec.guarantee is not Guarantee.AT_MOST_ONCE:
+        return
+    if names := [name for name in graph.nodes if job_run_by(spec, name)]:
+        listed = ", ".join(names[:STEPS_SHOWN]) + (", ..." if len(names) > STEPS_SHOWN else "")
+        reason = f"at_most_once does not apply to steps that run another job or workflow: {listed}"
+        yield Problem("guarantee", reason, "set the guarantee on those jobs and workflows")
+
+
+def _waits_beyond_timeout(graph: Graph, timeout_us: int) -> Iterator[Problem]:
+    """Warn about the first step whose wait, plus earlier delays, exceeds the run's timeout."""
+    before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
+    delayed_us: dict[str, int] = {}
+    for name in TopologicalSorter(before).static_order():
+        node, earlier = graph.nodes[name], [delayed_us[source] for source in before[name]]
+        start_us = (min if node.condition.startswith("any") else max)(earlier or [0])
+        end_us = start_us + _wait_us(node)
+        delayed_us[name] = end_us if node.type == "delay" else start_us
+        if end_us > timeout_us or delayed_us[name] == timeout_us:
+            reason = (
+                f"step {name} waits until {format_duration(end_us)} after the start, but the run "
+                f"times out after {format_duration(timeout_us)}"
+            )
+            yield Problem("timeout", reason, "set a longer timeout on the workflow")
+            return
+
+
+def _wait_us(node: Node) -> int:
+    field = {"delay": "duration", "approval": "timeout"}.get(node.type, "")
+    return parse_duration(node.config[field]) if field and node.config.get(field) else 0
+
+
+def _bypassed_conditions(graph: Graph) -> Iterator[Problem]:
+    """Warn about steps after a `true` or `false` edge that another edge starts regardless."""
+    for condition, edges in graph.after.items():
+        guarded = [edge for edge in edges if edge.when in ("true", "false")]
+        joins = [edge for edge in guarded if len(graph.before[edge.node]) > 1]
+        branches = graph.behind([condition]) if joins else set()
+        for step, result in joins:
+            other_edges = (edge for edge in graph.before[step] if edge.node not in branches)
+            if bypass := next((edge.node for edge in other_edges if edge.when != "failure"), None):
+                reason = (
+                    f"step {step} runs after {bypass} even if the condition {condition} "
+                    f"is not {result}"
+                )
+                hint = f"to guard it, replace {bypass} -> {step} with {bypass} -> {condition}"
+                yield Problem("edges", reason, hint)

@@ -1,0 +1,235 @@
+"""Updates the dependency state when upstream jobs and their dependent runs change."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec import UNSET, structs
+
+from engine.core.ids import Instant, JobId, execution_id
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.state.dependencies import FireOutcome, check_dependencies, job_id_by_name, outcome_index
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.rules.slots import count_run
+from engine.state.state import State
+
+REASON_MAX: Final = 200
+
+# ---- dependent jobs ------------------------------------------------------------------------------
+
+
+def follow(state: State, job: Job, old: Job | None) -> None:
+    """Register a job's changed dependencies, and recheck its runs that are already waiting."""
+    before, after = (version.spec.depends_on if version else () for version in (old, job))
+    for name in after:
+        upstream_id = job_id_by_name(state, name)
+        if upstream_id not in state.awaited.users:
+            state.awaited.users[upstream_id] = {}
+            state.awaited.fates[upstream_id] = _initial_outcomes(state, state.jobs[upstream_id])
+        state.awaited.users[upstream_id][job.id] = None
+    for name in before:
+        if name not in after:
+            _unfollow(state, job.id, job_id_by_name(state, name))
+    old_dependencies, new_dependencies = (
+        old.spec.dependencies if old else None,
+        job.spec.dependencies,
+    )
+    longer_us = (
+        new_dependencies.timeout_us - old_dependencies.timeout_us
+        if old_dependencies and new_dependencies
+        else 0
+    )
+    for key in state.open_by_job.get(job.id, ()):
+        if (run := state.executions[key]).after:
+            state.executions[key] = run = structs.replace(run, due_us=run.due_us + longer_us)
+            _recheck(state, run)
+
+
+def remove_dependencies(state: State, job: Job) -> None:
+    """Unregister the dependencies of a deleted job."""
+    for name in job.spec.depends_on:
+        _unfollow(state, job.id, job_id_by_name(state, name))
+
+
+def _unfollow(state: State, user: JobId, upstream_id: JobId) -> None:
+    users = state.awaited.users[upstream_id]
+    del users[user]
+    if not users:
+        del state.awaited.users[upstream_id], state.awaited.fates[upstream_id]
+
+
+def _initial_outcomes(state: State, job: Job) -> list[FireOutcome]:
+    """Build a job's fire time outcomes from the state when it gains its first dependent job."""
+    fates = []
+    if last := state.last_runs.get(job.id):
+        run = execution_id(job.id, job.generation, last.scheduled_us)
+        at = last.scheduled_us
+        fates.append(FireOutcome(fire_us=at, last_us=at, status=last.status, runs=(run,)))
+    runs = (state.executions[key] for key in state.open_by_job.get(job.id, ()))
+    fates += [_pending_outcome(run) for run in runs if run.trigger is Trigger.SCHEDULE]
+    if not job.enabled:
+        fates.append(_disabled_outcome(state.now))
+    return sorted(fates, key=lambda fate: fate.fire_us)
+
+
+# ---- upstream jobs -------------------------------------------------------------------------------
+
+
+def _pending_outcome(execution: Execution) -> FireOutcome:
+    at = execution.scheduled_us
+    return FireOutcome(fire_us=at, last_us=at, status=Status.PENDING, runs=(execution.id,))
+
+
+def _disabled_outcome(at: Instant) -> FireOutcome:
+    return FireOutcome(fire_us=at, last_us=at, status=Status.SKIPPED, reason="the job is disabled")
+
+
+def note_run(state: State, execution: Execution, *, claimed: bool) -> None:
+    """Track a new run of an upstream job: a fire time, or a rerun of an unsuccessful one."""
+    fates = state.awaited.fates.get(execution.job_id)
+    if fates is None:
+        return
+    if claimed:
+        _add_outcome(state, execution.job_id, _pending_outcome(execution))
+        return
+    for index, fate in enumerate(fates):
+        is_again = execution.replay_of in fate.runs or (
+            bool(execution.backfill) and execution.scheduled_us == fate.last_us
+        )
+        if is_again and fate.status is not Status.SUCCESS:
+            _reopen(state, execution, index)
+
+
+def note_manual_run(state: State, execution: Execution) -> None:
+    """Count a manual run for the job's latest fire time, if that ended without success."""
+    fates = state.awaited.fates.get(execution.job_id, [])
+    index = outcome_index(fates, execution.scheduled_us)
+    if index >= 0 and fates[index].status not in (Status.SUCCESS, Status.PENDING):
+        _reopen(state, execution, index)
+
+
+def _reopen(state: State, execution: Execution, index: int) -> None:
+    """Make a fire time's outcome pending again, so that a later run decides it."""
+    fates = state.awaited.fates[execution.job_id]
+    fate = fates[index]
+    runs = (*fate.runs[:1], execution.id)
+    fates[index] = structs.replace(fate, status=Status.PENDING, runs=runs)
+    recheck_dependents(state, execution.job_id, fate.fire_us)
+
+
+def note_skip(state: State, event: FiresSkipped) -> None:
+    """Record the skipped fire times of a job that other jobs depend on."""
+    if event.job.id in state.awaited.fates:
+        fate = FireOutcome(
+            fire_us=event.first_us,
+            last_us=event.last_us,
+            status=Status.SKIPPED,
+            runs=(event.id,),
+            reason=event.reason[:REASON_MAX],
+            experiment=event.experiment or UNSET,
+        )
+        _add_outcome(state, event.job.id, fate)
+
+
+def note_end(state: State, event: ExecutionEnded) -> None:
+    """Record the final status of a run of a job that other jobs depend on."""
+    run = event.execution
+    fates = state.awaited.fates.get(run.job_id, [])
+    for index, fate in enumerate(fates):
+        if fate.status is Status.PENDING and fate.runs[-1] == run.id:
+            reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
+            fates[index] = structs.replace(
+                fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET
+            )
+            recheck_dependents(state, run.job_id, fate.fire_us)
+
+
+def note_switch(state: State, job: Job) -> None:
+    """Update an upstream job's outcomes when it is enabled or disabled.
+
+    If it is disabled, its next fire time is the first one that will not run.
+    """
+    fates = state.awaited.fates.get(job.id)
+    if fates is None:
+        return
+    if job.enabled:
+        while fates and fates[-1].fire_us > state.now and not fates[-1].runs:
+            fates.pop()
+    elif state.jobs[job.id].enabled:
+        _add_outcome(state, job.id, _disabled_outcome(state.next_us.get(job.id, state.now)))
+
+
+def _add_outcome(state: State, job_id: JobId, fate: FireOutcome) -> None:
+    """Append a job's latest outcome, dropping later ones from before the time was set back."""
+    fates = state.awaited.fates[job_id]
+    while fates and fates[-1].fire_us >= fate.fire_us:
+        fates.pop()
+    fates.append(fate)
+    _prune_outcomes(state, job_id, fates)
+    recheck_dependents(state, job_id, fate.fire_us)
+
+
+def _prune_outcomes(state: State, job_id: JobId, fates: list[FireOutcome]) -> None:
+    """Drop old outcomes, except pending ones and those that dependent jobs may still need.
+
+    One extra outcome is retained in case the time is set back.
+    """
+    awaited, next_us = state.awaited, state.next_us
+    due = [next_us[user] for user in awaited.users[job_id] if user in next_us]
+    first = outcome_index(fates, min([state.now, *due])) - 1
+    if first > 0:
+        runs = (state.executions[key] for key in awaited.waiting.get(job_id, ()))
+        needed_indexes = {outcome_index(fates, run.scheduled_us) for run in runs}
+        fates[:first] = [
+            fate
+            for index, fate in enumerate(fates[:first])
+            if index in needed_indexes or fate.status is Status.PENDING
+        ]
+
+
+def recheck_dependents(state: State, job_id: JobId, since_us: Instant = 0) -> None:
+    """Recheck the runs waiting for a job whose fire times are at or after `since_us`."""
+    for key in state.awaited.waiting.get(job_id, ()):
+        if (run := state.executions[key]).scheduled_us >= since_us:
+            _recheck(state, run)
+
+
+def recheck_all_dependents(state: State) -> None:
+    """Recheck all runs that wait for dependencies, after jobs' fire times have changed."""
+    for job_id in tuple(state.awaited.waiting):
+        recheck_dependents(state, job_id)
+
+
+def _recheck(state: State, run: Execution) -> None:
+    """Flag a waiting run for the leader if the result of its dependency check has changed."""
+    check = check_dependencies(state, state.jobs[run.job_id].spec, run.scheduled_us)
+    if (check.after, check.words) != (run.after, run.waited):
+        state.awaited.ready[run.id] = None
+    else:
+        state.awaited.ready.pop(run.id, None)
+
+
+# ---- waiting runs --------------------------------------------------------------------------------
+
+
+def update_waiting_index(
+    state: State, previous: Execution | None, execution: Execution | None
+) -> None:
+    """Update the index of runs that wait for dependencies when a run starts or stops waiting.
+
+    A run only counts against its namespace's per-minute quota once it stops waiting.
+    """
+    awaited = state.awaited
+    if previous is not None and previous.after:
+        awaited.ready.pop(previous.id, None)
+        for job_id in previous.after:
+            runs = awaited.waiting[job_id]
+            del runs[previous.id]
+            if not runs:
+                del awaited.waiting[job_id]
+        if execution is not None and not execution.after and state.shares.quotas:
+            count_run(state, execution.job_id)
+    if execution is not None and execution.after:
+        for job_id in execution.after:
+            awaited.waiting.setdefault(job_id, {})[execution.id] = None

@@ -1,0 +1,125 @@
+"""People page section for creating, rotating and deleting API keys."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.groups import group_choice
+from app.console.widgets.layout import card, confirm_button, empty_state
+from app.console.widgets.row_selection import url_row_selection
+from engine.core.clock import SystemClock, rfc3339
+from engine.core.durations import parse_duration
+from pages.access.roles import role_choice
+
+CHOSEN: Final = "key"
+LIFETIMES: Final = ("90d", "30d", "365d", "for ever")
+OVERLAPS: Final = ("24h", "7d", "0s")
+_SECRET: Final = "_key_secret"  # noqa: S105  # a session state key
+
+
+def keys(console: Console, *, is_admin: bool) -> None:
+    """Show the API keys that the user may see, and the form that creates a new one."""
+    keys_by_name = {key["name"]: key for key in console.client.resources("keys")}
+    left, right = st.columns([3, 2])
+    with right:
+        _form(console, is_admin=is_admin)
+    with left:
+        if not keys_by_name:
+            text = (
+                "An API key gives a program the permissions of the key's roles. It can be "
+                "set to expire."
+            )
+            empty_state("No API keys yet", text, key="keys")
+            return
+        _table(console, keys_by_name)
+        chosen = keys_by_name.get(st.query_params.get(CHOSEN, ""))
+        if chosen:
+            _key_details(console, chosen)
+
+
+def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
+    with card("Keys", counted(len(keys_by_name), "key"), key="keys_kept"):
+        rows = keys_by_name.values()
+        table = pd.DataFrame(
+            {
+                "name": list(keys_by_name),
+                "may": [_describe_access(key) for key in rows],
+                "last used": [clock(key["last_used_at"], console.zone) for key in rows],
+                "ends": [clock(key["expires_at"], console.zone) for key in rows],
+            }
+        )
+        alt_text = f"{counted(len(keys_by_name), 'key')} and when each was last used"
+        picks = url_row_selection(CHOSEN, list(keys_by_name), "keys_table")
+        st.dataframe(table, hide_index=True, alt=alt_text, **picks)
+
+
+def _describe_access(key: dict[str, Any]) -> str:
+    if not key["enabled"]:
+        return "nothing: the key is locked"
+    roles = ", ".join(key["roles"]) or ("all" if key["owner"] else "nothing")
+    scope = f" in {', '.join(key['namespaces'])}" if key["namespaces"] else ""
+    return f"{roles}{scope}" + (
+        f", limited to the permissions of {key['owner']}" if key["owner"] else ""
+    )
+
+
+def _form(console: Console, *, is_admin: bool) -> None:
+    with card("Make a key", key="key_form"):
+        name = st.text_input("Name", key="key_name", placeholder="ci").strip()
+        namespace = group_choice(console, "Namespace", key="key_place")
+        role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
+        lasts = st.selectbox("Lasts", LIFETIMES, key="key_lasts")
+        if not is_admin:
+            st.caption("This key belongs to you, and never has more permissions than you do.")
+        if st.button("Make it", type="primary", icon=":material/key:"):
+            document: dict[str, Any] = {"name": name}
+            document |= {"namespaces": [namespace]} if namespace else {}
+            document |= {"roles": [role]} if role else {}
+            if lasts != LIFETIMES[-1]:
+                ends = SystemClock().now_us() + parse_duration(lasts)
+                document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)
+            _issue_secret(console, f"key_{name}", partial(console.client.create_key, document))
+        if new_secret := st.session_state.get(_SECRET):
+            st.markdown(
+                f"The secret of **{plain(new_secret[0])}**. Copy it now, because it is shown only "
+                "once:"
+            )
+            st.code(new_secret[1], language=None)
+            if st.button("I have kept it"):
+                del st.session_state[_SECRET]
+                st.rerun()
+
+
+def _key_details(console: Console, key: dict[str, Any]) -> None:
+    name = key["name"]
+    with card(plain(name), plain(key["description"]), key="key_chosen"):
+        row = st.container(horizontal=True, vertical_alignment="bottom")
+        overlap = row.selectbox(
+            "The old secret works on for", OVERLAPS, key="key_overlap", width=220
+        )
+        with row:
+            if st.button("Rotate", icon=":material/sync:"):
+                rotate = partial(console.client.rotate_key, name, overlap)
+                _issue_secret(console, f"rotate_{name}_{key['version']}", rotate)
+            effect = f"The key **{plain(name)}** stops working immediately."
+            delete = partial(_delete, console, name)
+            confirm_button("Delete", f"key_{name}", effect, delete, ":material/delete:")
+
+
+def _delete(console: Console, name: str) -> None:
+    delete = partial(console.client.delete_resource, "keys", name)
+    if console.carry_out(f"delete_key_{name}", lambda key: delete(idempotency_key=key), "Deleted"):
+        st.rerun()
+
+
+def _issue_secret(console: Console, intent: str, make: Any) -> None:
+    created = console.carry_out(intent, lambda key: make(idempotency_key=key))
+    if created is not None:
+        st.session_state[_SECRET] = created["name"], created["secret"]
+        st.rerun()

@@ -1,0 +1,223 @@
+"""People page section that lists users with their roles, and grants access in one step."""
+
+from __future__ import annotations
+
+import secrets
+from collections import defaultdict
+from collections.abc import Collection
+from functools import partial
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import counted, plain
+from app.console.widgets.groups import group_choice
+from app.console.widgets.layout import card, confirm_button
+from app.console.widgets.row_selection import url_row_selection
+from pages.access.roles import role_choice
+
+CHOSEN: Final = "person"
+PASSWORD_BYTES: Final = 12
+_PASSWORD: Final = "_first_password"  # noqa: S105  # a session state key
+
+Json = dict[str, Any]
+
+
+def members(console: Console) -> None:
+    """Show the form that grants access, the list of users and the selected user's details."""
+    users = {user["name"]: user for user in console.client.resources("users")}
+    teams = console.client.resources("teams")
+    access = _roles_by_user(users, teams)
+    left, right = st.columns([3, 2])
+    with right:
+        _form(console, users, teams)
+    with left:
+        _table(users, access)
+        chosen = st.query_params.get(CHOSEN)
+        if chosen in access:
+            _user_details(console, chosen, users.get(chosen), teams)
+        if teams:
+            _teams(teams)
+
+
+def _roles_by_user(users: dict[str, Json], teams: list[Json]) -> dict[str, list[str]]:
+    """Return each user's roles, with the namespaces in which they apply."""
+    roles: dict[str, list[str]] = defaultdict(list)
+    for name, user in users.items():
+        scope = f"in {', '.join(user['namespaces'])}" if user["namespaces"] else "everywhere"
+        roles[name] += [f"{role} {scope}" for role in user["roles"]]
+    for team in teams:
+        if team["namespaces"]:
+            for name, role in team["members"].items():
+                roles[name].append(f"{role} in {', '.join(team['namespaces'])}")
+    return dict(sorted(roles.items()))
+
+
+def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
+    with card("Give somebody access", key="give_access"):
+        name = st.text_input("Name", key="new_name", placeholder="ann", autocomplete="off").strip()
+        namespace = group_choice(console, "Namespace", key="new_place")
+        role = role_choice(console, "Role", "developer", key="new_role")
+        is_local = name not in users and st.toggle(
+            "With a password",
+            value=True,
+            key="new_local",
+            help="Turn this off for users who log in through an identity provider",
+        )
+        if st.button("Give access", type="primary", icon=":material/person_add:"):
+            if not name or not namespace:
+                st.error("Enter a name and a namespace.")
+            else:
+                _grant_access(console, name, role, namespace, users, teams, is_local=is_local)
+        new_password = st.session_state.get(_PASSWORD)
+        if new_password:
+            st.markdown(
+                f"**{plain(new_password[0])}** logs in with this password, shown only once:"
+            )
+            st.code(new_password[1], language=None)
+            if st.button("I have passed it on"):
+                del st.session_state[_PASSWORD]
+                st.rerun()
+
+
+def _grant_access(
+    console: Console,
+    name: str,
+    role: str,
+    namespace: str,
+    users: dict[str, Json],
+    teams: list[Json],
+    *,
+    is_local: bool,
+) -> None:
+    """Create the user, add them to the namespace's team and set a password.
+
+    Each step is safe to repeat.
+    """
+    password = secrets.token_urlsafe(PASSWORD_BYTES) if is_local else ""
+    team = next((candidate for candidate in teams if candidate["namespaces"] == [namespace]), None)
+
+    def give(key: str) -> bool:
+        client = console.client
+        if name not in users:
+            client.save_resource("users", {"name": name}, idempotency_key=f"{key}-user")
+        if team is not None:
+            client.join_team(team["name"], name, role, idempotency_key=f"{key}-team")
+        else:
+            new = {"name": namespace, "namespaces": [namespace], "members": {name: role}}
+            client.save_resource("teams", new, idempotency_key=f"{key}-team")
+        if password:
+            client.set_password(name, password)
+        return True
+
+    message = f"{name} now has the role {role} in {namespace}"
+    if console.carry_out(f"access_{name}_{namespace}_{role}", give, message):
+        if password:
+            st.session_state[_PASSWORD] = name, password
+        st.rerun()
+
+
+def _table(users: dict[str, Json], access: dict[str, list[str]]) -> None:
+    with card("Everybody", _count_people(access), key="everybody"):
+        rows = pd.DataFrame(
+            {
+                "name": list(access),
+                "may": [" · ".join(roles) or "–" for roles in access.values()],
+                "logs in": [_login_method(users.get(name)) for name in access],
+            }
+        )
+        alt_text = f"{_count_people(access)} with their roles"
+        st.dataframe(
+            rows,
+            hide_index=True,
+            alt=alt_text,
+            **url_row_selection(CHOSEN, list(access), "people_table"),
+        )
+
+
+def _teams(teams: list[Json]) -> None:
+    with card("Teams", "users who share namespaces", key="teams"):
+        rows = pd.DataFrame(
+            {
+                "name": [team["name"] for team in teams],
+                "namespaces": [", ".join(team["namespaces"]) for team in teams],
+                "people": [", ".join(sorted(team["members"])) for team in teams],
+                "groups": [", ".join(sorted(team["groups"])) for team in teams],
+            }
+        )
+        st.dataframe(rows, hide_index=True, alt="Teams with their namespaces and people")
+
+
+def _count_people(people: Collection[str]) -> str:
+    return "1 person" if len(people) == 1 else f"{len(people):,} people"
+
+
+def _login_method(user: Json | None) -> str:
+    if user is not None and not user["enabled"]:
+        return "locked"
+    return "with a password" if user and user["has_password"] else "without a local password"
+
+
+def _user_details(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
+    with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
+        if owned := console.client.owned_resources(owner=name)["total"]:
+            st.info(
+                f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "
+                "transfer them under Owners before you revoke access."
+            )
+        for team in (candidate for candidate in teams if name in candidate["members"]):
+            row = st.container(horizontal=True, vertical_alignment="center")
+            namespaces = ", ".join(team["namespaces"])
+            row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
+            if row.button("Take away", key=f"leave_{team['name']}"):
+                leave = partial(console.client.join_team, team["name"], name, None)
+                _apply_change(console, f"leave_{name}_{team['name']}", leave, "Taken away")
+        if user is None:
+            return
+        change = partial(console.client.change_resource, "users", name)
+        with st.container(horizontal=True):
+            label = "Lock" if user["enabled"] else "Unlock"
+            if st.button(
+                label,
+                icon=":material/lock:",
+                help=("Locking a user immediately ends their sessions and disables their API keys"),
+            ):
+                switch = partial(change, {"enabled": not user["enabled"]})
+                _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
+            if st.button("New password", icon=":material/password:"):
+                _new_password(console, name)
+            effect = f"The user **{plain(name)}** and their API keys will be deleted."
+            delete = partial(console.client.delete_resource, "users", name)
+            remove = partial(_remove, console, name, teams, delete)
+            confirm_button("Delete", f"person_{name}", effect, remove, ":material/delete:")
+
+
+def _new_password(console: Console, name: str) -> None:
+    password = secrets.token_urlsafe(PASSWORD_BYTES)
+    if console.attempt(lambda: console.client.set_password(name, password)) is not None:
+        st.session_state[_PASSWORD] = name, password
+        st.rerun()
+
+
+def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None:
+    """Remove a user from their teams, and then delete the user.
+
+    Otherwise a later user with the same name would inherit the memberships.
+    """
+
+    def remove(key: str) -> bool:
+        for team in teams:
+            if name in team["members"]:
+                console.client.join_team(team["name"], name, None)
+        delete(idempotency_key=key)
+        return True
+
+    if console.carry_out(f"delete_{name}", remove, "Deleted"):
+        st.rerun()
+
+
+def _apply_change(console: Console, intent: str, change: Any, message: str) -> None:
+    if console.carry_out(intent, lambda key: change(idempotency_key=key), message) is not None:
+        st.rerun()

@@ -1,0 +1,57 @@
+"""Console page for users, roles, API keys and the owners of resources."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import streamlit as st
+
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.layout import header
+from pages.access.keys import keys
+from pages.access.members import members
+from pages.access.owners import owners
+from pages.access.roles import roles
+
+PAGE = Page(
+    "People",
+    ":material/group:",
+    0,
+    "Govern",
+    with_logins=True,
+    keywords="users teams roles permissions access accounts passwords api keys who can owners",
+)
+PEOPLE: Final = "People"
+ROLES: Final = "Roles"
+KEYS: Final = "Keys"
+OWNERS: Final = "Owners"
+
+
+def render(console: Console) -> None:
+    is_admin = console.client.can_i("admin:users")["allowed"]
+    about = (
+        "users, roles and their permissions in each namespace"
+        if is_admin
+        else "the API keys of your programs"
+    )
+    with header("People", about):
+        view = KEYS
+        if is_admin:
+            view = st.segmented_control(
+                "View",
+                [PEOPLE, ROLES, KEYS, OWNERS],
+                default=PEOPLE,
+                required=True,
+                label_visibility="collapsed",
+                key="people_view",
+                bind="query-params",
+            )
+    if view == PEOPLE:
+        members(console)
+    elif view == ROLES:
+        roles(console)
+    elif view == OWNERS:
+        owners(console)
+    else:
+        keys(console, is_admin=is_admin)

@@ -1,0 +1,265 @@
+"""Console page for the audit log: search, changes, integrity proof and legal holds."""
+
+from __future__ import annotations
+
+import re
+from datetime import timedelta
+from functools import partial
+from itertools import islice
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.client.resources import describe_protection
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.differences import changed_lines
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.row_selection import url_row_selection
+from engine.core.clock import SystemClock, to_datetime
+
+PAGE = Page(
+    "Audit",
+    ":material/policy:",
+    30,
+    "Govern",
+    needs="admin:audit",
+    keywords="who changed history log proof evidence legal hold",
+)
+RECORDS_SHOWN: Final = 200
+EXPORT_LINES_MAX: Final = 100_000
+"""Maximum number of lines in a browser export. `chronosctl audit export` has no limit."""
+PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
+OUTCOMES: Final = {"done": "true", "refused": "false"}
+REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
+VERDICTS: Final = {
+    True: ":green-badge[Verified]",
+    False: ":red-badge[Failed]",
+    None: ":gray-badge[Unknown]",
+}
+_KIND: Final = re.compile(r"^([a-z_]+)//?")
+
+
+def render(console: Console) -> None:
+    with header("Audit", f"who did what · {console.times}"):
+        exporting = st.container(width="content")
+    filters = _filters()
+    with exporting:
+        _export(console, filters)
+    response = console.client.audit(**filters, limit=RECORDS_SHOWN)
+    left, right = st.columns([3, 2])
+    with left:
+        if response["records"]:
+            _records(console, response)
+        else:
+            empty_state(
+                "Nothing found",
+                "No audit record matches these filters in this period.",
+                key="audit",
+            )
+    with right:
+        if response["records"]:
+            ids = [record["id"] for record in response["records"]]
+            chosen = st.query_params.get("record", "")
+            _record(console, response["records"][ids.index(chosen) if chosen in ids else 0])
+        _proof(console)
+        _holds(console)
+
+
+def _filters() -> dict[str, Any]:
+    """Show the audit log filters, which are stored in the URL, and return their values."""
+    with st.container(horizontal=True, vertical_alignment="bottom"):
+        filters = {
+            "q": st.text_input("Words", key="audit_words", bind="query-params", width=150),
+            "user_id": st.text_input("Who", key="audit_who", bind="query-params", width=140),
+            "resource": st.text_input(
+                "On",
+                key="audit_on",
+                bind="query-params",
+                width=180,
+                help=(
+                    "The resource that was affected: a job's id or namespace/name, a run, or "
+                    "a secret."
+                ),
+            ),
+            "namespace": st.text_input(
+                "Namespace", key="audit_namespace", bind="query-params", width=140
+            ),
+        }
+        outcome = st.segmented_control(
+            "Outcome", list(OUTCOMES), key="audit_outcome", bind="query-params"
+        )
+        period = st.segmented_control(
+            "Period", list(PERIODS), default="all", key="audit_period", bind="query-params"
+        )
+    if outcome:
+        filters["success"] = OUTCOMES[outcome]
+    if days := PERIODS.get(period or "all"):
+        now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
+        filters["start_time"] = (now - timedelta(days=days)).isoformat()
+    return {name: value for name, value in filters.items() if value}
+
+
+def _export(console: Console, filters: dict[str, Any]) -> None:
+    with st.popover("Export", icon=":material/download:"):
+        st.caption(
+            f"Exports the oldest {EXPORT_LINES_MAX:,} matching records. `chronosctl audit export` "
+            "has no limit, and its `--format proof` can be verified without the cluster."
+        )
+        for form, label, suffix in (
+            ("csv", "CSV", "csv"),
+            ("jsonl", "JSON lines", "jsonl"),
+            ("ocsf", "OCSF", "ocsf.jsonl"),
+        ):
+            st.download_button(
+                label,
+                partial(_export_bytes, console, form, filters),
+                f"chronos-audit.{suffix}",
+                icon=":material/download:",
+                key=f"audit_{form}",
+                on_click="ignore",
+            )
+
+
+def _export_bytes(console: Console, form: str, filters: dict[str, Any]) -> bytes:
+    return b"".join(islice(console.client.audit_lines(form, **filters), EXPORT_LINES_MAX))
+
+
+def _records(console: Console, response: dict[str, Any]) -> None:
+    records = response["records"]
+    table = pd.DataFrame(
+        {
+            "at": [clock(record["timestamp"], console.zone) for record in records],
+            "who": [record["user_id"] or "unknown" for record in records],
+            "did": [record["action"].replace("_", " ") for record in records],
+            "on": [_subject(record) for record in records],
+            "came of it": [_outcome_text(record) for record in records],
+            "from": [record["ip_address"] for record in records],
+        }
+    )
+    ids = [record["id"] for record in records]
+    total = counted(response["total"], "record")
+    st.dataframe(
+        table,
+        **url_row_selection("record", ids, f"audit_{hash(''.join(ids))}"),
+        hide_index=True,
+        row_height=36,
+        height="content" if len(records) < 15 else 620,
+        alt=f"The latest {len(records)} of {total}",
+    )
+    if response["total"] > len(records):
+        st.caption(f"The latest {len(records)} of {total}")
+
+
+def _subject(record: dict[str, Any]) -> str:
+    """Return an audit record's subject: a job's name, or another resource's kind and name.
+
+    >>> _subject({"resource_name": "", "resource": "policy//https"})
+    'policy https'
+    """
+    return str(record["resource_name"] or _KIND.sub(r"\1 ", record["resource"]))
+
+
+def _refusal_reason(record: dict[str, Any]) -> str:
+    return REFUSALS.get(record["error"], str(record["error"]))
+
+
+def _outcome_text(record: dict[str, Any]) -> str:
+    times = f" ({record['times']:,} times)" if record["times"] > 1 else ""
+    if not record["success"]:
+        return f"refused: {_refusal_reason(record)}{times}"
+    fields = [change["field"] for change in record["changes"]]
+    return (", ".join(fields[:4]) + (" …" if len(fields) > 4 else "") or "done") + times
+
+
+def _record(console: Console, record: dict[str, Any]) -> None:
+    subject = plain(_subject(record))
+    with card(
+        f"{plain(record['user_id'] or 'unknown')}: {record['action'].replace('_', ' ')}",
+        clock(record["timestamp"], console.zone),
+        key="record",
+    ):
+        if subject:
+            st.markdown(subject)
+        if not record["success"]:
+            st.markdown(f":red[refused] {plain(_refusal_reason(record))}")
+        for change in record["changes"]:
+            st.markdown(f"**{plain(change['field'])}** :gray[{plain(change['of'])}]")
+            st.code(
+                changed_lines(change["before"], change["after"]), language="diff", wrap_lines=True
+            )
+        if record["resource_name"]:
+            console.link("Open the job", "job", id=record["resource"])
+
+
+def _proof(console: Console) -> None:
+    state, status = console.client.audit_head(), console.client.audit_status()
+    head = state["head"]
+    with card("Proof", counted(state["size"], "record"), key="proof"):
+        st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
+        if head is not None:
+            st.markdown(
+                f"{head['size']:,} records signed at "
+                f"{clock(head['signed_at'], console.zone)} by the key "
+                f"`{head['fingerprint']}`"
+            )
+        st.caption(
+            "`chronosctl audit verify` lists any records that were changed, added or removed."
+        )
+
+
+def _holds(console: Console) -> None:
+    try:
+        holds = console.client.resources("holds")
+    except ApiError:  # users limited to some namespaces cannot list holds
+        return
+    with card("Legal holds", "data under a hold is retained until the hold is lifted", key="holds"):
+        for hold in holds:
+            scope = ", ".join([*hold["namespaces"], *hold["jobs"], *hold["people"]])
+            with st.container(horizontal=True, vertical_alignment="center"):
+                st.markdown(
+                    f"**{plain(hold['name'])}** :gray[{plain(scope)}] {plain(hold['reason'])}",
+                    width="stretch",
+                )
+                _lift_button(console, hold["name"])
+            st.markdown(_protection(hold))
+        with st.popover("Hold", icon=":material/gavel:"), st.form("hold", border=False):
+            document = {
+                "name": st.text_input("Name", placeholder="case-2027-04"),
+                "reason": st.text_input("Reason"),
+                "namespaces": _split_commas(st.text_input("Namespaces", placeholder="billing")),
+                "jobs": _split_commas(st.text_input("Jobs", placeholder="shop/export")),
+                "people": _split_commas(st.text_input("People", placeholder="ann")),
+            }
+            if st.form_submit_button("Save", type="primary", icon=":material/check:"):
+                act = partial(console.client.save_resource, "holds", document)
+                name = f"hold_{sorted(document.items())}"
+                if console.carry_out(name, lambda key: act(idempotency_key=key), "Held"):
+                    st.rerun()
+
+
+def _protection(hold: dict[str, Any]) -> str:
+    protection, text = hold.get("protection", {}), plain(describe_protection(hold))
+    if protection.get("state") == "active" and not protection["unmatched"]:
+        return text
+    return f":orange[:material/warning: {text}]"
+
+
+def _lift_button(console: Console, name: str) -> None:
+    def lift() -> None:
+        act = partial(console.client.delete_resource, "holds", name)
+        done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
+        if done is not None:
+            st.rerun()
+
+    effect = (
+        f"The data held by **{plain(name)}** will expire under the normal retention rules again."
+    )
+    confirm_button("Lift", f"hold_{name}", effect, lift, ":material/lock_open:")
+
+
+def _split_commas(text: str) -> list[str]:
+    return [part.strip() for part in text.split(",") if part.strip()]

@@ -1,1 +1,0 @@
-"""Console pages in the Build section of the menu."""

@@ -1,0 +1,156 @@
+"""Console page for chaos experiments, which inject faults to test how jobs cope."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import Unreachable
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import clock, plain
+from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
+from app.console.widgets.states import select_from_state_table
+from engine.model.faults import FAULTS
+from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
+
+PAGE = Page(
+    "Experiments",
+    ":material/science:",
+    97,
+    "Platform",
+    needs="experiment:read",
+    keywords="chaos fault injection game day resilience outage",
+    kinds=("experiment",),
+)
+ACTIVE_STATES: Final = ("begins", "running")
+STATES: Final = {
+    "held": "green",
+    "new": "blue",
+    "begins": "violet",
+    "running": "violet",
+    "stopped": "yellow",
+    "unknown": "orange",
+    "broken": "red",
+    "off": "gray",
+}
+NODES: Final = {"follower": "one follower node", "leader": "the leader"}
+SHOWN: Final = 5
+PACE: Final = "2s"
+MEASURES: Final[dict[str, Any]] = {
+    "runs": "finished",
+    "failed": "failed",
+    "retried": "tried again",
+    "missed": "missed",
+    "unrecorded": "no record",
+    "late_ms": st.column_config.NumberColumn("99 % began within", format="%.0f ms"),
+}
+
+
+def render(console: Console) -> None:
+    experiments = console.client.experiment_states()
+    with header(
+        "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
+    ):
+        if any(status["state"] in ACTIVE_STATES for status in experiments) and console.may(
+            "experiment:run"
+        ):
+            _button(console, "", "Stop all", console.client.stop_experiment)
+        if st.button("Refresh", icon=":material/refresh:"):
+            st.rerun()
+        console.link("New experiment", "resources", kind="Experiments")
+    if not experiments:
+        empty_state(
+            "No chaos experiment yet",
+            "A chaos experiment injects faults into targets or nodes for a limited time, "
+            "to test how your jobs cope. It ends automatically.",
+            key="experiments",
+        )
+        return
+    columns = {
+        "state": [status["state"] for status in experiments],
+        "experiment": [status["experiment"] for status in experiments],
+        "begun": [clock(status["begun_at"], console.zone) for status in experiments],
+        "runs": [status["during"]["runs"] for status in experiments],
+        "failed": [status["during"]["failed"] for status in experiments],
+        "skipped": [status["during"].get("skipped") for status in experiments],
+        "last": [status["notes"][-1]["text"] if status["notes"] else "" for status in experiments],
+    }
+    chosen = select_from_state_table(
+        "experiment", columns, STATES, "chaos experiments with their results"
+    )
+    runs = any(
+        status["experiment"] == chosen and status["state"] in ACTIVE_STATES
+        for status in experiments
+    )
+    with card(plain(chosen), "", key="experiment"):
+        st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
+            console, chosen, runs
+        )
+        if not runs:
+            _begin(console, chosen)
+
+
+def _report(console: Console, name: str, runs: bool) -> None:
+    """Show a chaos experiment's verdict and measurements, updating while it runs."""
+    try:
+        status = console.client.experiment_status(name)
+        over_time = console.client.experiment_timeline(name)
+    except Unreachable as error:  # the experiment may be disrupting this very node
+        unreachable(error)
+        return
+    if runs and status["state"] not in ACTIVE_STATES:
+        st.rerun()
+    if not status["notes"]:
+        st.caption("The experiment is starting." if runs else "The experiment has not run yet.")
+        return
+    last = plain(status["notes"][-1]["text"])
+    st.markdown(f":{STATES[status['state']]}-badge[{status['state']}] {last}")
+    if over_time["since"]:
+        st.echarts_chart(
+            experiment_chart(over_time, console.zone),
+            key="experiment_chart",
+            height=240,
+            alt=describe_experiment_chart(over_time),
+        )
+    st.dataframe(
+        pd.DataFrame([status["before"], status["during"]], index=["before", "during"]),
+        alt="Run outcomes before and during the experiment",
+        column_config=MEASURES,
+    )
+    for note in status["notes"]:
+        st.caption(f"{clock(note['at'], console.zone)} · {plain(note['text'])}")
+    if runs and console.may("experiment:run"):
+        _button(console, name, "Stop", console.client.stop_experiment)
+
+
+def _begin(console: Console, name: str) -> None:
+    """Describe what a chaos experiment will do, and start it after confirmation."""
+    if not console.may("experiment:run"):
+        return
+    spec = console.client.resource("experiments", name)
+    effect = FAULTS[spec["fault"]].words.format(
+        jobs=plain(", ".join(spec["jobs"][:SHOWN])),
+        node=plain(NODES.get(spec["node"], spec["node"])),
+        peers=plain(", ".join(spec["peers"]) or "all others"),
+    )
+
+    def begin() -> None:
+        _carry_out(console, name, "Begin", console.client.run_experiment)
+
+    confirm_button("Begin", "begin", f"For {spec['duration']}, {effect}.", begin)
+
+
+def _button(console: Console, name: str, label: str, act: Any) -> None:
+    if st.button(label, icon=":material/stop_circle:", key=f"{label}_{name}"):
+        _carry_out(console, name, label, act)
+
+
+def _carry_out(console: Console, name: str, label: str, act: Any) -> None:
+    done = console.carry_out(
+        f"{label}_{name}", lambda key: act(name, idempotency_key=key), "Request sent to the leader"
+    )
+    if done is not None:
+        st.rerun()

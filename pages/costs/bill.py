@@ -1,0 +1,59 @@
+"""Compares a cloud bill with the calculated cost of runs, and suggests a discount."""
+
+from __future__ import annotations
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card
+from app.console.widgets.upload import show_file_problems
+from app.formats.cloud_bills import read_bill
+from engine.core.errors import InvalidDocument
+
+
+def compare_bill(console: Console) -> None:
+    """Compare an uploaded bill with a rate's calculated cost, and offer to adjust the rate."""
+    names = [rate_document["name"] for rate_document in console.client.resources("rates")]
+    if not names:
+        return
+    with card("Compare with a bill", "FOCUS, or AWS' Cost and Usage Report", key="bill"):
+        file = st.file_uploader(
+            "A bill",
+            type=["csv", "parquet", "gz", "json"],
+            key="bill_file",
+            label_visibility="collapsed",
+        )
+        if file is None:
+            return
+        with st.container(horizontal=True, vertical_alignment="bottom"):
+            rate = st.selectbox("Rate", names, key="bill_rate")
+            row_filter = st.text_input(
+                "Only rows with",
+                key="bill_where",
+                placeholder="ServiceName=AWS Lambda",
+                help="A column name and the value to match, as COLUMN=VALUE. * matches any text.",
+            )
+        try:
+            charge = read_bill(file, file.name, [row_filter] if row_filter else [])
+        except InvalidDocument as error:
+            show_file_problems(error)
+            return
+        calibration = console.client.calibration(rate, charge)
+        st.markdown(
+            f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(calibration['words'])}."
+        )
+        discount = calibration["suggested_discount"]
+        if discount is None or not console.may("rate:update"):
+            return
+        if st.button(f"Set a discount of {discount} %", type="primary", key="bill_use"):
+            changes = {"discount": discount}
+            saved = console.carry_out(
+                f"calibrate_{rate}_{discount}",
+                lambda key: console.client.patch_resource(
+                    "rates", rate, changes, idempotency_key=key
+                ),
+                "The rate now matches the bill",
+            )
+            if saved is not None:
+                st.rerun()

@@ -1,0 +1,234 @@
+"""Console page for the cost of runs by day and by group, and the reasons for changes."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from analytics.charts import figures
+from analytics.charts.units import dollars
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets import descriptions
+from app.console.widgets.explore import explore
+from app.console.widgets.format import counted, plain
+from app.console.widgets.layout import card, empty_state, header
+from pages.costs.bill import compare_bill
+
+PAGE = Page(
+    "Costs",
+    ":material/payments:",
+    2,
+    "Understand",
+    keywords="money bill price budget spend expensive dearer cheaper chargeback finops cloud",
+    kinds=("rate", "budget"),
+)
+PERIODS: Final = {"This month": "month", "This week": "week", "This year": "year"}
+GROUPS: Final = {
+    "Team": "team",
+    "Namespace": "namespace",
+    "Job": "job",
+    "Target": "target",
+    "Rate": "rate",
+}
+SHOWN_MAX: Final = 200
+STATES: Final[dict[str, Any]] = {
+    "kept": "green",
+    "nearly spent": "orange",
+    "will be exceeded": "orange",
+    "exceeded": "red",
+}
+
+
+def render(console: Console) -> None:
+    with header("Costs", f"days are in {console.zone}"):
+        chosen = st.segmented_control(
+            "Period",
+            [*PERIODS],
+            default="This month",
+            required=True,
+            label_visibility="collapsed",
+            key="cost_period",
+            bind="query-params",
+        )
+        console.link("New rate", "resources", kind="Rates")
+    span = {"period": PERIODS[chosen], "timezone": console.zone}
+    summary = console.client.cost_summary(**span)
+    if not summary["total_cost"] and summary["unpriced_jobs"]:
+        _first_rate(console, summary)
+        return
+    _totals(summary)
+    _change_reasons(console, span, summary)
+    if summary["trend"]["days"]:
+        _days(summary)
+    _groups(console, span)
+    if console.may("budget:read"):
+        _budgets(console)
+    _savings(console)
+    if console.may("rate:read"):
+        compare_bill(console)
+    if summary["unpriced_jobs"]:
+        runs = counted(summary["unpriced_executions"], "run")
+        jobs = counted(summary["unpriced_jobs"], "job")
+        st.caption(
+            f":material/info: {runs} of {jobs} have no cost, because no price applies to them."
+        )
+
+
+def _first_rate(console: Console, summary: dict[str, Any]) -> None:
+    """Ask which service the jobs run on, in order to create the first price."""
+    empty_state(
+        "No prices are set yet",
+        f"Set a price to see the cost of {counted(summary['unpriced_executions'], 'run')}.",
+        key="costs",
+    )
+    services = {price["title"]: price["name"] for price in console.client.prices()}
+    with card("What do your jobs run on?", "published prices, without free tiers", key="rate"):
+        with st.container(horizontal=True, vertical_alignment="bottom"):
+            title = st.selectbox("Service", [*services])
+            cpus = st.number_input("Processors", 0.1, 1024.0, 1.0, 0.25)
+            memory = st.number_input("Memory, MiB", 64, 1 << 24, 512, 64)
+        document = {"name": "all", "service": services[title], "cpus": cpus, "memory": memory}
+        if st.button("Use these prices", type="primary", icon=":material/check:"):
+            saved = console.carry_out(
+                "first_rate",
+                lambda key: console.client.save_resource("rates", document, idempotency_key=key),
+                "Prices saved",
+            )
+            if saved is not None:
+                st.rerun()
+        st.caption(
+            "To set other prices, or prices for particular jobs, create a `rate` under Resources."
+        )
+
+
+def _totals(summary: dict[str, Any]) -> None:
+    trend, parts = summary["trend"], summary["breakdown"]
+    beside = f"the same part of {trend['previous_period']}"
+    with st.container(horizontal=True):
+        st.metric(
+            summary["period"],
+            dollars(summary["total_cost"]),
+            dollars(trend["change"], signed=True),
+            delta_color="inverse" if trend["change"] else "off",
+            help=f"Beside {beside}",
+            border=True,
+        )
+        st.metric("Runs", f"{summary['execution_count']:,}", border=True)
+        st.metric("Retries", dollars(parts["retries"]), border=True)
+        if parts["idle"]:
+            st.metric("Machines without work", dollars(parts["idle"]), border=True)
+
+
+def _change_reasons(console: Console, span: dict[str, str], summary: dict[str, Any]) -> None:
+    change, name = summary["trend"]["change"], span["period"]
+    if not change:
+        return
+    is_open = st.toggle(
+        f"Why is this {name} {'dearer' if change > 0 else 'cheaper'}?",
+        key="cost_why",
+        bind="query-params",
+    )
+    if not is_open:
+        return
+    causes = console.client.cost_reasons(**span)
+    caption = (
+        f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
+        f"in the same part of {causes['previous_period']}"
+    )
+    with card(plain(dollars(causes["change"], signed=True)), plain(caption), key="why"):
+        for reason in causes["reasons"]:
+            with st.container(horizontal=True, vertical_alignment="center"):
+                amount = plain(dollars(reason["change"], signed=True))
+                if reason["job_id"]:
+                    st.markdown(f"**{amount}**", width="content")
+                    console.link(plain(_name(reason)), "job", id=reason["job_id"])
+                    st.markdown(plain(reason["words"]))
+                else:
+                    st.markdown(
+                        f"**{amount}** &nbsp; {plain(_name(reason))}: {plain(reason['words'])}"
+                    )
+        if other_count := causes["others"]["count"]:
+            other_change = dollars(causes["others"]["change"], signed=True)
+            st.caption(plain(f"{other_change} from {other_count:,} others"))
+
+
+def _name(entry: dict[str, Any]) -> str:
+    return f"{entry['namespace']}/{entry['job_name']}" if entry["namespace"] else entry["job_name"]
+
+
+def _days(summary: dict[str, Any]) -> None:
+    days = summary["trend"]["days"]
+    chart = {
+        "title": "Cost by day",
+        "shape": "bars",
+        "unit": "number",
+        "labels": [day["date"] for day in days],
+        "series": {"dollars": [day["cost"] for day in days]},
+        "tones": ["calm"],
+    }
+    with card("By day", "dollars", key="cost_days"):
+        explore(figures.report_chart(chart), key="cost_days", alt=descriptions.report_chart(chart))
+
+
+def _groups(console: Console, span: dict[str, str]) -> None:
+    with card("By whom", "the groups add up to the total cost", key="cost_groups"):
+        group = st.segmented_control(
+            "Group",
+            [*GROUPS],
+            default="Team",
+            required=True,
+            label_visibility="collapsed",
+            key="cost_group",
+            bind="query-params",
+        )
+        chargeback = console.client.chargeback(GROUPS[group], **span)
+        entries = chargeback["entries"][:SHOWN_MAX]
+        table = pd.DataFrame(
+            {
+                group.lower(): [entry["name"] for entry in entries],
+                "cost": [dollars(entry["cost"]) for entry in entries],
+                "share": [entry["percentage"] for entry in entries],
+                "runs": [entry["execution_count"] for entry in entries],
+                "retries": [dollars(entry["breakdown"].get("retries", 0)) for entry in entries],
+            }
+        )
+        st.dataframe(
+            table,
+            hide_index=True,
+            alt=f"{len(entries)} groups with the cost of each",
+            column_config={
+                "share": st.column_config.ProgressColumn(
+                    format="%.1f %%", min_value=0, max_value=100
+                )
+            },
+        )
+
+
+def _budgets(console: Console) -> None:
+    with card(
+        "Budgets", "projected from upcoming fire times and the cost of runs so far", key="budgets"
+    ):
+        for budget in console.client.budget_states():
+            with st.container(horizontal=True, vertical_alignment="center"):
+                st.badge(budget["state"], color=STATES[budget["state"]])
+                st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
+        console.link("New budget", "resources", kind="Budgets")
+
+
+def _savings(console: Console) -> None:
+    with card("What would save how much", "in the last 28 days", key="savings"):
+        if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
+            return
+        savings = console.client.savings()
+        if not savings:
+            st.caption("No savings were found that also held up when tested on later runs.")
+        for saving in savings:
+            with st.container(horizontal=True, vertical_alignment="center"):
+                st.markdown(
+                    f"**{plain(dollars(saving['saves']))}** &nbsp; {plain(saving['words'])}"
+                )
+                console.link(plain(f"See {_name(saving)}"), "job", id=saving["job_id"])
+            st.caption(plain(saving["tested"]))

@@ -1,0 +1,177 @@
+"""Console page that reruns a run with a modified request, and previews the differences."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any, Final
+
+import streamlit as st
+
+from app.client.answered import is_call, takes_change
+from app.client.errors import ApiError
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets.differences import differences_table
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.options import OptionsDraft, options_form
+from app.console.widgets.schema_form import EMPTY_VALUES, pairs_text
+from app.console.widgets.target import METHODS
+from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
+
+PAGE = Page("Run again", ":material/replay:", 23, "Operate", hidden=True)
+EXAMPLE: Final = "Content-Type: application/json"
+Json = Mapping[str, Any]
+
+
+def render(console: Console) -> None:
+    identity = st.query_params.get("id", "")
+    if not identity:
+        empty_state("No run chosen", "Open a run and press With a change.", key="again")
+        return
+    original = console.client.execution(identity)
+    if not takes_change(original):
+        empty_state(
+            "A report run cannot be modified",
+            "Edit the report's job, or run it again unchanged.",
+            key="again",
+        )
+        return
+    job = console.client.job(original["job_id"])
+    protocol = _protocol(console, job)
+    if is_call(original) is not (protocol is None):
+        text = "Run it again with the job's current definition, or edit the job."
+        empty_state("The job now uses a different protocol than this run", text, key="again")
+        return
+    with header(f"Run {job['name']} again", f"run {identity}, with a one-time change"):
+        if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
+            console.go("execution", id=identity)
+    left, right = st.columns([3, 2])
+    with left, card("What is sent", "the job itself is not changed", key="again_form"):
+        if protocol:
+            requested = _options(console, identity, original, job, protocol)
+        else:
+            requested = _form(identity, original, job)
+    usual = console.client.replay_execution(job["id"], identity, dry_run=True)["request"]
+    usual = {**usual, "timeout": job["timeout"]}
+    change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
+    with right, card("What differs", "from the original request", key="again_differences"):
+        if change is None:
+            return
+        _preview_and_run(console, job["id"], identity, change)
+
+
+def _protocol(console: Console, job: Json) -> Json | None:
+    """Return the node's description of a job's protocol, or None for an HTTP job."""
+    kind = (job.get("dispatch") or {}).get("type")
+    protocols = console.client.protocols()["protocols"] if kind else ()
+    return next((protocol for protocol in protocols if protocol["name"] == kind), None)
+
+
+def _options(
+    console: Console, identity: str, original: Json, job: Json, protocol: Json
+) -> dict[str, Any]:
+    """Show a form for a non-HTTP protocol's options, filled with what the run sent."""
+    before = str((original["change"] or {}).get("timeout", job["timeout"]))
+    timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
+    typed = OptionsDraft(f"again_{identity}", _sent_options(original["request"], protocol))
+    requested = options_form(console, protocol, typed, job["namespace"], SERVER_OPTIONS)
+    return {**requested, "timeout": timeout.strip()}
+
+
+def _sent_options(request: Json, protocol: Json) -> dict[str, Any]:
+    """Extract a protocol's options from a recorded request."""
+    options = {**request, **(request.get("options") or {})}
+    fields = protocol["schema"]["properties"]
+    return {
+        name: value
+        for name, value in options.items()
+        if name in fields and name not in SERVER_OPTIONS
+    }
+
+
+def _changed_options(requested: Json, usual: Json, protocol: Json) -> dict[str, Any]:
+    """Return the requested options that differ from those of the job."""
+    sent = {**_sent_options(usual, protocol), "timeout": usual["timeout"]}
+    changed = {}
+    for name in dict.fromkeys([*requested, *sent]):
+        field = protocol["schema"]["properties"].get(name, {})
+        default = field.get("default", EMPTY_VALUES.get(field.get("type")))
+        value = requested.get(name, default)
+        if value is not None and value != sent.get(name, default):
+            changed[name] = value
+    top_level = {
+        name: changed.pop(name) for name in (*HTTP_LIKE_OPTIONS, "timeout") if name in changed
+    }
+    return top_level | ({"options": changed} if changed else {})
+
+
+def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
+    """Show a form for an HTTP request, filled with what the run sent. Headers are raw text."""
+    sent = original["request"] or {}
+    before = str((original["change"] or {}).get("timeout", job["timeout"]))
+    method = sent.get("method") or "GET"
+    with st.container(horizontal=True, vertical_alignment="bottom"):
+        chosen = st.selectbox(
+            "Method", METHODS, METHODS.index(method), key=f"again_method_{identity}", width=120
+        )
+        url = st.text_input("URL", sent.get("url", ""), key=f"again_url_{identity}")
+        timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
+    headers = st.text_area(
+        "Headers, one a line",
+        pairs_text(sent.get("headers") or {}),
+        key=f"again_headers_{identity}",
+        placeholder=EXAMPLE,
+        height=110,
+    )
+    body = st.text_area("Body", sent.get("body", ""), key=f"again_body_{identity}", height=220)
+    st.caption("`***` is a redacted secret. Leave it unchanged to use the stored value.")
+    return {
+        "url": url.strip(),
+        "method": chosen,
+        "headers": headers,
+        "body": body,
+        "timeout": timeout.strip(),
+    }
+
+
+def _change(requested: Json, usual: Json) -> dict[str, Any] | None:
+    """Return the request fields that differ from the job's.
+
+    If a header line is malformed, show an error and return None.
+    """
+    headers = {}
+    for line in filter(str.strip, str(requested["headers"]).splitlines()):
+        name, colon, value = line.partition(":")
+        if not colon:
+            st.error(f"**{plain(line)}** has no colon. Write `{EXAMPLE}`.", icon=":material/error:")
+            return None
+        headers[name.strip()] = value.strip()
+    request = {**requested, "headers": headers}
+    return {name: value for name, value in request.items() if value != usual[name]}
+
+
+def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[str, Any]) -> None:
+    override = change or None
+    try:
+        preview = console.client.replay_execution(job_id, identity, change=override, dry_run=True)
+    except ApiError as error:
+        show_error(error)
+        return
+    if preview["differences"]:
+        differences_table(preview["differences"])
+    else:
+        st.caption("No differences: the same request is sent again.")
+    label = "Run with this change" if preview["differences"] else "Run again"
+    if st.button(label, type="primary", icon=":material/play_arrow:", key="again_run"):
+        intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
+        replay = console.carry_out(
+            intention,
+            lambda key: console.client.replay_execution(
+                job_id, identity, change=override, idempotency_key=key
+            ),
+            "Running again",
+        )
+        if replay is not None:
+            console.go("execution", id=replay["replay_execution_id"])

@@ -1,0 +1,52 @@
+"""Console page for the fleet of other clusters that this cluster manages."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import streamlit as st
+
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.layout import header
+from pages.fleet.baselines import baselines
+from pages.fleet.clusters import clusters
+from pages.fleet.upgrades import upgrades
+
+PAGE = Page(
+    "Fleet",
+    ":material/lan:",
+    42,
+    "Platform",
+    needs="cluster:read",
+    keywords="clusters members regions control plane versions upgrade order baselines",
+    kinds=("cluster", "baseline"),
+)
+CLUSTERS: Final = "Clusters"
+UPGRADES: Final = "Upgrades"
+BASELINES: Final = "Baselines"
+NEW: Final = {CLUSTERS: ("cluster", "Add a cluster"), BASELINES: ("baseline", "New baseline")}
+
+
+def render(console: Console) -> None:
+    with header("Fleet", f"other clusters and their health · {console.times}"):
+        view = st.segmented_control(
+            "View",
+            [CLUSTERS, UPGRADES, BASELINES]
+            if console.may("baseline:read")
+            else [CLUSTERS, UPGRADES],
+            default=CLUSTERS,
+            required=True,
+            label_visibility="collapsed",
+            key="fleet_view",
+            bind="query-params",
+        )
+        kind, label = NEW.get(view, ("", ""))
+        if kind and console.may(f"{kind}:create"):
+            console.link(label, "resources", new=kind)
+    if view == UPGRADES:
+        upgrades(console)
+    elif view == BASELINES:
+        baselines(console)
+    else:
+        clusters(console)

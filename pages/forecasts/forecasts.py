@@ -1,0 +1,404 @@
+"""Console page for forecasts of load, risk and batch completion, and their accuracy."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+import pandas as pd
+import streamlit as st
+
+from analytics.charts import figures
+from app.client.errors import ApiError
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets import descriptions
+from app.console.widgets.explore import explore
+from app.console.widgets.format import clock, counted, percent, plain
+from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.row_selection import url_row_selection
+
+PAGE = Page(
+    "Forecasts",
+    ":material/online_prediction:",
+    1,
+    "Understand",
+    keywords="tonight batch over end predict risk",
+)
+HORIZONS: Final = ["24h", "48h", "7d"]
+MEASURES: Final = {"busy seconds": "load_busy", "runs": "load_runs"}
+KINDS: Final = {
+    "load_runs": "runs an hour",
+    "load_busy": "busy seconds an hour",
+    "duration": "duration of a run",
+    "fails": "risk to fail",
+    "slow": "risk to be slow or late",
+}
+VERDICTS: Final = ["shown", "baseline", "not shown", "not enough data"]
+VERDICT_COLORS: Final = ["green", "blue", "orange", "gray"]
+OUTCOMES: Final = {"fails": "failure", "slow": "slow or late run"}
+RISK, MODEL = "forecast_risk", "model"
+EVENING: Final = 18
+MORNING: Final = 8
+
+
+def render(console: Console) -> None:
+    caption = (
+        f"tested on later runs, and only shown if they beat a simple baseline · {console.times}"
+    )
+    with header("Forecasts", caption):
+        if st.button(
+            "Train now",
+            icon=":material/model_training:",
+            help=("Retrain the forecast models now, on the leader"),
+        ):
+            _train(console, st.query_params.get("job"))
+    models = console.client.models(limit=1000)
+    if models["training"]:
+        since = clock(models["training"][0]["requested_at"], console.zone)
+        st.info(f"Training has been in progress since {since}.", icon=":material/hourglass_top:")
+    if job := st.query_params.get("job", ""):
+        _job(console, job)
+    else:
+        _batch(console)
+        _load(console)
+        _risks(console)
+    listed_models = [model for model in models["models"] if not job or job in _names(model)]
+    _models(console, listed_models)
+
+
+def _names(model: dict[str, Any]) -> tuple[str, str]:
+    return model["job_id"], f"{model['namespace']}/{model['job_name']}"
+
+
+def _train(console: Console, job: str | None) -> None:
+    request_training = partial(console.client.train_models, job or None)
+    done = console.carry_out(
+        f"train_{job}", lambda key: request_training(idempotency_key=key), "Training requested"
+    )
+    if done is not None:
+        st.rerun()
+
+
+def _load(console: Console) -> None:
+    with st.container(horizontal=True, vertical_alignment="bottom"):
+        measure = st.segmented_control(
+            "Load",
+            list(MEASURES),
+            default="busy seconds",
+            key="forecast_measure",
+            bind="query-params",
+            required=True,
+        )
+        horizon = st.segmented_control(
+            "Horizon",
+            HORIZONS,
+            default="48h",
+            key="forecast_horizon",
+            bind="query-params",
+            required=True,
+        )
+    forecast = console.client.load_forecast(horizon)
+    selected = next(
+        candidate for candidate in forecast["measures"] if candidate["kind"] == MEASURES[measure]
+    )
+    young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
+    caption = f"{counted(forecast['jobs'], 'job')}{young} · {console.shared_axis_zone_caption()}"
+    with card("Load of the coming hours", caption, key="load"):
+        _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
+
+
+def _load_chart(measure: dict[str, Any], zone: str, key: str) -> None:
+    if not measure["points"]:
+        _no_forecast_notice(measure["card"])
+    if measure["points"] or measure["history"]:
+        explore(figures.load(measure, zone), key=key, alt=descriptions.load(measure, zone))
+    if measure["points"]:
+        st.caption(_accuracy_text(measure["card"]))
+
+
+def _no_forecast_notice(model_card: dict[str, Any] | None) -> None:
+    """Explain why a model provides no forecast."""
+    reason = (
+        model_card["why"]
+        if model_card
+        else "no model has been trained; press Train now to request one"
+    )
+    detail = reason.removeprefix("not enough data: ")
+    st.caption(f":material/hourglass_empty: No forecast yet: {plain(detail)}.")
+
+
+def _accuracy_text(model: dict[str, Any]) -> str:
+    coverage = percent(model["metrics"]["coverage"])
+    tested = int(model["metrics"]["tested"])
+    text = f"{model['why']}. The 90% interval contained {coverage} of {tested} held-out values."
+    return plain(text[0].upper() + text[1:])
+
+
+def tonight(now: datetime) -> tuple[datetime, datetime]:
+    """Return the period from this evening, or from now if later, until the next morning."""
+    evening = now.replace(hour=EVENING, minute=0, second=0, microsecond=0)
+    morning = now.replace(hour=MORNING, minute=0, second=0, microsecond=0)
+    if now < morning:
+        return now, morning
+    return max(now, evening), morning + timedelta(days=1)
+
+
+def _batch(console: Console) -> None:
+    # the viewer's clock, to determine what "tonight" means
+    now = datetime.now(ZoneInfo(console.zone))  # noqa: TID251
+    begin, end = tonight(now)
+    caption = f"fire times from {begin:%H:%M} to {end:%H:%M} in {console.zone}"
+    with card("Tonight's batch", caption, key="batch"):
+        with st.container(horizontal=True, vertical_alignment="bottom"):
+            tag = st.text_input(
+                "Tag", key="batch_tag", bind="query-params", placeholder="fact:herd", width=180
+            )
+            namespace = st.text_input(
+                "Namespace", key="batch_namespace", bind="query-params", width=160
+            )
+            deadline = st.text_input(
+                "Over by", key="batch_by", bind="query-params", placeholder="06:00", width=100
+            )
+        span: dict[str, Any] = {
+            "tag": tag or None,
+            "namespace": namespace or None,
+            "since": begin.isoformat(timespec="seconds"),
+            "until": end.isoformat(timespec="seconds"),
+            "by": _deadline(deadline, begin),
+        }
+        try:
+            forecast = console.client.batch_forecast(**span)
+            if not forecast["jobs"] and forecast["switched_off"]:
+                forecast = console.client.batch_forecast(**span, disabled=True)
+                st.caption(
+                    "These jobs are disabled. The forecast shows the night as if they were enabled."
+                )
+        except ApiError as error:
+            show_error(error)
+            return
+        _finish(console, forecast)
+
+
+def _deadline(text: str, begin: datetime) -> str | None:
+    """Convert HH:MM to its next occurrence after `begin`. Invalid text is left to the node."""
+    if not text:
+        return None
+    try:
+        time_of_day = datetime.strptime(text.strip(), "%H:%M")  # noqa: DTZ007
+    except ValueError:
+        return text
+    due = begin.replace(hour=time_of_day.hour, minute=time_of_day.minute, second=0, microsecond=0)
+    return (due if due > begin else due + timedelta(days=1)).isoformat()
+
+
+def _finish(console: Console, forecast: dict[str, Any]) -> None:
+    if forecast["p50"] is None:
+        st.caption(plain(f"{forecast['why'][0].upper()}{forecast['why'][1:]}."))
+        return
+    decider = forecast["deciders"][0]
+    with st.container(horizontal=True):
+        st.metric("Median end", clock(forecast["p50"], console.zone)[11:])
+        st.metric("90th percentile", clock(forecast["p90"], console.zone)[11:])
+        if forecast["by_share"] is not None:
+            due = clock(forecast["by"], console.zone)[11:16]
+            st.metric(f"Over by {due}", percent(forecast["by_share"]))
+        often = f"Ends last in {percent(decider['share'])} of nights"
+        st.metric(often, decider["job_name"] or decider["job_id"])
+    if ends := forecast.get("ends"):  # nodes of earlier releases do not report this
+        explore(
+            figures.batch_timeline(ends, console.zone, forecast["by"]),
+            key="night",
+            alt=descriptions.batch_chart(ends, console.zone),
+        )
+    runners_up = ", ".join(
+        f"{job['job_name']} {percent(job['share'])}" for job in forecast["deciders"][1:]
+    )
+    runners_up_text = f" Else {runners_up}." if runners_up else ""
+    unknown = (
+        f" {counted(len(forecast['unknown']), 'job')} without enough runs."
+        if forecast["unknown"]
+        else ""
+    )
+    st.caption(
+        plain(f"{counted(forecast['jobs'], 'job')}, {forecast['why']}.{runners_up_text}{unknown}")
+    )
+
+
+def _risks(console: Console) -> None:
+    response = console.client.risks(limit=200)
+    caption = counted(response["total"], "risk") + (" · choose one" if response["risks"] else "")
+    with card("Risks of the next runs", caption, key="risks"):
+        if not response["risks"]:
+            st.caption("No upcoming run is known to be riskier than usual.")
+            return
+        names = [f"{risk['job_id']}:{risk['outcome']}" for risk in response["risks"]]
+        st.dataframe(
+            _risk_table(console, response["risks"]),
+            **url_row_selection(RISK, names, f"risks_{hash(str(names))}"),
+            hide_index=True,
+            row_height=34,
+            height=min(38 + 34 * len(response["risks"]), 380),
+            alt=f"{counted(len(response['risks']), 'risk')} of next runs, the highest first",
+            column_config={
+                "risk": st.column_config.ProgressColumn(
+                    format="percent", min_value=0.0, max_value=1.0, width=130
+                ),
+                "usual": st.column_config.NumberColumn(format="percent", width=70),
+                "why": st.column_config.TextColumn(width="large"),
+            },
+        )
+    chosen = st.query_params.get(RISK, "")
+    _risk(console, response["risks"][names.index(chosen) if chosen in names else 0])
+
+
+def _risk_table(console: Console, risks: list[dict[str, Any]]) -> pd.DataFrame:
+    return pd.DataFrame(
+        {
+            "risk": [risk["probability"] for risk in risks],
+            "usual": [risk["base_rate"] for risk in risks],
+            "risk of": [OUTCOMES[risk["outcome"]] for risk in risks],
+            "job": [risk["job_name"] + ("" if risk["enabled"] else " (off)") for risk in risks],
+            "next run": [console.time_of(risk, risk["next_run"]) for risk in risks],
+            "why": ["; ".join(reason["text"] for reason in risk["reasons"]) for risk in risks],
+        }
+    )
+
+
+def _risk(console: Console, risk: dict[str, Any]) -> None:
+    """Show one risk, with its reasons on the left and its model's calibration on the right."""
+    numbers = console.client.model(risk["card"]["id"])["numbers"]
+    name = f"{plain(risk['job_name'])}: risk of {OUTCOMES[risk['outcome']]}"
+    with st.container(horizontal=True, key="beside_risk"):
+        with card(name, f"{percent(risk['probability'])} for the next run", key="reasons"):
+            for reason in risk["reasons"]:
+                icon = "trending_up" if reason["weight"] > 0 else "trending_down"
+                color = "red" if reason["weight"] > 0 else "green"
+                st.markdown(f":{color}[:material/{icon}:] {plain(reason['text'])}")
+            if not risk["reasons"]:
+                st.caption("No factor makes this run more or less risky than the job's other runs.")
+            st.caption(plain(f"{risk['why']}."))
+            if st.button("The job", icon=":material/work:", key="risk_job"):
+                console.go("forecasts", job=risk["job_id"])
+        with card("Calibration", "on runs that were not used for training", key="calibration"):
+            explore(
+                figures.reliability(numbers),
+                key="reliability",
+                alt=descriptions.reliability(numbers),
+            )
+            st.caption(
+                "Points on the dotted line are accurate predictions. Larger points represent "
+                "more runs."
+            )
+
+
+def _job(console: Console, identity: str) -> None:
+    forecast = console.client.job_forecast(identity, "48h")
+    with st.container(horizontal=True, vertical_alignment="center"):
+        name = f"**{plain(forecast['job_name'])}** :gray[{plain(forecast['namespace'])}]"
+        st.markdown(name, width="stretch")
+        if st.button("All forecasts", icon=":material/arrow_back:"):
+            console.go("forecasts")
+        if st.button("The job", icon=":material/work:", key="forecast_job"):
+            console.go("job", id=forecast["job_id"])
+    zone, times = console.zone_of(forecast), console.times_of(forecast)
+    with card("How long the coming runs take", f"48 hours · {times}", key="durations"):
+        if forecast["runs"]:
+            explore(
+                figures.duration_forecast(forecast["runs"], zone),
+                key="durations",
+                alt=descriptions.upcoming_runs(forecast["runs"], zone),
+            )
+            st.caption(_accuracy_text(forecast["duration_card"]))
+        else:
+            _no_forecast_notice(forecast["duration_card"])
+    with card("Load of the coming hours", f"busy seconds · {times}", key="job_load"):
+        _load_chart(forecast["load"], zone, "job_load")
+    for risk in console.client.job_risk(identity)["risks"]:
+        if risk["probability"] is not None:
+            _risk(console, risk)
+            return
+    with card("Risks of the next run", key="job_risks"):
+        for risk in console.client.job_risk(identity)["risks"]:
+            st.caption(plain(f"Risk of {OUTCOMES[risk['outcome']]}: no prediction, {risk['why']}."))
+
+
+def _models(console: Console, models: list[dict[str, Any]]) -> None:
+    if not models:
+        empty_state(
+            "No models yet",
+            "The leader trains the models one minute after it takes over, and then every "
+            "six hours.",
+            key="models",
+        )
+        return
+    shown_count = sum(model["verdict"] in ("shown", "baseline") for model in models)
+    caption = f"{len(models)}, of which {shown_count} are shown · times in {console.zone}"
+    with card("Models", caption, key="models"):
+        table = pd.DataFrame(
+            {
+                "verdict": [[_verdict_label(model["verdict"])] for model in models],
+                "forecasts": [KINDS[model["kind"]] for model in models],
+                "job": [model["job_name"] or "all jobs" for model in models],
+                "version": [model["version"] for model in models],
+                "trained": [clock(model["trained_at"], console.zone) for model in models],
+                "why": [model["why"] for model in models],
+            }
+        )
+        identities = [model["id"] for model in models]
+        st.dataframe(
+            table,
+            **url_row_selection(MODEL, identities, f"models_{hash(''.join(identities))}"),
+            hide_index=True,
+            row_height=34,
+            height=min(38 + 34 * len(models), 380),
+            alt=f"{counted(len(models), 'model')} with the verdict on each",
+            column_config={
+                "verdict": st.column_config.MultiselectColumn(
+                    options=VERDICTS, color=VERDICT_COLORS, width=140
+                ),
+                "version": st.column_config.NumberColumn(width=70),
+                "why": st.column_config.TextColumn(width="large"),
+            },
+        )
+    if identity := st.query_params.get(MODEL, ""):
+        _model(console, identity)
+
+
+def _verdict_label(verdict: str) -> str:
+    return verdict.replace("_", " ")
+
+
+def _model(console: Console, identity: str) -> None:
+    try:
+        model = console.client.model(identity)
+    except ApiError as error:
+        show_error(error)
+        return
+    name = f"{KINDS[model['kind']]} of {model['job_name'] or 'all jobs'}"
+    with card(f"Model card: {plain(name)}", f"`{model['id']}`", key="model_card"):
+        st.markdown(plain(f"{model['why'][0].upper()}{model['why'][1:]}."))
+        data = " to ".join(
+            clock(model[side], console.zone) for side in ("data_since", "data_until")
+        )
+        algorithm = model["algorithm"] or "no algorithm"
+        st.caption(plain(f"{algorithm} · {model['rows']:,} rows · data from {data}"))
+        versions = pd.DataFrame(
+            {
+                "version": [version["version"] for version in model["versions"]],
+                "trained": [
+                    clock(version["trained_at"], console.zone) for version in model["versions"]
+                ],
+                "verdict": [_verdict_label(version["verdict"]) for version in model["versions"]],
+                **{
+                    name: [version["metrics"].get(name) for version in model["versions"]]
+                    for name in model["metrics"]
+                },
+            }
+        )
+        alt_text = f"{counted(len(versions), 'version')} of this model, the newest first"
+        st.dataframe(versions, hide_index=True, key="model_versions", alt=alt_text)
+        if model["job_id"] and st.button("The job's forecasts", icon=":material/work:"):
+            console.go("forecasts", job=model["job_id"])

@@ -1,1 +1,0 @@
-"""Console pages for access control, policies, auditing and compliance."""

@@ -1,0 +1,180 @@
+"""The job editor's section for concurrency, missed runs, timeouts and retries."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import streamlit as st
+
+from app.console.drafts import Draft
+from app.console.widgets.target import show_field_error
+from engine.model.jobs.document import ATTEMPTS_MAX
+from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT
+from pages.jobs.dependencies import dependencies
+from pages.jobs.job_defaults import needs_attention
+from pages.jobs.natural_language import described_job
+from pages.jobs.regions import region_config
+
+BEHAVIOUR = (
+    *("concurrency", "guarantee", "missed_run_policy", "catch_up_window", "timeout"),
+    *("retry_policy", "semaphores", "on_full", "dependencies", "after_last_run"),
+    "region_config",
+)
+GUARANTEES = {
+    "at_least_once": "send again",
+    "at_most_once": "never send again",
+    "effect_once": "ask the target first",
+}
+AFTER_LAST_RUN = {"keep": "stays", "delete": "is deleted"}
+WHEN_FULL = {"wait": "waits for its turn", "skip": "is skipped"}
+
+
+def _field_for_target(draft: Draft, name: str, value: Any, command_value: Any) -> dict[str, Any]:
+    """Return the widget arguments of a field whose default depends on the target type.
+
+    `command_value` is the default for a new command job, and None for other jobs. It applies only
+    if the user has entered no other value.
+    """
+    field = draft.field(name)
+    if command_value is None:
+        return {"value": value, **field}
+    typed = st.session_state.get(field["key"], value)
+    return {"value": command_value if typed == value else typed, **draft.field(f"command_{name}")}
+
+
+def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
+    """Show the job editor's Behaviour section, and return its values by job field."""
+    stored = draft.base
+    policy = stored["retry_policy"]
+    described = (
+        described_job()
+    )  # keep the values that came from the user's plain-English description
+    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in described else None
+    command_attempts = (
+        COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in described else None
+    )
+    overlap = ["forbid", "allow", "replace", "queue"]
+    missed = ["execute_one", "execute_all", "ignore"]
+    about = "Behaviour: overlap, missed runs, time-out, retries"
+    with st.expander(about, expanded=needs_attention(draft, BEHAVIOUR)):
+        doubts = st.columns(2)
+        concurrency = doubts[0].selectbox(
+            "Overlap", overlap, overlap.index(stored["concurrency"]), **draft.field("overlap")
+        )
+        guarantees = list(GUARANTEES)
+        with doubts[1]:
+            guarantee = st.selectbox(
+                "In doubt whether a run took effect",
+                guarantees,
+                guarantees.index(stored["guarantee"]),
+                **draft.field("guarantee"),
+                format_func=GUARANTEES.__getitem__,
+                help=(
+                    "What to do if a run may have reached its target: after a lost attempt, "
+                    "a timeout or a broken connection."
+                ),
+            )
+            show_field_error(draft, "guarantee")
+        row = st.columns(4)
+        missed_run_policy = row[0].selectbox(
+            "Missed runs",
+            missed,
+            missed.index(stored["missed_run_policy"]),
+            **draft.field("missed"),
+        )
+        with row[1]:
+            catch_up = st.text_input(
+                "Catch-up window",
+                stored["catch_up_window"] or "",
+                **draft.field("catch_up"),
+                placeholder="no limit, or 6h",
+                help="Runs that were missed longer ago than this are not caught up.",
+            )
+            show_field_error(draft, "catch_up_window")
+        with row[2]:
+            timeout = st.text_input(
+                "Timeout", **_field_for_target(draft, "timeout", stored["timeout"], command_timeout)
+            )
+            show_field_error(draft, "timeout")
+        ends = list(AFTER_LAST_RUN)
+        after_last_run = row[3].selectbox(
+            "After its last run, the job",
+            ends,
+            ends.index(stored.get("after_last_run", "keep")),
+            **draft.field("after_last_run"),
+            format_func=AFTER_LAST_RUN.__getitem__,
+            help=(
+                "Applies when the schedule has no more fire times, as with a one-time @at schedule."
+            ),
+        )
+        waits = st.columns(4)
+        attempts = waits[0].number_input(
+            "Attempts",
+            1,
+            ATTEMPTS_MAX,
+            **_field_for_target(draft, "attempts", int(policy["max_attempts"]), command_attempts),
+            help=(
+                "With the default attempts and waits, a job is not retried after a permanent "
+                "error, such as HTTP 404."
+            ),
+        )
+        initial = waits[1].text_input(
+            "First wait", policy["initial_interval"], **draft.field("initial")
+        )
+        longest = waits[2].text_input(
+            "Longest wait", policy["max_interval"], **draft.field("longest")
+        )
+        multiplier = waits[3].number_input(
+            "Multiplier", 1.0, 10.0, float(policy["multiplier"]), **draft.field("multiplier")
+        )
+        show_field_error(draft, "retry_policy")
+        shared = _semaphore_fields(draft)
+        awaited = dependencies(draft)
+        regions = region_config(draft)
+    return {
+        **shared,
+        "dependencies": awaited,
+        "region_config": regions,
+        "concurrency": concurrency,
+        "guarantee": guarantee,
+        "missed_run_policy": missed_run_policy,
+        "catch_up_window": catch_up or None,
+        "timeout": timeout,
+        "after_last_run": after_last_run,
+        "retry_policy": {
+            "max_attempts": attempts,
+            "initial_interval": initial,
+            "max_interval": longest,
+            "multiplier": multiplier,
+        },
+    }
+
+
+def _semaphore_fields(draft: Draft) -> dict[str, Any]:
+    """Draw the fields for semaphores and for what a run does when no permit is free."""
+    stored, row = draft.base, st.columns(2)
+    with row[0]:
+        names = st.text_input(
+            "Semaphores",
+            ", ".join(stored.get("semaphores", ())),
+            **draft.field("semaphores"),
+            placeholder="db-load",
+            help=(
+                "Each run holds one permit of each of these semaphores. They are listed on "
+                "the Limits page."
+            ),
+        )
+        show_field_error(draft, "semaphores")
+    choices = list(WHEN_FULL)
+    on_full = row[1].selectbox(
+        "Where there is no room, a run",
+        choices,
+        choices.index(stored.get("on_full", "wait")),
+        **draft.field("on_full"),
+        format_func=WHEN_FULL.__getitem__,
+        help=(
+            "Applies while a semaphore has no free permit, or a quota of the namespace is used up."
+        ),
+    )
+    semaphores = [name.strip() for name in names.split(",") if name.strip()]
+    return {"semaphores": semaphores, "on_full": on_full}

@@ -1,0 +1,141 @@
+"""The job editor's section for the less common schedule options."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import streamlit as st
+
+from app.console.drafts import Draft
+from app.console.session import Console
+from app.console.widgets.moments import HELP, read_moment
+from app.console.widgets.target import show_field_error
+from pages.jobs.job_defaults import needs_attention
+
+TIMING = (
+    *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at"),
+    *("calendar", "on_closed", "window", "window_start"),
+)
+DIALECTS = ("debian", "quartz", "robfig", "kubernetes", "aws")
+CLOCK_CHANGES = {
+    "debian": "as Debian's cron",
+    "skip": "leave out",
+    "shift": "run later",
+    "both": "follow the clock",
+}
+WINDOW_STARTS = {"drawn": "drawn each time", "fixed": "its fire time"}
+CLOSED = {
+    "skip": "does not run",
+    "next": "runs on the next open day",
+    "previous": "runs on the last open day before",
+}
+
+
+def timing_fields(console: Console, draft: Draft, timezone: str) -> dict[str, Any]:
+    """Show the job editor's advanced schedule section, and return its values by job field."""
+    title = "More about time: dialect, clock changes, window, bounds, calendar"
+    with st.expander(title, expanded=needs_attention(draft, TIMING[2:])):
+        return _schedule_fields(draft, timezone) | _calendar_fields(console, draft)
+
+
+def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
+    """Draw the fields for the cron dialect, clock changes, the window and the date range."""
+    stored = draft.base
+    row = st.columns(4)
+    dialect = row[0].selectbox(
+        "Dialect",
+        DIALECTS,
+        DIALECTS.index(stored["dialect"]),
+        **draft.field("dialect"),
+        help="The cron implementation that the expression is written for.",
+    )
+    policies = list(CLOCK_CHANGES)
+    dst = row[1].selectbox(
+        "When clocks change",
+        policies,
+        policies.index(stored["dst"]),
+        **draft.field("dst"),
+        format_func=CLOCK_CHANGES.__getitem__,
+        help=(
+            "How to handle times that daylight saving skips or repeats. The card alongside "
+            "shows the effect."
+        ),
+    )
+    with row[2]:
+        window = st.text_input(
+            "Window",
+            stored["window"],
+            **draft.field("window"),
+            help=(
+                "The job may start up to this long after its fire time. With 0s, it starts "
+                "at its fire time."
+            ),
+        )
+        show_field_error(draft, "window")
+    starts = list(WINDOW_STARTS)
+    window_start = row[3].selectbox(
+        "Start in the window",
+        starts,
+        starts.index(stored["window_start"]),
+        **draft.field("window_start"),
+        format_func=WINDOW_STARTS.__getitem__,
+        help=(
+            "Drawn each time: each run starts at a random point in the window, which spreads "
+            "the load of many jobs. Its fire time: the run starts on time, unless the "
+            "balancer moves it."
+        ),
+    )
+    bounds = {}
+    for column, name, label in zip(
+        st.columns(2), ("starts_at", "ends_at"), ("Not before", "Not after"), strict=True
+    ):
+        with column:
+            text = st.text_input(
+                label,
+                stored[name] or "",
+                **draft.field(name),
+                placeholder="2027-01-01 08:00",
+                help=HELP.format(zone=timezone),
+            )
+            # Invalid text is sent unchanged, so that the server explains the error.
+            bounds[name] = text if text == stored[name] else read_moment(text, timezone) or text
+            show_field_error(draft, name)
+    return {
+        "dialect": dialect,
+        "dst": dst,
+        "window": window,
+        "window_start": window_start,
+        **{name: text or None for name, text in bounds.items()},
+    }
+
+
+def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
+    """Draw the fields for the business calendar."""
+    stored = draft.base
+    names = [calendar["name"] for calendar in console.client.business_calendars()["calendars"]]
+    choices = list(dict.fromkeys(["", *names, stored["calendar"]]))
+    row = st.columns(2)
+    with row[0]:
+        calendar = st.selectbox(
+            "Calendar",
+            choices,
+            choices.index(stored["calendar"]),
+            **draft.field("calendar"),
+            format_func=lambda name: name or "none",
+            help=(
+                "A business calendar that defines when the job must not run. See the "
+                "Business days page."
+            ),
+        )
+        show_field_error(draft, "calendar")
+    if not calendar:
+        return {"calendar": "", "on_closed": stored["on_closed"]}
+    rules = list(CLOSED)
+    on_closed = row[1].selectbox(
+        "When it is closed, the job",
+        rules,
+        rules.index(stored["on_closed"]),
+        **draft.field("on_closed"),
+        format_func=CLOSED.__getitem__,
+    )
+    return {"calendar": calendar, "on_closed": on_closed}

@@ -1,0 +1,238 @@
+"""Console page for searching jobs, checking their health and acting on several at once."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets.format import counted, plain
+from app.console.widgets.layout import empty_state, first_job, header, tall
+from pages.jobs.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
+from pages.jobs.run_bars import RUNS, run_bars
+
+PAGE = Page("Jobs", ":material/list_alt:", 10, "Operate")
+PAGE_SIZE = 50
+SELECTED_MAX: Final = 1_000
+DEMO_TAG = "chronos-demo:true"
+STATUSES = ["success", "failed", "skipped", "cancelled", "unknown", "none"]
+SORTS = {
+    "name": "Name",
+    "next_run": "Next run",
+    "-last_run": "Last run",
+    "-created_at": "Newest",
+}
+COLORS = ["green", "red", "violet", "gray", "orange", "gray"]
+
+
+def render(console: Console) -> None:
+    with header("Jobs", console.times):
+        _offer_to_clear_demo(console)
+        if console.may("job:create") and st.button(
+            "New job", type="primary", icon=":material/add:", shortcut="N"
+        ):
+            console.go("editor")
+    filters, sort = _filters()
+    filter_key = f"{filters}|{sort}"
+    if st.session_state.get("jobs_asked") != filter_key:
+        st.session_state["jobs_asked"] = filter_key
+        st.session_state["jobs_cursors"] = [None]
+    cursors: list[Any] = st.session_state["jobs_cursors"]
+    try:
+        page = console.client.jobs(
+            **filters, sort=sort, recent=RUNS, limit=PAGE_SIZE, cursor=cursors[-1]
+        )
+    except ApiError as error:
+        show_error(error)
+        return
+    if not page["jobs"]:
+        if any(filters.values()):
+            empty_state("No job matches", "Change the search or the filters.", key="jobs")
+        else:
+            first_job(console)
+        return
+    last_action(console)
+    toolbar = st.container(
+        horizontal=True, vertical_alignment="center", wrap=False, key="jobs_toolbar"
+    )
+    # The key depends on the exact rows. If another user adds or deletes jobs, a ticked position
+    # would refer to a different job, so the selection is reset instead.
+    rows = "".join(job["id"] for job in page["jobs"])
+    chosen = _table(console, page["jobs"], f"jobs_table_{hash(rows)}")
+    with toolbar:
+        if chosen and page["total"] > len(chosen):
+            chosen = _all_that_match(console, filters, page["total"], filter_key) or chosen
+        _actions(console, chosen)
+    _paging(page, cursors)
+
+
+def _all_that_match(
+    console: Console, filters: dict[str, Any], total: int, filter_key: str
+) -> list[dict[str, Any]]:
+    """Offer to select the matching jobs on all pages, up to the limit for bulk changes."""
+    most = min(total, SELECTED_MAX)
+    if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
+        return []
+    jobs: list[dict[str, Any]] = console.client.jobs(**filters, limit=most)["jobs"]
+    return jobs
+
+
+def _offer_to_clear_demo(console: Console) -> None:
+    """Show a button that deletes the demo jobs, if there are any."""
+    count = console.client.jobs(tag=DEMO_TAG, limit=1)["total"]
+    if count and st.button("Clear the demo", icon=":material/delete_sweep:"):
+        st.dialog("Clear the demo workspace?")(clear_demo)(console, count)
+
+
+def clear_demo(console: Console, count: int) -> None:
+    """Ask for confirmation, and then delete the demo jobs."""
+    jobs = "job" if count == 1 else "jobs"
+    st.markdown(f"This deletes **{count}** {jobs} with the tag `{DEMO_TAG}`, and no others.")
+    st.caption("The jobs stop firing and their open runs are cancelled. Their history is retained.")
+    if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
+        return
+    cleared = console.carry_out(
+        "clear_demo", lambda key: console.client.clear_demo(idempotency_key=key)
+    )
+    if cleared is not None:
+        console.flash(f"{cleared['deleted']} deleted")
+        st.rerun()
+
+
+def _filters() -> tuple[dict[str, Any], str]:
+    """Show the job filters, and return the `GET /api/v1/jobs` parameters and sort order."""
+    with st.container(horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_jobs"):
+        search = st.text_input(
+            "Search",
+            key="jobs_q",
+            bind="query-params",
+            placeholder="Name, description or namespace",
+            width=280,
+        )
+        namespace = st.text_input("Namespace", key="jobs_namespace", bind="query-params", width=160)
+        tag = st.text_input(
+            "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
+        )
+        state = st.pills("State", ["enabled", "disabled"], key="jobs_state", bind="query-params")
+        st.effective_namespace("stretch")
+        sort = st.selectbox(
+            "Sort by",
+            list(SORTS),
+            format_func=SORTS.__getitem__,
+            key="jobs_sort",
+            bind="query-params",
+            width=140,
+        )
+    tags = [part.strip() for part in tag.split(",") if part.strip()]
+    for part in tags:
+        if ":" not in part:
+            st.caption(
+                f":material/info: **Tag:** {plain(part)} has no colon, so any value of it matches. "
+                f"Write {plain(part)}:value for one value."
+            )
+    enabled = {"enabled": "true", "disabled": "false"}.get(state or "")
+    filters = {
+        "q": search or None,
+        "namespace": namespace or None,
+        "tag": tags or None,
+        "enabled": enabled,
+    }
+    return filters, sort
+
+
+def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[str, Any]]:
+    """Show the job table and return the selected jobs, matched by position in these rows."""
+    table = pd.DataFrame(
+        {
+            "job": [job["name"] for job in jobs],
+            "on": [job["enabled"] for job in jobs],
+            "last runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
+            "last": [[_latest(job)[0]] for job in jobs],
+            "schedule": [_schedule_text(job) for job in jobs],
+            "next run": [console.time_of(job, job["next_run"]) for job in jobs],
+            "last run": [console.time_of(job, _latest(job)[1]) for job in jobs],
+            "namespace": [job["namespace"] for job in jobs],
+            "cron": [job["schedule"] for job in jobs],
+            "zone": [job["timezone"] for job in jobs],
+            "tags": [[f"{key}:{value}" for key, value in job["tags"].items()] for job in jobs],
+        }
+    )
+    moment = st.column_config.TextColumn(width=240 if console.by_job else 140)
+    with tall("jobs_list"):
+        event = st.dataframe(
+            table,
+            key=key,
+            hide_index=True,
+            on_select="rerun",
+            selection_mode="multi-row",
+            row_height=36,
+            height="stretch",
+            alt=f"{counted(len(jobs), 'job')} with their schedules and latest runs",
+            column_config={
+                "last": st.column_config.MultiselectColumn(
+                    options=STATUSES, color=COLORS, width=80
+                ),
+                "last runs": st.column_config.ImageColumn(
+                    width=125,
+                    help=(
+                        "The last 20 runs. A bar's height is the run's duration, and "
+                        "failures are red."
+                    ),
+                ),
+                "on": st.column_config.CheckboxColumn(width=40),
+                "schedule": st.column_config.TextColumn(width=250),
+                "next run": moment,
+                "last run": moment,
+                "tags": st.column_config.ListColumn(),
+            },
+        )
+    return [jobs[position] for position in event["selection"]["rows"] if position < len(jobs)]
+
+
+def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
+    """Return the status and scheduled time of a job's latest run, or of an imported one."""
+    if job["last_run"] or not job.get("recent_runs"):
+        return job["last_status"] or "none", job["last_run"]
+    latest = job["recent_runs"][-1]
+    return "failed" if latest["failed"] else "success", latest["scheduled_time"]
+
+
+def _schedule_text(job: dict[str, Any]) -> str:
+    """Return a job's schedule description without the time zone, which has its own column."""
+    description: str = job.get("words") or job["schedule"]
+    return description.replace(f", {job['timezone']}", "", 1)
+
+
+def _actions(console: Console, chosen: list[dict[str, Any]]) -> None:
+    none = not chosen
+    offered = [action for action in ACTIONS if console.may(action.needs)]
+    st.markdown(f"**{len(chosen):,}** selected", width="content")
+    if st.button("Open", icon=":material/open_in_new:", shortcut="O", disabled=len(chosen) != 1):
+        console.go("job", id=chosen[0]["id"])
+    for action in offered:
+        if st.button(action.label, icon=action.icon, disabled=none, key=f"bulk_{action.do}"):
+            if none:  # the list changed between the selection and the click
+                console.flash("The list has changed. Select the jobs again.", ":material/info:")
+                st.rerun()
+            confirm_bulk_action(console, action, chosen)
+    if not offered:
+        return
+    with st.popover("Undo", icon=":material/undo:", key="jobs_undo", on_change="rerun") as earlier:
+        if earlier.open:
+            undoable_changes(console)
+
+
+def _paging(page: dict[str, Any], cursors: list[Any]) -> None:
+    with st.container(horizontal=True, vertical_alignment="center"):
+        if st.button("Back", disabled=len(cursors) == 1, icon=":material/chevron_left:"):
+            cursors.pop()
+            st.rerun()
+        if st.button("More", disabled=not page["next_cursor"], icon=":material/chevron_right:"):
+            cursors.append(page["next_cursor"])
+            st.rerun()
+        total = page["total"]
+        st.caption(f"{counted(total, 'job')} · page {len(cursors)}")

@@ -1,0 +1,54 @@
+"""Shows why a job fails and suggests fixes, which the user previews before applying."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card
+from pages.jobs.plans import confirm_plan
+
+COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
+
+
+def repairs(console: Console, job: dict[str, Any]) -> None:
+    """Show suggested fixes for a job's recent failures, most helpful first."""
+    advice = console.client.troubleshoot(job["id"])
+    latest = advice["latest"]
+    if latest is None:
+        st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
+        return
+    count = counted(advice["failures"], "failure")
+    ended = clock(latest["ended_at"], console.zone_of(job))
+    st.markdown(
+        f"**{count}** in {advice['days']} days, the latest at {ended}: {plain(latest['error'])}"
+    )
+    console.link("The latest failure", "execution", id=latest["execution_id"])
+    for index, suggestion in enumerate(advice["suggestions"]):
+        with card(suggestion["title"], key=f"repair_{index}"):
+            color = COLORS[suggestion["priority"]]
+            share = (
+                f":{color}-badge[{suggestion['seen']} of {suggestion['of']}] "
+                if suggestion["of"]
+                else ""
+            )
+            st.markdown(f"{share}{plain(suggestion['description'])}")
+            if suggestion["rollback_to"]:
+                label = f"Look at version {suggestion['rollback_to']}"
+                console.link(label, "job", id=job["id"], job_tab="Versions")
+            may = console.may("job:update", job["namespace"])
+            if (
+                suggestion["change"]
+                and may
+                and st.button("See the plan", key=f"repair_plan_{index}")
+            ):
+                _plan(console, job, suggestion["change"])
+
+
+@st.dialog("Change this job?")
+def _plan(console: Console, job: dict[str, Any], change: dict[str, Any]) -> None:
+    st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
+    confirm_plan(console, console.client.plan_job(change, job["id"]))

@@ -1,1 +1,0 @@
-"""Console pages in the Operate section of the menu."""

@@ -1,0 +1,229 @@
+"""Console overview page: the cluster's health, recent failures and upcoming runs."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final, Literal
+
+import streamlit as st
+
+from analytics.charts.units import milliseconds
+from app.client.errors import Unreachable
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets import descriptions
+from app.console.widgets.changes import redraw_on_changes
+from app.console.widgets.format import ago, clock, counted, percent, plain, status_badge
+from app.console.widgets.layout import card, first_job, header, unreachable
+from pages.overview import charts
+from pages.overview.gantt import frame_of, gantt
+
+PAGE = Page("Overview", ":material/space_dashboard:", 0, "")
+SPANS: Final = {
+    "15m": timedelta(minutes=15),
+    "1h": timedelta(hours=1),
+    "6h": timedelta(hours=6),
+    "24h": timedelta(hours=24),
+}
+LANES_MAX: Final = 14
+UNUSUAL_MAX: Final = 3
+ROWS_MAX: Final = 5
+"""Maximum number of rows in a card beside the charts."""
+PACE_S = 5.0
+
+
+def render(console: Console) -> None:
+    status = console.client.cluster_status()
+    if not status["jobs_total"]:
+        with header("Welcome", "no jobs yet: three ways to get started"):
+            pass
+        first_job(console)
+        return
+    with header("Overview", f"{status['node_id']} · {console.shared_axis_zone_caption()}"):
+        window = st.segmented_control(
+            "Window",
+            list(SPANS),
+            default="1h",
+            key="overview_window",
+            bind="query-params",
+            label_visibility="collapsed",
+            required=True,
+        )
+        if console.may("job:create") and st.button(
+            "New job", type="primary", icon=":material/add:", shortcut="N"
+        ):
+            console.go("editor")
+    _live(console, window or "1h")
+
+
+@st.fragment(run_every="30s", key="overview_live")
+def _live(console: Console, window: str) -> None:
+    redraw_on_changes("overview_changes", pace_s=PACE_S)
+    # the viewer's clock, only used for display, as in "2 min ago"
+    now = datetime.now(UTC)  # noqa: TID251
+    try:
+        data = console.client.overview(window, timeline=False)
+        board = console.client.timeline(
+            since=(now - SPANS[window]).isoformat(), until=now.isoformat(), lanes=LANES_MAX
+        )
+    except Unreachable as error:
+        unreachable(error)
+        return
+    _cards(console, data, window)
+    _questions(console)
+    left, right = st.columns([2.2, 1])
+    with left:
+        _executions(console, board, window)
+        with card("Throughput", "runs by outcome", key="throughput"):
+            options = charts.throughput(data["series"], console.zone)
+            alt_text = descriptions.throughput(data["series"], window)
+            st.echarts_chart(options, key="overview_throughput", height=220, alt=alt_text)
+    with right:
+        _attention(console, data, now)
+        _anomalies(console)
+        _up_next(data, now)
+    st.caption(f"updated {clock(now.isoformat(), console.zone)[11:]}")
+
+
+def _executions(console: Console, board: dict[str, Any], window: str) -> None:
+    """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
+    lanes, total = len(board["lanes"]), board["lanes_total"]
+    lanes_note = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
+    with card("Executions", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
+        if not lanes:
+            st.caption("Nothing ran in this window.")
+            return
+        event = st.vega_lite_chart(
+            gantt(board, console.zone),
+            key="overview_timeline",
+            width="stretch",
+            on_select="rerun",
+            alt=descriptions.board(board, f"the last {window}"),
+        )
+        stretch = (event["selection"].get("zoom") or {}).get("begin")
+        picked = event["selection"].get("chosen")
+        if stretch or picked:
+            kind, _, target = picked[0]["go"].partition(":") if picked else ("zoom", "", "")
+            if kind == "run":
+                console.go("execution", id=target)
+            frame = frame_of(board, console.zone)
+            ends = [frame.at(float(x)) for x in stretch or target.split(":")]
+            console.go(
+                "timeline", timeline_from=ends[0].isoformat(), timeline_to=ends[-1].isoformat()
+            )
+
+
+def _cards(console: Console, data: dict[str, Any], window: str) -> None:
+    """Show the five key metrics, each with a link to its details."""
+    series = charts.trim_leading_empty_buckets(data["series"])
+    counts, lateness = data["counts"], data["lateness_ms"]
+    row = st.columns(5)
+    with row[0], _number("success"):
+        _metric(
+            "Success rate",
+            percent(data["success_rate"]),
+            f"{counts['failed']} failed",
+            color="red" if counts["failed"] else "gray",
+            bars=[bucket["failed"] for bucket in series],
+        )
+        console.link("Failed executions", "executions", executions_status="failed")
+    with row[1], _number("runs"):
+        _metric(
+            "Runs / min",
+            f"{data['runs_per_minute']:.1f}",
+            f"{sum(counts.values())} in {window}",
+            bars=[bucket["success"] + bucket["failed"] for bucket in series],
+        )
+        console.link("Executions", "executions")
+    with row[2], _number("running"):
+        _metric("Running now", data["running"], f"{data['pending']} waiting")
+        st.effective_namespace("stretch")
+        console.link("Running executions", "executions", executions_status="running")
+    with row[3], _number("lateness"):
+        _metric(
+            "Lateness p95",
+            milliseconds(lateness["p95"]),
+            f"p99 {milliseconds(lateness['p99'])}",
+            line=[bucket["lateness_p95_ms"] or 0 for bucket in series],
+        )
+        console.link("By minute", "sql", query="lateness-by-minute")
+    with row[4], _number("jobs"):
+        _metric("Jobs", data["jobs_total"], f"{data['jobs_enabled']} enabled")
+        st.effective_namespace("stretch")
+        console.link("Jobs", "jobs")
+
+
+def _number(key: str) -> Any:
+    return st.container(border=True, height="stretch", gap="xsmall", key=f"number_{key}")
+
+
+def _metric(
+    label: str,
+    value: float | str,
+    beside: str,
+    *,
+    color: Literal["red", "gray"] = "gray",
+    bars: list[float] | None = None,
+    line: list[float] | None = None,
+) -> None:
+    st.metric(
+        label,
+        value,
+        beside,
+        delta_color=color,
+        delta_arrow="off",
+        chart_data=bars or line,
+        chart_type="bar" if bars else "line",
+    )
+
+
+def _attention(console: Console, data: dict[str, Any], now: datetime) -> None:
+    with card("Needs attention", key="attention"):
+        if not data["attention"]:
+            st.caption(":material/check: Nothing failed or is late in this window.")
+        for row in data["attention"][:ROWS_MAX]:
+            with st.container(horizontal=True, vertical_alignment="center", wrap=False):
+                st.markdown(
+                    f"**{row['job_name']}** {status_badge(row['status'])} ×{row['count']}  \n"
+                    f":gray[{ago(row['last_at'], now)} · {plain(row['reason'][:60])}]",
+                    width="stretch",
+                )
+                if st.button(
+                    "Open", key=f"attention_{row['job_id']}_{row['status']}", type="tertiary"
+                ):
+                    console.go("job", id=row["job_id"])
+
+
+def _anomalies(console: Console) -> None:
+    """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
+    response = console.client.findings(state="open", limit=UNUSUAL_MAX)
+    if not response["findings"]:
+        return
+    more = response["total"] - len(response["findings"])
+    with card("Unusual", f"{more:,} more" if more else "", key="unusual"):
+        for anomaly in response["findings"]:
+            with st.container(horizontal=True, vertical_alignment="center", wrap=False):
+                st.markdown(
+                    f"**{plain(anomaly['job_name'])}**  \n:gray[{plain(anomaly['evidence'])}]",
+                    width="stretch",
+                )
+                if st.button("Look", key=f"unusual_{anomaly['id']}", type="tertiary"):
+                    console.go("anomalies", finding=anomaly["id"])
+
+
+def _questions(console: Console) -> None:
+    """Show links that answer the most common questions."""
+    with st.container(horizontal=True, key="filters_questions"):
+        console.link("What did not run, and why?", "executions", executions_status="skipped")
+        console.link("What got slower, since when?", "anomalies")
+        console.link("When is tonight's batch over?", "forecasts")
+
+
+def _up_next(data: dict[str, Any], now: datetime) -> None:
+    with card("Up next", key="up_next"):
+        if not data["up_next"]:
+            st.caption("No enabled job has an upcoming fire time.")
+            return
+        rows = {row["job_name"]: ago(row["next_run"], now) for row in data["up_next"][:ROWS_MAX]}
+        alt_text = f"The next {counted(len(rows), 'job')} to run, and the time until each starts"
+        st.table(rows, border="horizontal", alt=alt_text)

@@ -1,1 +1,0 @@
-"""Console pages in the Platform section of the menu."""

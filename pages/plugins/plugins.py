@@ -1,0 +1,166 @@
+"""Console page for user-supplied plugins: their hooks, latency and errors."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.resources import name_of
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.states import select_from_state_table
+from app.features.plugins.protocol import HOOKS
+
+PAGE = Page(
+    "Plugins",
+    ":material/extension:",
+    97,
+    "Platform",
+    needs="plugin:read",
+    keywords="webassembly wasm extension hook rust go transform validate custom metrics",
+    kinds=("plugin",),
+)
+Json = dict[str, Any]
+STATES: Final = {"on": "green", "not ready": "blue", "resting": "red", "off": "gray"}
+NUMBERS: Final = {
+    "calls": st.column_config.NumberColumn("calls", format="localized"),
+    "faults": st.column_config.NumberColumn("faults", format="localized"),
+    "mean_us": st.column_config.NumberColumn("on average", format="%d us"),
+    "p99_us": st.column_config.NumberColumn("99 % within", format="%d us"),
+    "most_us": st.column_config.NumberColumn("at most", format="%d us"),
+    "instructions": st.column_config.NumberColumn("instructions", format="localized"),
+}
+
+
+def render(console: Console) -> None:
+    data = console.client.plugin_states()
+    with header("Plugins", "modules that validate jobs and transform their requests and responses"):
+        if st.button("Refresh", icon=":material/refresh:"):
+            st.rerun()
+        if console.may("plugin:create"):
+            with st.popover("Add a plugin", icon=":material/upload:"):
+                _upload(console, "")
+    if data["lacking"]:
+        st.warning(f"Plugins cannot run on this node: {plain(data['lacking'])}")
+    if data["plugins"]:
+        _plugins(console, data["plugins"])
+    else:
+        empty_state(
+            "No plugin yet",
+            "Run `chronosctl plugin new FOLDER` to create one in Rust, Go, C or AssemblyScript.",
+            key="plugins",
+        )
+    if data["installed"]:
+        with card(
+            "Installed with Python", "Python packages that extend this node", key="installed"
+        ):
+            st.dataframe(
+                pd.DataFrame(data["installed"]),
+                hide_index=True,
+                alt=f"{counted(len(data['installed']), 'extension')} added by Python packages",
+            )
+
+
+def _plugins(console: Console, plugins: list[Json]) -> None:
+    calls = [[*plugin["calls"].values()] for plugin in plugins]
+    columns = {
+        "state": [plugin["state"] for plugin in plugins],
+        "plugin": [plugin["name"] for plugin in plugins],
+        "called when": [
+            ", ".join(HOOKS.get(hook, hook) for hook in plugin["hooks"]) for plugin in plugins
+        ],
+        "calls": [f"{sum(stats['calls'] for stats in hook_stats):,}" for hook_stats in calls],
+        "99 % within": [
+            _format_micros(max((stats["p99_us"] for stats in hook_stats), default=0))
+            for hook_stats in calls
+        ],
+        "faults": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
+    }
+    chosen = select_from_state_table(
+        "plugin", columns, STATES, "plugins with their calls and latency"
+    )
+    plugin = next(plugin for plugin in plugins if plugin["name"] == chosen)
+    size = f"{plugin['size'] / 1024:,.0f} KiB"
+    with card(plain(chosen), f"version {plugin['version']} · {size}", key="plugin"):
+        _plugin_details(console, plugin)
+
+
+def _plugin_details(console: Console, plugin: Json) -> None:
+    """Show a plugin's latency and custom metrics, and its on/off switch."""
+    with st.container(horizontal=True, vertical_alignment="center"):
+        if console.may("plugin:update"):
+            _switch(console, plugin)
+            with st.popover("New version", icon=":material/upload:"):
+                _upload(console, plugin["name"])
+        console.link("Settings and versions", "resources", id=f"plugin//{plugin['name']}")
+    if plugin["rests_until"]:
+        until = clock(plugin["rests_until"], console.zone)
+        st.warning(f"The plugin failed too often, and is not called until {until}.")
+    if plugin["fault"]:
+        error_time = clock(plugin["fault_at"], console.zone)
+        st.markdown(f":red[{plain(plugin['fault'])}]  \nlatest error, at {error_time}")
+    if plugin["calls"]:
+        table = pd.DataFrame(
+            [{"when": HOOKS.get(hook, hook), **cost} for hook, cost in plugin["calls"].items()]
+        )
+        order = ["when", *NUMBERS]
+        alt = "The latency of each of the plugin's hooks"
+        st.dataframe(table, hide_index=True, column_order=order, column_config=NUMBERS, alt=alt)
+        st.caption(f"Peak memory use since the nodes started: {plugin['memory'] / 2**20:.1f} MiB.")
+    else:
+        st.caption("The plugin has not been called since the nodes started.")
+    metrics = plugin["counts"] | plugin["gauges"]
+    for column, (name, value) in zip(
+        st.columns(max(4, len(metrics))), metrics.items(), strict=False
+    ):
+        column.metric(plain(name.replace("_", " ")), f"{value:,g}")
+
+
+def _switch(console: Console, plugin: Json) -> None:
+    is_on, name = plugin["state"] != "off", plugin["name"]
+    key = f"plugin_{name}_{plugin['version']}"
+
+    def switch() -> None:
+        patch = {"enabled": not is_on}
+        console.carry_out(
+            f"switch_{key}",
+            lambda key: console.client.patch_resource("plugins", name, patch, idempotency_key=key),
+            f"{name} is {'off' if is_on else 'on'}",
+        )
+
+    st.toggle("On", value=is_on, key=key, on_change=switch)
+
+
+def _upload(console: Console, existing_name: str) -> None:
+    """Upload a WebAssembly module, as a new plugin or as a new version of an existing one."""
+    name = existing_name or st.text_input("Name", key="plugin_name")
+    file = st.file_uploader("Module", type="wasm", key=f"module_{existing_name}", max_upload_size=8)
+    if not st.button(
+        "Add", type="primary", key=f"add_{existing_name}", disabled=not (name and file)
+    ):
+        return
+    assert file is not None
+
+    def add(key: str) -> Json:
+        uploaded = console.client.send_plugin_module(file.getvalue())
+        return console.client.set_resource("plugins", name, {"module": uploaded["module"]})
+
+    with st.spinner("Compiling the module and sending it to the nodes"):
+        saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")
+    if saved is not None:
+        console.go("plugins", plugin=name_of(saved))
+
+
+def _format_micros(took_us: int) -> str:
+    """Format a short duration in microseconds or milliseconds.
+
+    >>> _format_micros(0), _format_micros(40), _format_micros(2500)
+    ('', '40 us', '2.5 ms')
+    """
+    if not took_us:
+        return ""
+    return f"{took_us} us" if took_us < 1_000 else f"{took_us / 1_000:.1f} ms"

@@ -1,0 +1,309 @@
+"""Console page for writing and previewing policies, and for managing policy exceptions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.page import Page
+from app.console.session import Console, show_failure
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.formats.document import parse, write_yaml
+from engine.core.errors import InvalidDocument
+
+PAGE = Page(
+    "Policies",
+    ":material/rule:",
+    20,
+    "Govern",
+    needs="policy:read",
+    kinds=("policy", "exception"),
+    keywords="rules compliance guardrails exceptions deny https naming change freeze",
+)
+TEXT: Final = "policy_text"
+CHOSEN: Final = "policy"
+PREVIEW_RESULT: Final = "policy_seen"
+"""Session key of the latest preview result, stored with the text that was previewed."""
+NEW: Final = """id: my-policy
+name: What it is for
+type: job
+action: deny
+namespaces: ["*"]
+rules:
+  - name: https-only
+    condition: {field: webhook.url, operator: starts_with, value: "https://"}
+    message: Jobs must use HTTPS
+"""
+_SERVER_FIELDS: Final = ("version", "created_at", "updated_at", "updated_by", "set_by", "used_by")
+_DEFAULTS: Final = {"enabled": True, "severity": "error", "timezone": "UTC"}
+_ACTIONS: Final = {"deny": "red", "warn": "orange", "audit": "orange", "allow": "gray"}
+_ADVICE: Final = {
+    "never": "The rule **{rule}** can never be satisfied.",
+    "always": "The rule **{rule}** is always satisfied.",
+    "contradicts": "The rule **{rule}** contradicts **{other}**.",
+}
+
+
+def render(console: Console) -> None:
+    policies = console.client.resources("policies")
+    library = {policy["id"]: policy for policy in console.client.policy_library()}
+    by_id = {policy["id"]: policy for policy in policies}
+    with header("Policies", "rules that jobs, runs and other resources must follow"):
+        pass
+    if not policies:
+        empty_state(
+            "No policy yet",
+            "Without policies, everything is allowed. Choose a built-in policy below or "
+            "write your own, and preview its effect before you save it.",
+            key="policies",
+        )
+    left, right = st.columns([3, 2])
+    with left:
+        _editor(console, by_id, library)
+    with right:
+        if policies:
+            _table(policies)
+        _exceptions(console, list(by_id))
+
+
+def _policy_count(policies: list[dict[str, Any]]) -> str:
+    return "1 policy" if len(policies) == 1 else f"{len(policies):,} policies"
+
+
+def _table(policies: list[dict[str, Any]]) -> None:
+    with card("In force", _policy_count(policies), key="policies"):
+        table = pd.DataFrame(
+            {
+                "policy": [policy["name"] or policy["id"] for policy in policies],
+                "about": [policy["type"] for policy in policies],
+                "action": [
+                    [policy["action"] if policy["enabled"] else "off"] for policy in policies
+                ],
+                "rules": [len(policy["rules"]) for policy in policies],
+                "by": [policy["updated_by"] for policy in policies],
+            }
+        )
+        st.dataframe(
+            table,
+            hide_index=True,
+            key="policies_table",
+            alt=f"{_policy_count(policies)}, with the type and action of each",
+            column_config={
+                "action": st.column_config.MultiselectColumn(
+                    options=[*_ACTIONS, "off"], color=[*_ACTIONS.values(), "gray"]
+                )
+            },
+        )
+
+
+def _editor(
+    console: Console, policies: Mapping[str, dict[str, Any]], library: Mapping[str, dict[str, Any]]
+) -> None:
+    choices = {"": NEW}
+    choices |= {f"cluster {name}": _text(policy) for name, policy in policies.items()}
+    choices |= {
+        f"library {name}": _text(policy) for name, policy in library.items() if name not in policies
+    }
+
+    def load() -> None:
+        st.session_state[TEXT] = choices[st.session_state[CHOSEN]]
+
+    linked_choice = f"cluster {st.query_params.get(CHOSEN, '')}"
+    # the page was opened from a link to this policy
+    if linked_choice in choices and CHOSEN not in st.session_state:
+        st.session_state[CHOSEN] = linked_choice
+        load()
+    st.session_state.setdefault(TEXT, NEW)
+
+    with card("Write and try", key="policy_editor"):
+        chosen = st.selectbox(
+            "Policy", list(choices), format_func=_label, key=CHOSEN, on_change=load
+        )
+        text = st.text_area("Document", key=TEXT, height=320, persist_state="session")
+        with st.container(horizontal=True):
+            is_tried = st.button("Preview", icon=":material/visibility:", key="policy_preview")
+            is_saved = st.button("Save", type="primary", icon=":material/check:", key="policy_save")
+            name = chosen.removeprefix("cluster ")
+            if name in policies and chosen != name:
+                _delete_button(console, name)
+        document = _document(text) if is_tried or is_saved else None
+        if document is not None and is_saved:
+            _save(console, document)
+        if document is not None and is_tried:
+            preview = console.attempt(lambda: console.client.preview_policy(document))
+            st.session_state[PREVIEW_RESULT] = (text, preview)
+        seen_of, preview = st.session_state.get(PREVIEW_RESULT, ("", None))
+        if preview is not None and seen_of == text:
+            _show_preview(preview)
+
+
+def _label(choice: str) -> str:
+    source, _, name = choice.partition(" ")
+    return f"{name} (comes with Chronos)" if source == "library" else name or "new policy"
+
+
+def _text(document: Mapping[str, Any]) -> str:
+    """Return a policy as YAML, without server-set fields, defaults and empty values."""
+    fields = {
+        name: value
+        for name, value in document.items()
+        if name not in _SERVER_FIELDS
+        and value != _DEFAULTS.get(name)
+        and (value or name == "enabled")
+    }
+    return write_yaml(fields)
+
+
+def _document(text: str) -> dict[str, Any] | None:
+    try:
+        documents = parse(text, "the document")
+    except InvalidDocument as error:
+        st.error(
+            "\n\n".join(plain(str(problem)) for problem in error.problems), icon=":material/error:"
+        )
+        return None
+    if len(documents) != 1 or not isinstance(documents[0], dict):
+        st.error("Enter exactly one policy, as YAML `key: value` lines.", icon=":material/error:")
+        return None
+    return documents[0]
+
+
+def _save(console: Console, document: dict[str, Any]) -> None:
+    saved = console.carry_out(
+        f"policy_{document}",
+        lambda key: console.client.save_resource("policies", document, idempotency_key=key),
+        "Policy saved. It now applies on every node.",
+    )
+    if saved is not None:
+        st.rerun()
+
+
+def _delete_button(console: Console, name: str) -> None:
+    def delete() -> None:
+        done = console.carry_out(
+            f"delete_policy_{name}",
+            lambda key: console.client.delete_resource("policies", name, idempotency_key=key),
+            "Deleted",
+        )
+        if done is not None:
+            del st.session_state[CHOSEN]
+            st.rerun()
+
+    confirm_button(
+        "Delete",
+        "policy",
+        f"The policy **{plain(name)}** will be deleted and no longer enforced.",
+        delete,
+        ":material/delete:",
+    )
+
+
+def _show_preview(preview: Mapping[str, Any]) -> None:
+    """Show a policy's preview: its effect, warnings about its rules, and violations."""
+    icon, color = (
+        (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
+    )
+    summary = preview["words"]
+    st.markdown(f":{color}-badge[{icon} {plain(summary[:1].upper() + summary[1:])}]")
+    for item in preview["advice"]:
+        names = {name: plain(value) for name, value in item.items()}
+        st.warning(_ADVICE[item["says"]].format(**names), icon=":material/lightbulb:")
+    for item in preview["unknown_fields"]:
+        text = f"The field {item['field']} does not exist: {item['hint']}."
+        st.warning(plain(text), icon=":material/lightbulb:")
+    for item in preview["tests"]:
+        st.error(plain(f"{item['field']} {item['reason']}"), icon=":material/error:")
+    broken = [(resource, rule) for resource in preview["first"] for rule in resource["violations"]]
+    if broken:
+        table = pd.DataFrame(
+            {
+                "name": [resource["name"] for resource, _ in broken],
+                "rule": [rule["rule_name"] for _, rule in broken],
+                "field": [rule["field"] for _, rule in broken],
+                "says": [_short(rule["actual_value"]) for _, rule in broken],
+                "excepted until": [resource["excepted_until"] or "" for resource, _ in broken],
+            }
+        )
+        text = f"The first {counted(len(preview['first']), 'resource')} that violate a rule"
+        st.dataframe(table, hide_index=True, key="policy_first", alt=text)
+
+
+def _short(value: Any) -> str:
+    return "" if value is None else str(value)[:200]
+
+
+def _exceptions(console: Console, policies: list[str]) -> None:
+    try:
+        exceptions = console.client.resources("exceptions")
+    except (ApiError, Unreachable) as error:
+        show_failure(error)
+        return
+    with card("Exceptions", "requested by one user, approved by another", key="exceptions"):
+        if not exceptions:
+            st.caption("No exceptions. Each policy applies to everything in its scope.")
+        for exception in exceptions:
+            name = f"{exception['namespace']}/{exception['name']}"
+            state = (
+                f"approved by {exception['approved_by']}"
+                if exception["approved_by"]
+                else "not approved"
+            )
+            about = ", ".join(exception["about"][:5])
+            st.markdown(
+                f"**{plain(name)}** · {plain(exception['policy'])} for {plain(about)} until "
+                f"{clock(exception['until'], console.zone)} · {plain(state)}"
+            )
+            st.caption(plain(f"{exception['reason']} ({exception['owner']})"))
+            if not exception["approved_by"]:
+                if console.person in filter(None, (exception["owner"], exception["updated_by"])):
+                    st.caption("Another user must approve this exception.")
+                else:
+                    _approval(console, name)
+        if policies:
+            with st.expander("Ask for one"):
+                _request(console, policies)
+
+
+def _request(console: Console, policies: list[str]) -> None:
+    """Show the form for requesting a temporary exception from a policy."""
+    with st.form("exception", border=False):
+        row = st.columns(2)
+        document = {
+            "policy": row[0].selectbox("From", policies),
+            "name": row[1].text_input("Called", placeholder="old-reports"),
+            "namespace": row[0].text_input(
+                "Namespace", console.default_namespace_for("exception:create")
+            ),
+            "about": row[1].text_input("Names", placeholder="report-*, export").split(","),
+            "owner": row[0].text_input("Owner", placeholder="who is responsible for ending it"),
+        }
+        until = row[1].date_input("Until", value=None)
+        document["reason"] = st.text_input("Reason")
+        submitted = st.form_submit_button("Ask", icon=":material/send:")
+    if not submitted:
+        return
+    document["about"] = [name.strip() for name in document["about"] if name.strip()]
+    document["until"] = f"{until}T00:00:00Z" if until else ""
+    saved = console.carry_out(
+        f"exception_{document}",
+        lambda key: console.client.save_resource("exceptions", document, idempotency_key=key),
+        "Exception requested. Another user must approve it.",
+    )
+    if saved is not None:
+        st.rerun()
+
+
+def _approval(console: Console, name: str) -> None:
+    if st.button("Approve", icon=":material/how_to_reg:", key=f"approve_{name}"):
+        done = console.carry_out(
+            f"approve_{name}",
+            lambda key: console.client.approve_exception(name, idempotency_key=key),
+            "Approved",
+        )
+        if done is not None:
+            st.rerun()

@@ -1,0 +1,265 @@
+"""Console page for regions that share jobs: their state, and where each job runs and why."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.rows import linked_table
+from pages.regions.world import world
+
+PAGE = Page(
+    "Regions",
+    ":material/public:",
+    43,
+    "Platform",
+    keywords="map federation failover countries residency placement multi-region",
+    kinds=("region", "placement"),
+)
+PACE: Final = "5s"
+PAGE_SIZE: Final = 50
+STATES: Final = {
+    "active": "green",
+    "returned": "orange",
+    "away": "red",
+    "silent": "red",
+    "new": "blue",
+}
+NOWHERE: Final = "-"
+JOIN: Final = """\
+# how to reach the others, with an API key of each as the password
+chronosctl connection set eu --url https://chronos.eu.example.com --auth bearer --password
+chronosctl region set eu --connection eu
+# this cluster itself
+chronosctl region set us --country US
+# once all know each other, say in one of them which jobs they share
+chronosctl placement set all --mode partition --runs preferred
+"""
+
+
+def render(console: Console) -> None:
+    with header("Regions", f"clusters that run the same jobs · {console.times}"):
+        if console.may("admin:cluster"):
+            console.link("Placements", "resources", kind="Placements")
+            console.link("Add a region", "resources", new="region")
+    _live(console)
+
+
+@st.fragment(run_every=PACE, key="regions_live")
+def _live(console: Console) -> None:
+    """Show the region states and job placements, which change when a region is lost."""
+    if regions := _regions(console):
+        _jobs(console, regions)
+
+
+def _regions(console: Console) -> list[str]:
+    """Show the state of all regions, and return their names."""
+    try:
+        response = console.client.region_states()
+    except Unreachable as error:
+        unreachable(error)
+        return []
+    except ApiError as error:  # there is no leader, so no node is in contact with the other regions
+        show_error(error)
+        return []
+    regions = response["regions"]
+    for region in regions:  # without a majority, the regions cannot agree that one is away
+        if region["state"] in ("active", "returned") and region.get("is_responding") is False:
+            region["state"] = "silent"
+    if not regions:
+        _how_to_join()
+        return []
+    _notices(console, response)
+    spec = world(regions)
+    if spec:
+        summary = ", ".join(f"{region['region']} is {region['state']}" for region in regions)
+        st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {summary}")
+    _table(console, regions)
+    return [region["region"] for region in regions]
+
+
+def _how_to_join() -> None:
+    empty_state(
+        "This cluster does not share jobs with other regions",
+        "Clusters in several regions can share the same jobs, with each fire time "
+        "running in one of them. If a region is lost, the others take over its jobs "
+        "within seconds.",
+        key="regions",
+    )
+    with card("Join regions", "run this on each cluster, using your own names", key="join"):
+        st.code(JOIN, language="bash")
+
+
+def _notices(console: Console, response: Mapping[str, Any]) -> None:
+    """Show warnings about unavailable regions, and about jobs that no region can run."""
+    if not response["runs_jobs"]:
+        st.error(
+            f"**{plain(response['region'])} runs no shared jobs now:** it cannot reach a "
+            "majority of the regions, so others may have taken over.",
+            icon=":material/link_off:",
+        )
+    for region in response["regions"]:
+        if (
+            region["state"] in ("away", "silent", "returned")
+            or region["elsewhere"]
+            or region["why"]
+        ):
+            _notice(console, region)
+    if jobs := response["unplaced_jobs"]:
+        st.markdown(
+            f":red-badge[nowhere] {counted(jobs, 'job')} cannot run in any available region"
+        )
+
+
+def _notice(console: Console, region: Mapping[str, Any]) -> None:
+    """Show what happened to a region, with a button that lists its jobs."""
+    badge, name = f":{STATES[region['state']]}-badge[{region['state']}]", region["region"]
+    with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
+        st.markdown(f"{badge} **{plain(name)}** {_status_text(console, region)}", width="content")
+        if region["elsewhere"]:
+            st.button("Its jobs", key=f"jobs_of_{name}", on_click=_filter_by_owner, args=(name,))
+
+
+def _filter_by_owner(owner: str) -> None:
+    """Filter the job list to all jobs that belong to a region, wherever they run."""
+    st.session_state.update(regions_q="", regions_in=None, regions_of=owner)
+
+
+def _status_text(console: Console, region: Mapping[str, Any]) -> str:
+    """Describe what happened to a region and its jobs."""
+    parts = []
+    if region["state"] == "away":
+        last_seen = region["heard_at"]
+        parts.append(
+            f"last responded at {clock(last_seen, console.zone)}"
+            if last_seen
+            else ("is not responding")
+        )
+    elif region["state"] == "silent":
+        parts.append("is not responding, and the jobs that it ran have not been taken over")
+    elif region["state"] == "returned":
+        parts.append("is back, and will take back all its jobs within 5 minutes")
+    takeovers = [f"{plain(name)} runs {jobs:,}" for name, jobs in region["elsewhere"].items()]
+    if takeovers:
+        parts.append(f"of its jobs, {' and '.join(takeovers)}")
+    if region["why"]:
+        parts.append(plain(region["why"]))
+    return " · ".join(parts)
+
+
+def _table(console: Console, regions: Sequence[Mapping[str, Any]]) -> None:
+    suffixes = {region["region"]: " (this one)" if region["is_own"] else "" for region in regions}
+    table = pd.DataFrame(
+        {
+            "state": [[region["state"]] for region in regions],
+            "region": [region["region"] + suffixes[region["region"]] for region in regions],
+            "country": [region["country"] for region in regions],
+            "jobs": [region["jobs"] for region in regions],
+            "load": [
+                None if region["load"] is None else region["load"] / 100 for region in regions
+            ],
+            "capacity": [region["capacity"] for region in regions],
+            "last heard": [
+                "–" if region["is_own"] else clock(region["heard_at"], console.zone)
+                for region in regions
+            ],
+            "not reached, because": [region["why"] for region in regions],
+        }
+    )
+    st.dataframe(
+        table,
+        key="regions_table",
+        hide_index=True,
+        row_height=36,
+        placeholder="–",
+        alt=f"{counted(len(regions), 'region')} with their state, jobs and load",
+        column_config={
+            "state": st.column_config.MultiselectColumn(
+                options=list(STATES), color=list(STATES.values())
+            ),
+            "load": st.column_config.NumberColumn(format="percent"),
+        },
+    )
+
+
+def _jobs(console: Console, regions: Sequence[str]) -> None:
+    """Show the region in which each shared job runs, and why."""
+    with card("Where jobs run", "and why there", key="placed"):
+        filters = _filters(regions)
+        key = f"regions_page_{hash(str(filters))}"
+        page = st.session_state.get(key, 1)
+        response = console.client.placed_jobs(
+            **filters, limit=PAGE_SIZE, offset=(page - 1) * PAGE_SIZE
+        )
+        jobs, total = response["jobs"], response["total"]
+        if not total:
+            st.caption(
+                "No shared job matches these filters."
+                if any(filters.values())
+                else (
+                    "The regions do not share any jobs yet. Create a placement to choose "
+                    "which jobs they share."
+                )
+            )
+            return
+        table = pd.DataFrame(
+            {
+                "job": [job["job"] for job in jobs],
+                "on": [job["enabled"] for job in jobs],
+                "runs in": [", ".join(job["regions"]) or "nowhere" for job in jobs],
+                "why": [job["why"] for job in jobs],
+                "belongs to": [job["owner"] for job in jobs],
+                "placement": [job["placement"] for job in jobs],
+            }
+        )
+        if not jobs:  # there are fewer pages than a moment ago
+            del st.session_state[key]
+            st.rerun()
+        ids = [job["job"] for job in jobs]
+        linked_table(
+            console,
+            table,
+            "job",
+            ids,
+            key=f"regions_jobs_{hash(tuple(ids))}",
+            height="content",
+            alt=f"{counted(total, 'job')} with the regions that run them, and why",
+            column_config={"on": st.column_config.CheckboxColumn(width=40)},
+        )
+        st.pagination(-(-total // PAGE_SIZE), key=key)
+
+
+def _filters(regions: Sequence[str]) -> dict[str, str]:
+    """Show the filters of the shared job list, and return their values."""
+    with st.container(horizontal=True, vertical_alignment="bottom", key="filters_regions"):
+        query = st.text_input(
+            "Job", key="regions_q", bind="query-params", placeholder="any", width=280
+        )
+        runs_in = st.selectbox(
+            "Runs in",
+            [*regions, NOWHERE],
+            None,
+            format_func=lambda name: "nowhere" if name == NOWHERE else name,
+            key="regions_in",
+            bind="query-params",
+            placeholder="any",
+            width=180,
+        )
+        owner = st.selectbox(
+            "Belongs to",
+            regions,
+            None,
+            key="regions_of",
+            bind="query-params",
+            placeholder="any",
+            width=180,
+        )
+    return {"q": query, "region": runs_in or "", "owner": owner or ""}

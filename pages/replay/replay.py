@@ -1,0 +1,168 @@
+"""Console page for stepping through a recorded run, or comparing it with another run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import streamlit as st
+from streamlit.runtime.uploaded_file_manager import UploadedFile
+
+from app.client.errors import ApiError, Unreachable
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.upload import show_file_problems
+from engine.core.errors import InvalidDocument
+from pages.replay.comparison import compare
+from pages.replay.inspector import panes
+from pages.replay.navigation import controls, step_timeline
+from pages.replay.playback import PlaybackSpeed, Player
+from pages.replay.replay_session import (
+    URL_PARAMETERS,
+    RecordedRunSource,
+    ReplayNavigator,
+    UploadedSessionSource,
+)
+
+PAGE = Page("Replay", ":material/slow_motion_video:", 22, "Operate", hidden=True)
+
+
+def render(console: Console) -> None:
+    identity = st.query_params.get("id", "")
+    walk = (
+        ReplayNavigator(console, identity, RecordedRunSource(identity))
+        if identity
+        else _from_file(console)
+    )
+    if walk is None:
+        return
+    facts = walk.facts()
+    player = Player(walk)
+    pace = player.pace
+    # A fragment's interval is fixed when it is created, so it is recreated when the pace changes.
+    every = pace.every_s if pace is not None else None
+    st.fragment(run_every=every, key="replay_walk")(_walk)(player, pace)
+    if identity:
+        compare(console, identity, facts)
+
+
+def _walk(player: Player, drawn: PlaybackSpeed | None) -> None:
+    """Redraw the parts of the page that a step changes, without redrawing the rest."""
+    if player.pace == drawn:
+        player.tick()
+    if player.pace != drawn:
+        st.rerun()
+    try:
+        position = player.look()
+    except ApiError as error:
+        show_error(error)
+        _offer_to_reset(player.walk, error)
+    except Unreachable as error:
+        unreachable(error)
+    else:
+        _draw_step(player, position)
+    player.walk.cursor_state.drawn()
+
+
+def _offer_to_reset(walk: ReplayNavigator, error: ApiError) -> None:
+    """Offer to continue without the URL's breakpoints or watches if they are invalid here."""
+    fields = [str(detail.get("field", "")) for detail in error.details]
+    for setting in URL_PARAMETERS:
+        if any(field.startswith(setting) for field in fields):
+            st.button(
+                f"Go on without its {setting}",
+                icon=":material/close:",
+                key=f"replay_without_{setting}",
+                on_click=walk.keep,
+                args=(setting, ()),
+            )
+
+
+def _draw_step(player: Player, position: Mapping[str, Any]) -> None:
+    walk, facts = player.walk, position["execution"]
+    of_file = isinstance(walk.source, UploadedSessionSource)
+    origin = f"from a file · run {facts['id']}" if of_file else f"execution {facts['id']}"
+    with header(f"Replay of {facts['job_name'] or facts['job_id'] or 'a run'}", origin):
+        if not of_file:
+            _header_actions(walk, facts)
+    walk.show_last_error()
+    if position["total"]:
+        controls(player, position)
+        step_timeline(walk, position)
+        panes(walk, position)
+    else:
+        empty_state(
+            "No steps were recorded",
+            "The run was skipped, ended before its first attempt, or its attempt was lost.",
+            key="steps",
+        )
+
+
+def _from_file(console: Console) -> ReplayNavigator | None:
+    """Let the user upload a replay session that was exported from any cluster."""
+    with header("Replay", "step through the recorded steps of a run"):
+        console.link("Executions", "executions")
+    with card("Open an exported session", "or open a run and press Replay", key="file"):
+        file = st.file_uploader(
+            "Session", type="json", key="replay_file", label_visibility="collapsed"
+        )
+    if file is None:
+        return None
+    walk = ReplayNavigator(console, file.file_id, source := UploadedSessionSource(file))
+    if source.is_new and not _load_session(walk, source, file):
+        return None
+    return walk
+
+
+def _load_session(walk: ReplayNavigator, source: UploadedSessionSource, file: UploadedFile) -> bool:
+    """Have the node validate an uploaded session, and load its breakpoints and watches."""
+    try:
+        session = source.session()
+        with st.spinner("Reading the session"):
+            source.ask(walk.console.client, {})
+    except ApiError as error:
+        show_error(error)
+        return False
+    except InvalidDocument as error:
+        show_file_problems(error)
+        return False
+    for setting in ("breakpoints", "watches"):
+        walk.keep(setting, session.get(setting, []))
+    return True
+
+
+def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
+    """Show the buttons that return to the run, rerun it and export the session."""
+    console = walk.console
+    if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
+        console.go("execution", id=walk.name)
+    if facts.get("completed_at") and st.button(
+        "With a change",
+        icon=":material/edit:",
+        key="again_changed",
+        help=("Run it again with a modified request."),
+    ):
+        console.go("again", id=walk.name)
+    for form, mime, icon in (
+        ("html", "text/html", ":material/html:"),
+        ("json", "application/json", ":material/data_object:"),
+    ):
+        st.download_button(
+            form.upper(),
+            _lazy_export(walk, form, walk.cursor_state.cursor),
+            file_name=f"replay-{walk.name}.{form}",
+            mime=mime,
+            icon=icon,
+            on_click="ignore",
+            key=f"export_{form}",
+            help=f"Download the session as one {form.upper()} file, with secrets redacted.",
+        )
+
+
+def _lazy_export(walk: ReplayNavigator, form: str, cursor: int) -> Callable[[], bytes]:
+    """Return a function that only requests the export file when it is downloaded."""
+    breakpoints, watches = list(walk.kept("breakpoints")), list(walk.kept("watches"))
+    return lambda: walk.console.client.export_replay(
+        walk.name, form, cursor=cursor, breakpoints=breakpoints, watches=watches
+    )

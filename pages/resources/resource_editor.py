@@ -1,0 +1,296 @@
+"""Editor for a resource of any kind: a form, its YAML, its versions and its references."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import streamlit as st
+
+from app.client.resources import as_written, name_of
+from app.console.saving import save_form
+from app.console.session import Console
+from app.console.together.text import text_editor
+from app.console.widgets.format import clock, plain
+from app.console.widgets.layout import card, confirm_button, header
+from app.console.widgets.references import reference_choices
+from app.console.widgets.schema_form import (
+    EMPTY_VALUES,
+    REQUIRED_MARK,
+    schema_form,
+    show_field_errors,
+)
+from app.console.widgets.started_by import unwatched_folder_warning
+from app.console.widgets.suspension import suspension_notice
+from app.console.widgets.versions import earlier_version
+from app.console.yaml_drafts import YamlDraft, new_yaml_draft, yaml_draft_for
+from app.formats.document import write_yaml
+from engine.core.errors import InvalidDocument
+from engine.model.kinds import KINDS
+from engine.model.resource import CONNECTION, VAULT
+
+Json = dict[str, Any]
+PAGE: Final = "resources"
+"""Name of the console page that shows resources."""
+IDENTITY_FIELDS: Final = ("kind", "name", "namespace")
+PREFILLED_FIELDS: Final = ("namespace", "job")
+"""The fields of a new resource that a link can prefill."""
+TESTABLE_KINDS: Final = (CONNECTION, VAULT)
+"""The resource kinds whose login the node can test."""
+
+
+def ref_of(resource: Json) -> str:
+    """Return a resource's name, prefixed with its namespace if it has one."""
+    return "/".join(filter(None, (resource.get("namespace"), name_of(resource))))
+
+
+def title_of(kind: Json) -> str:
+    """Return the plural title of a resource kind, which is also used in its list's URL."""
+    return str(kind["plural"]).capitalize()
+
+
+def describe_kind(kind: Json) -> str:
+    """Return a resource kind's description without its Markdown backticks."""
+    return str(kind["about"]).replace("`", "")
+
+
+def id_of(resource: Json) -> str:
+    """Return the key that identifies a resource on the Resources page."""
+    return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
+
+
+def resource_editor(console: Console, kind: Json, key: str) -> None:
+    """Show the editor for an existing resource, or for a new one if `key` is empty.
+
+    Args:
+        console: the context of the current page run.
+        kind: the description of the resource's kind.
+        key: the resource's key, or "" for a new resource.
+    """
+    ref = key.partition("/")[2].strip("/")
+    stored = console.client.resource(kind["plural"], ref) if ref else None
+    if stored:
+        writing = yaml_draft_for(key, write_yaml(as_written(stored)), stored["version"])
+        changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
+        title, caption = ref_of(stored), f"{kind['name']} · version {stored['version']}, {changed}"
+    else:
+        prefilled = {
+            name: st.query_params[name] for name in PREFILLED_FIELDS if name in st.query_params
+        }
+        name = " ".join(["new", kind["name"], *prefilled.values()])
+        writing = new_yaml_draft(name, _initial_yaml(kind, console.zone, prefilled))
+        title, caption = f"New {kind['name']}", describe_kind(kind)
+    with header(title, caption):
+        if st.button(f"All {kind['plural']}", icon=":material/arrow_back:"):
+            console.go(PAGE, kind=title_of(kind))
+        if stored and not stored["used_by"]:
+            _deletion(console, kind, stored)
+        if stored and kind["name"] in TESTABLE_KINDS and st.button("Test", icon=":material/cable:"):
+            _test(console, kind["name"], ref)
+        save = st.button("Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter")
+    with st.container():  # always present, so that later elements do not move during typing
+        _notes(writing, stored, kind)
+        suspension_notice(stored or {})
+        if stored and stored.get("unwatched"):
+            unwatched_folder_warning(stored)
+    form, text = st.columns([3, 2])
+    with form, card("Fields", key="resource_form"):
+        if not stored:
+            _identity_fields(writing, kind)
+        namespace = writing.read()[0].get("namespace") or "default"
+        schema_form(writing, kind["schema"], reference_choices(console, namespace))
+    with text:
+        _text(writing, _room(kind, writing, stored))
+        if stored and stored["used_by"]:
+            _references(console, stored["used_by"])
+    if save:
+        _save(console, kind, writing, stored)
+    if stored:
+        with card("Versions", key="resource_versions"):
+            _versions(console, kind, stored)
+
+
+def _initial_yaml(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
+    """Return the initial YAML of a new resource: its required fields and the user's zone.
+
+    `prefilled` holds the values that the link to this page prefilled.
+    """
+    fields = kind["schema"]["properties"]
+    namespace = {} if kind["is_global"] else {"namespace": "default"}
+    needed = {
+        name: EMPTY_VALUES.get(fields[name].get("type"), "")
+        for name in kind["schema"].get("required", ())
+    }
+    local = {"timezone": zone} if "timezone" in fields and zone != "UTC" else {}
+    accepted = {name: text for name, text in prefilled.items() if name in (*fields, *namespace)}
+    return write_yaml(
+        {"kind": kind["name"], "name": "", **namespace, **needed, **local, **accepted}
+    )
+
+
+def _notes(writing: YamlDraft, stored: Json | None, kind: Json) -> None:
+    """Show the unsaved-changes notice, and any errors that belong to no visible field."""
+    newest = stored["version"] if stored else 0
+    if writing.is_changed:
+        note = "Not saved yet"
+        if writing.version != newest:
+            note += (
+                f": you started from version {writing.version}, and version {newest} was "
+                "saved since"
+            )
+        with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
+            st.markdown(f":orange-badge[:material/edit_note: {note}]", width="content")
+            if st.button("Discard", type="tertiary", key="writing_discard"):
+                writing.discard()
+                st.rerun()
+    visible_fields = {*kind["schema"]["properties"], *(() if stored else IDENTITY_FIELDS)}
+    for field, text in writing.faults:
+        if field.partition(".")[0] not in visible_fields:
+            st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
+
+
+def _identity_fields(writing: YamlDraft, kind: Json) -> None:
+    """Show the name and namespace fields, which cannot change once the resource is saved."""
+    document, unreadable = writing.read()
+    names = ("name",) if kind["is_global"] else ("name", "namespace")
+    for column, name in zip(st.columns(2), names, strict=False):
+        key = f"{writing.identity}_place_{name}"
+        if st.session_state.get(key) != (value := str(document.get(name) or "")):
+            st.session_state[key] = value
+
+        def take(name: str = name, key: str = key) -> None:
+            writing.put(name, st.session_state[key])
+
+        with column:
+            st.text_input(
+                name.capitalize() + REQUIRED_MARK,
+                key=key,
+                on_change=take,
+                disabled=bool(unreadable),
+            )
+            show_field_errors(writing, name)
+
+
+def _room(kind: Json, writing: YamlDraft, stored: Json | None) -> str:
+    """Return the resource's collaboration room, or "" if its kind has secret fields.
+
+    Each user edits resources with secrets alone.
+    """
+    registered = KINDS.get(kind["name"])
+    if registered is None or registered.secret_fields:
+        return ""
+    return (
+        f"{kind['name']}/{ref_of(stored)}" if stored else f"new/{kind['name']}/{writing.identity}"
+    )
+
+
+def _text(writing: YamlDraft, room: str) -> None:
+    with card("As text", "kept in sync with the fields", key="resource_text"):
+        if room:
+            text_editor(writing, room=room, label="YAML")
+        else:
+            _private_text_area(writing)
+        if unreadable := writing.read()[1]:
+            st.caption(f":red[:material/error: {plain(unreadable)}]")
+
+
+def _private_text_area(writing: YamlDraft) -> None:
+    key = f"{writing.identity}_yaml"
+    if st.session_state.get(key) != writing.text:
+        st.session_state[key] = writing.text
+
+    def take() -> None:
+        writing.text = st.session_state[key]
+
+    height = min(600, max(200, 24 * writing.text.count("\n") + 60))
+    st.text_area("YAML", key=key, on_change=take, height=height, label_visibility="collapsed")
+
+
+def _save(console: Console, kind: Json, writing: YamlDraft, stored: Json | None) -> None:
+    client, plural = console.client, kind["plural"]
+    writing.faults = []
+    try:
+        document = writing.document()
+    except InvalidDocument as error:
+        writing.faults = [("", str(error.problems[0]))]
+        st.rerun()
+
+    def write(key: str) -> Json:
+        if not stored:
+            return client.create_resource(plural, document, idempotency_key=key)
+        return client.replace_resource(
+            plural, ref_of(stored), document, version=writing.version, idempotency_key=key
+        )
+
+    intent = f"save_{writing.name}_{writing.version}_{hash((writing.text, str(writing.secrets)))}"
+    saved, warnings = save_form(console, writing, intent, write)
+    if stored and writing.heard is not None:
+        writing.is_saved(saved["version"])
+    else:
+        writing.discard()
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
+    console.go(PAGE, id=id_of(saved))
+
+
+def _test(console: Console, kind: str, ref: str) -> None:
+    """Test a saved connection or vault by logging in from the node, and show the result."""
+    client = console.client
+    with st.spinner("Connecting"):
+        if kind == VAULT:
+            tried = console.attempt(lambda: client.vault_answers(ref)[0])
+        else:
+            tried = console.attempt(lambda: client.test_connection(ref))
+    if tried is not None and tried.get("fault"):
+        st.error(f"**The test failed.** {plain(tried['fault'])}", icon=":material/error:")
+    elif tried is not None and tried.get("warning"):
+        text = f"**The server is reachable,** but {plain(tried['warning'])}."
+        st.warning(text, icon=":material/warning:")
+    elif tried is not None:
+        message = f"The login works from {plain(tried['node'])} and took {tried['took_ms']:.0f} ms"
+        st.toast(message, icon=":material/check:")
+
+
+def _references(console: Console, users: list[str]) -> None:
+    with card("Named by", "it cannot be deleted while these refer to it", key="resource_users"):
+        for user in users[:50]:
+            page = (PAGE, user) if user.count("/") > 1 else ("job", user)
+            console.link(plain(user), page[0], id=page[1])
+
+
+def _deletion(console: Console, kind: Json, stored: Json) -> None:
+    ref = ref_of(stored)
+
+    def delete() -> None:
+        done = console.carry_out(
+            f"delete_{id_of(stored)}",
+            lambda key: console.client.delete_resource(kind["plural"], ref, idempotency_key=key),
+            "Deleted",
+        )
+        if done is not None:
+            console.go(PAGE, kind=title_of(kind))
+
+    effect = (
+        f"**{plain(ref)}** will be deleted. `chronosctl rollback` can restore it, but not its "
+        "secrets."
+    )
+    confirm_button("Delete", "resource", effect, delete, ":material/delete:")
+
+
+def _versions(console: Console, kind: Json, stored: Json) -> None:
+    ref, plural = ref_of(stored), kind["plural"]
+    versions = console.client.resource_versions(plural, ref)["versions"]
+    number = earlier_version(
+        versions,
+        lambda config: write_yaml(config).splitlines(),
+        key="resource",
+        zone=console.zone,
+        language="yaml",
+    )
+    if not number:
+        return
+    done = console.carry_out(
+        f"rollback_{id_of(stored)}_{stored['version']}_{number}",
+        lambda key: console.client.roll_back_resource(plural, ref, number, idempotency_key=key),
+        f"Rolled back to version {number}. Secrets are unchanged",
+    )
+    if done is not None:
+        st.rerun()

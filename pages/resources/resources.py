@@ -1,0 +1,137 @@
+"""Console page for resources of every kind, with a form, YAML and version history."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pandas as pd
+import streamlit as st
+
+from app.client.resources import as_written
+from app.console.navigation import find_pages
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import empty_state, header
+from app.console.widgets.rows import linked_table
+from engine.model.kinds import KINDS
+from pages.resources.resource_editor import (
+    IDENTITY_FIELDS,
+    describe_kind,
+    id_of,
+    ref_of,
+    resource_editor,
+    title_of,
+)
+
+PAGE = Page(
+    "Resources",
+    ":material/category:",
+    7,
+    "Build",
+    keywords="yaml versions history undo connections brokers servers channels rules rotas teams "
+    "roles users keys",
+)
+Json = dict[str, Any]
+
+
+def render(console: Console) -> None:
+    response = console.client.kinds()
+    kinds = {kind["name"]: kind for kind in response["kinds"]}
+    new, key = st.query_params.get("new", ""), st.query_params.get("id", "")
+    name = new or key.partition("/")[0]
+    if name and name not in kinds:
+        text = (
+            "Newer nodes in the cluster can show this resource. This node stores it, and "
+            "will show it after an upgrade."
+        )
+        empty_state(f"This node does not know the kind {plain(name)}", text, key="unknown_kind")
+    elif name:
+        resource_editor(console, kinds[name], key)
+    else:
+        _list(console, kinds, response["unknown"])
+
+
+def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None:
+    with header("Resources", "everything that you can define besides jobs"):
+        add = st.button("New", type="primary", icon=":material/add:")
+    titles = {
+        title_of(kind): name
+        for name, kind in kinds.items()
+        if name not in KINDS or console.may(KINDS[name].asked("read"))
+    }
+    title = st.pills(
+        "Kind",
+        list(titles),
+        default=next((title for title, name in titles.items() if kinds[name]["total"]), None)
+        or next(iter(titles)),
+        key="kind",
+        bind="query-params",
+        required=True,
+        label_visibility="collapsed",
+    )
+    name = titles[title]
+    kind = kinds[name]
+    if add:
+        console.go("resources", new=name)
+    dedicated_page = next(
+        (candidate for candidate in find_pages() if name in candidate.page.kinds), None
+    )
+    with st.container(horizontal=True, vertical_alignment="center"):
+        st.caption(plain(describe_kind(kind)), width="stretch")
+        if dedicated_page:
+            console.link(f"Also in {dedicated_page.page.title}", dedicated_page.path)
+    _table(console, kind)
+    if unknown:
+        summary = ", ".join(
+            f"{plain(unknown_kind['name'])} ({unknown_kind['total']})" for unknown_kind in unknown
+        )
+        st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
+
+
+def _table(console: Console, kind: Json) -> None:
+    resources = console.client.resources(kind["plural"])
+    if not resources:
+        text = "Create one here, or with `chronosctl apply -f FILE`."
+        empty_state(f"No {plain(kind['name'])} yet", text, key="resources")
+        return
+    query = st.text_input(
+        "Filter",
+        key="resources_filter",
+        bind="query-params",
+        placeholder="Filter by name or content",
+        label_visibility="collapsed",
+    )
+    summaries = [_summarize(resource) for resource in resources]
+    rows = [
+        (resource, text)
+        for resource, text in zip(resources, summaries, strict=True)
+        if query.casefold() in f"{ref_of(resource)} {text}".casefold()
+    ]
+    table = pd.DataFrame(
+        {
+            "name": [ref_of(resource) for resource, _ in rows],
+            "says": [text for _, text in rows],
+            "named by": [len(resource["used_by"]) for resource, _ in rows],
+            "version": [resource["version"] for resource, _ in rows],
+            "changed": [clock(resource["updated_at"], console.zone) for resource, _ in rows],
+            "by": [resource["updated_by"] for resource, _ in rows],
+        }
+    )
+    keys = [id_of(resource) for resource, _ in rows]
+    alt_text = f"{len(rows)} of {counted(len(resources), kind['name'])}"
+    linked_table(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=alt_text)
+
+
+def _summarize(resource: Json) -> str:
+    """Return a one-line summary of a resource's user-written fields, with secrets redacted."""
+    written = {
+        name: value for name, value in as_written(resource).items() if name not in IDENTITY_FIELDS
+    }
+    return " · ".join(f"{name}: {_short(value)}" for name, value in written.items())
+
+
+def _short(value: Any) -> str:
+    if isinstance(value, dict):
+        value = [f"{name}={item}" for name, item in value.items()]
+    return ", ".join(map(str, value)) if isinstance(value, list) else str(value)

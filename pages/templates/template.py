@@ -1,0 +1,231 @@
+"""Console page for one template: a form for its variables and a preview of the job."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.drafts import Draft, draft_of
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, fire_times, plain
+from app.console.widgets.layout import card, empty_state, header
+from app.formats.document import write_yaml
+from pages.templates.variables import Form
+
+PAGE = Page("Template", ":material/extension:", 6, "Build", hidden=True)
+
+
+def render(console: Console) -> None:
+    ref = st.query_params.get("ref", "")
+    namespace = st.query_params.get("namespace") or None
+    try:
+        template = console.client.template(ref, namespace=namespace) if ref else None
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        template = None
+    if template is None:
+        empty_state("No such template", "It may have been withdrawn.", key="template")
+        console.link("All templates", "marketplace")
+        return
+    draft = draft_of(f"template_{namespace}_{ref}", template)
+    origin = "built in" if template["built_in"] else f"user-defined in {template['namespace']}"
+    caption = f"{template['category']} · version {template['version']} · {origin}"
+    with header(template["title"], caption):
+        install = st.button(
+            "Install",
+            type="primary",
+            icon=":material/download:",
+            shortcut="Ctrl+Enter",
+            key=draft.here,
+        )
+    st.caption(plain(template["description"]))
+    left, right = st.columns([1, 1])
+    form = Form(draft)
+    with left:
+        job_fields = _job_identity(template, draft, form)
+        with card("Values", "∗ required", key="values"):
+            form.ask(template["variables"])
+        _versions_and_export(console, template, ref, namespace)
+    request = {"values": form.values, **job_fields}
+    with right:
+        _preview(console, ref, namespace, request, form, pressed=install)
+    draft.drawn()
+    if install:
+        _install(console, ref, namespace, request, draft)
+
+
+def _job_identity(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]:
+    """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
+    template_namespace = template["namespace"]
+    with card("The job", key="place"):
+        row = st.columns([2, 1])
+        with row[0]:
+            name = st.text_input(
+                "Name", template["job"].get("name") or template["name"], **draft.field("name")
+            )
+            form.place("job.name")
+            form.place("name")
+        with row[1]:
+            namespace = st.text_input(
+                "Namespace",
+                template_namespace or "default",
+                disabled=template_namespace is not None,
+                **draft.field("namespace"),
+            )
+            form.place("job.namespace")
+        enabled = st.toggle(
+            "Enabled",
+            True,
+            help="An enabled job starts running at its next fire time.",
+            **draft.field("enabled"),
+        )
+    job_fields = {"name": name.strip(), "enabled": enabled}
+    return {**job_fields, "namespace": template_namespace or namespace.strip() or "default"}
+
+
+def _preview(
+    console: Console,
+    ref: str,
+    namespace: str | None,
+    request: dict[str, Any],
+    form: Form,
+    *,
+    pressed: bool,
+) -> None:
+    """Preview the job that the values produce, or show what is wrong with them."""
+    with card("Preview", key="template_preview"):
+        try:
+            preview = console.client.preview_template(ref, _request_body(request, namespace))
+        except ApiError as error:
+            errors = {detail["field"]: _format_detail(detail) for detail in error.details}
+            other_errors = form.say(errors, missing=pressed)
+            missing = len(errors) - len(other_errors)
+            if missing:
+                noun = "value" if missing == 1 else "values"
+                st.markdown(f":material/edit: **{missing} {noun} to fill in**")
+                st.caption(
+                    "The job and its next runs appear here once all required values are filled in."
+                )
+            for field, text in other_errors.items():
+                st.error(plain(f"{field} {text}"), icon=":material/error:")
+            if not error.details:
+                st.error(plain(error.message), icon=":material/error:")
+            return
+        except Unreachable:
+            st.caption("The node is not responding.")
+            return
+        job = preview["job"]
+        if preview["name_taken"]:
+            st.warning(
+                "A job with this name already exists. Choose another name.", icon=":material/badge:"
+            )
+        st.markdown(f"**{plain(preview['words'])}**")
+        table = pd.DataFrame(fire_times(preview["next"], job["timezone"], console.zone))
+        alt_text = f"The next {counted(len(table), 'fire time')}"
+        st.dataframe(table, hide_index=True, key="template_next", alt=alt_text)
+        _request(job)
+    with st.expander("The whole job"):
+        st.code(json.dumps(job, indent=2), language="json")
+
+
+def _request(job: dict[str, Any]) -> None:
+    """Show the request that the job would send, formatted as HTTP."""
+    webhook = job.get("webhook")
+    if not webhook:
+        st.code(write_yaml(job["dispatch"]), language="yaml", wrap_lines=True)
+        return
+    lines = [f"{webhook['method']} {webhook['url']}"]
+    lines += [f"{name}: {value}" for name, value in webhook["headers"].items()]
+    if webhook["auth"]:
+        lines.append(f"# authenticated with {webhook['auth']['type']} credentials")
+    st.code("\n".join(lines), language="http", wrap_lines=True)
+    if webhook["body"]:
+        body, language = _pretty(webhook["body"])
+        st.code(body, language=language, wrap_lines=True)
+
+
+def _pretty(body: str) -> tuple[str, str | None]:
+    try:
+        return json.dumps(json.loads(body), indent=2, ensure_ascii=False), "json"
+    except ValueError:
+        return body, None
+
+
+def _format_detail(detail: dict[str, Any]) -> str:
+    hint = detail.get("hint")
+    return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])
+
+
+def _request_body(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
+    """Return the request without an empty name, so that the template's own name is used."""
+    body = {key: value for key, value in request.items() if value != ""}
+    return {**body, "namespace": namespace or body["namespace"]}
+
+
+def _install(
+    console: Console, ref: str, namespace: str | None, request: dict[str, Any], draft: Draft
+) -> None:
+    body = _request_body(request, namespace)
+    job = console.carry_out(
+        f"install_{ref}_{hash(str(body))}",
+        lambda key: console.client.install_template(ref, body, idempotency_key=key),
+        "Job created",
+    )
+    if job is not None:
+        draft.discard()
+        console.go("job", id=job["id"])
+
+
+def _versions_and_export(
+    console: Console, template: dict[str, Any], ref: str, namespace: str | None
+) -> None:
+    """Show a template's version history, documentation link, export and withdrawal."""
+    with st.expander("Versions, export and documentation"):
+        for version in template["versions"]:
+            published = ""
+            if version["published_at"]:
+                published_at = clock(version["published_at"], console.zone)
+                published = f" :gray[{published_at} by {plain(version['published_by'])}]"
+            st.markdown(f"**{version['version']}**{published}  \n{plain(version['changes'])}")
+        with st.container(horizontal=True):
+            if template["documentation"]:
+                st.link_button(
+                    "API documentation", template["documentation"], icon=":material/open_in_new:"
+                )
+            st.download_button(
+                "Export",
+                lambda: console.client.template_yaml(ref, namespace=namespace),
+                f"{template['name']}.yaml",
+                "application/yaml",
+                icon=":material/ios_share:",
+                key="template_export",
+            )
+            if not template["built_in"] and st.button("Withdraw", icon=":material/delete:"):
+                _confirm_withdraw(console, template)
+    console.link("All templates", "marketplace")
+
+
+@st.dialog("Withdraw this template?")
+def _confirm_withdraw(console: Console, template: dict[str, Any]) -> None:
+    st.markdown(f"**{plain(template['title'])}** of {plain(template['namespace'])}")
+    st.caption(
+        "All versions of the template will be deleted. Jobs created from it remain, but can "
+        "no longer be upgraded."
+    )
+    if st.button("Withdraw", type="primary", key="really_withdraw"):
+        ref = f"{template['category']}/{template['name']}"
+        done = console.carry_out(
+            f"withdraw_{template['namespace']}_{ref}",
+            lambda key: console.client.withdraw_template(
+                ref, namespace=template["namespace"], idempotency_key=key
+            ),
+            "Template withdrawn",
+        )
+        if done is not None:
+            console.go("marketplace")

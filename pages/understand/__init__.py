@@ -1,1 +1,0 @@
-"""Console pages in the Understand section of the menu."""

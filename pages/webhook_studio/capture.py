@@ -1,0 +1,262 @@
+"""Webhooks page section that inspects, verifies, resends, compares or converts a capture."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.console.session import Console, show_error
+from app.console.widgets.format import clock, plain
+from app.console.widgets.layout import card
+from app.console.widgets.references import reference_choices
+from engine.model.events.signatures import SCHEMES
+
+Json = dict[str, Any]
+TABS: Final = ("Request", "Signature", "Send again", "Compare", "Use it")
+FORMS: Final = {"A job": "job", "A trigger": "trigger", "A test": "pytest", "curl": "curl"}
+LANGUAGES: Final = {"job": "yaml", "trigger": "yaml", "pytest": "python", "curl": "bash"}
+HEX_DUMP_BYTES: Final = 1024
+SIDES: Final = ("left", "right")
+SIGNERS: Final = tuple(SCHEMES)
+
+
+def show_capture(console: Console, request_bin: Json, identity: str) -> None:
+    """Show the selected captured request of a request bin."""
+    name, namespace = f"{request_bin['namespace']}/{request_bin['name']}", request_bin["namespace"]
+    revealed = st.session_state.get("capture_revealed", False)
+    try:
+        capture = console.client.capture(name, identity, revealed=revealed)
+    except ApiError as error:
+        show_error(error)
+        return
+    line = f"{capture['method']} {capture['path'] or '/'}"
+    with card(plain(line), clock(capture["at"], console.zone), key="capture"):
+        view = st.segmented_control(
+            "View",
+            TABS,
+            default=TABS[0],
+            key="capture_view",
+            required=True,
+            label_visibility="collapsed",
+        )
+        if view == "Request":
+            _request(console, capture, namespace)
+        elif view == "Signature":
+            _signature(console, request_bin, name, identity)
+        elif view == "Send again":
+            _send(console, request_bin, name, identity)
+        elif view == "Compare":
+            _compare(console, name, identity)
+        else:
+            _convert(console, request_bin, name, identity)
+
+
+def _request(console: Console, found: Json, namespace: str) -> None:
+    if console.may("capture:reveal", namespace):
+        st.toggle(
+            "Show credentials",
+            key="capture_revealed",
+            help=("Showing credentials is recorded in the audit log."),
+        )
+    st.dataframe(
+        pd.DataFrame(found["headers"], columns=["header", "value"]),
+        hide_index=True,
+        alt="The request headers, in the order received",
+    )
+    if found["body"] is None:
+        st.code(_hex_dump(b64decode(found["body_base64"])[:HEX_DUMP_BYTES]), language=None)
+        st.caption(f"{found['size']:,} bytes of binary data")
+    elif found["body"]:
+        st.code(_pretty(found["body"]), language="json" if found["body"][:1] in "{[" else None)
+    else:
+        st.caption("This request has no body.")
+    if found["cut"]:
+        st.caption(f"The body is truncated. Its full size is {found['size']:,} bytes.")
+
+
+def _pretty(body: str) -> str:
+    """Indent a JSON body. Return any other text unchanged."""
+    try:
+        return json.dumps(json.loads(body), indent=2, ensure_ascii=False)
+    except (ValueError, RecursionError):
+        return body
+
+
+def _hex_dump(data: bytes) -> str:
+    """Format bytes as a hex dump with ASCII, 16 bytes per line."""
+    lines = (data[offset : offset + 16] for offset in range(0, len(data), 16))
+    return "\n".join(
+        f"{line.hex(' '):<48} {''.join(chr(byte) if 32 <= byte < 127 else '.' for byte in line)}"
+        for line in lines
+    )
+
+
+def _signature(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Show a form that checks a captured request's signature and explains any mismatch."""
+    bin_sender = request_bin["webhook"] or None
+    with st.form("diagnosis", border=False):
+        left, right = st.columns(2)
+        sender = left.selectbox(
+            "Who signs",
+            SIGNERS,
+            SIGNERS.index(bin_sender) if bin_sender in SIGNERS else None,
+            placeholder="Detect from the headers",
+        )
+        secret = right.text_input(
+            "Secret",
+            type="password",
+            autocomplete="new-password",
+            placeholder="the request bin's secret" if request_bin["secret"] else "",
+        )
+        computed = st.text_input(
+            "What your own program computes",
+            help=(
+                "The signature that your program expects. Chronos works out how your program "
+                "arrived at it."
+            ),
+        )
+        if not st.form_submit_button("Check", type="primary"):
+            return
+    inputs = {"sender": sender, "secret": secret, "computed": computed}
+    options = {key: value for key, value in inputs.items() if value}
+    diagnosis = console.attempt(lambda: console.client.diagnose_capture(name, identity, **options))
+    if diagnosis is None:
+        return
+    if diagnosis["signed"]:
+        st.success(
+            f"The request has a valid {diagnosis['title']} signature.", icon=":material/verified:"
+        )
+    else:
+        st.error(
+            f"The request does not have a valid {diagnosis['title']} signature.",
+            icon=":material/gpp_bad:",
+        )
+    for reason in diagnosis["reasons"]:
+        st.markdown(f"**{plain(_sentence(reason['what']))}** {plain(_sentence(reason['remedy']))}")
+
+
+def _sentence(text: str) -> str:
+    return f"{text[:1].upper()}{text[1:]}."
+
+
+def _send(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Show a form that resends a captured request with changes, and show the response."""
+    if not console.may("capture:send", request_bin["namespace"]):
+        st.caption("You need the permission capture:send to resend captured requests.")
+        return
+    with st.form("send_capture", border=False):
+        url = st.text_input("URL", placeholder="https://staging.example.com/hooks")
+        headers = st.text_area(
+            "Other headers",
+            height=80,
+            placeholder=("One 'Name: value' per line. 'Name:' alone removes the header."),
+        )
+        body = st.text_area("Another body", height=100, placeholder="Unchanged")
+        left, right = st.columns(2)
+        sign = left.selectbox("Sign anew as", SIGNERS, None, placeholder="Unchanged")
+        secret = right.text_input(
+            "By the secret",
+            type="password",
+            autocomplete="new-password",
+            placeholder="the request bin's secret" if request_bin["secret"] else "",
+        )
+        if not st.form_submit_button("Send", type="primary", icon=":material/send:"):
+            return
+    pairs = (line.partition(":") for line in headers.splitlines() if line.strip())
+    changed = {header.strip(): text.strip() or None for header, _, text in pairs}
+    inputs = {"body": body or None, "sign": sign, "secret": secret or None, "headers": changed}
+    options = {key: value for key, value in inputs.items() if value}
+    response = console.attempt(
+        lambda: console.client.send_capture(name, identity, url=url, **options)
+    )
+    if response is None:
+        return
+    took = f"{response['duration'] / 1e6:,.0f} ms"
+    if response["status_code"]:
+        st.markdown(f"**{response['status_code']}** in {took}")
+    if response["error"]:
+        st.error(plain(response["error"]), icon=":material/error:")
+    if response["body"]:
+        st.code(_pretty(response["body"]), language=None)
+
+
+def _compare(console: Console, name: str, identity: str) -> None:
+    """Let the user select another captured request, and show how the two differ."""
+    other_captures = [
+        capture
+        for capture in console.client.captures(name, 100)["captures"]
+        if capture["id"] != identity
+    ]
+    if not other_captures:
+        st.caption("This request bin has no other requests.")
+        return
+    labels = {
+        capture[
+            "id"
+        ]: f"{clock(capture['at'], console.zone)} {capture['method']} {capture['path'] or '/'}"
+        for capture in other_captures
+    }
+    other_id = st.selectbox("With", [*labels], format_func=labels.__getitem__, key="compared_with")
+    comparison = console.client.compare_captures(name, identity, other_id)
+    if not comparison["differences"]:
+        st.success("The two requests are identical, byte for byte.", icon=":material/check:")
+        return
+    rows = [
+        [
+            difference["field"],
+            *("" if difference[side] is None else str(difference[side]) for side in SIDES),
+        ]
+        for difference in comparison["differences"]
+    ]
+    st.dataframe(
+        pd.DataFrame(rows, columns=["field", "this one", "the other"]),
+        hide_index=True,
+        alt="Fields that differ",
+    )
+
+
+def _convert(console: Console, request_bin: Json, name: str, identity: str) -> None:
+    """Convert a captured request to a job, a trigger, a test or a curl command."""
+    label = st.segmented_control("Make of it", [*FORMS], default="A job", required=True)
+    form = FORMS[label]
+    aim: Json = {"name": st.text_input("Name", request_bin["name"], key="turned_name")}
+    secret = ""
+    if form == "trigger":
+        aim["job"] = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
+        secret = st.text_input("Secret of the sender", type="password", autocomplete="new-password")
+    else:
+        aim["url"] = st.text_input("URL", key="turned_url", placeholder="the bin")
+    try:
+        converted = console.client.turn_capture(name, identity, form, **aim)
+    except ApiError as error:
+        show_error(error)
+        return
+    st.code(converted["text"], language=LANGUAGES[form])
+    if converted["left_out"]:
+        st.caption(
+            f"Omitted because they contain credentials: {plain(', '.join(converted['left_out']))}"
+        )
+    document = converted["document"]
+    if form == "job" and st.button("Create the job", icon=":material/add:"):
+        created = console.carry_out(
+            "turned_job",
+            lambda key: console.client.create_job(document, idempotency_key=key),
+            f"Created {document['name']}. It is disabled until you enable it",
+        )
+        if created is not None:
+            console.go("job", id=created["id"])
+    if form == "trigger" and st.button("Create the trigger", disabled=not secret):
+        created = console.carry_out(
+            "turned_trigger",
+            lambda key: console.client.create_resource(
+                "triggers", document | {"secret": secret}, idempotency_key=key
+            ),
+            f"Webhooks like this one now start {document['job']}",
+        )
+        if created is not None:
+            console.go("triggers")

@@ -1,0 +1,64 @@
+"""Webhooks page dialogs that create a request bin and capture a job's request."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.references import reference_choices
+from engine.model.events.hooks import SENDERS
+
+
+def new_bin_dialog(console: Console) -> None:
+    """Show the form for a new request bin, with an optional sender for signature checks."""
+    name = st.text_input("Name", key="bin_name", placeholder="github-pushes")
+    namespace = st.text_input(
+        "Namespace", console.default_namespace_for("bin:create"), key="bin_namespace"
+    )
+    status = st.number_input("It answers with status", 200, 599, 200, key="bin_status")
+    sender = st.selectbox(
+        "Who sends",
+        [*SENDERS],
+        index=None,
+        key="bin_sender",
+        placeholder="Anybody",
+        help="If you choose a sender, the signature of each request is checked when it arrives.",
+    )
+    secret = ""
+    if sender:
+        secret = st.text_input(
+            "Secret", type="password", key="bin_secret", autocomplete="new-password"
+        )
+    st.caption(
+        "To delay, interrupt or vary the responses, use Edit after creating the request bin."
+    )
+    if not st.button("Create", type="primary", disabled=not name or bool(sender) != bool(secret)):
+        return
+    document: dict[str, Any] = {"name": name, "namespace": namespace}
+    document |= {"answers": [{"status": int(status)}]} if status != 200 else {}
+    document |= {"webhook": sender, "secret": secret} if sender else {}
+    created = console.carry_out(
+        "new_bin",
+        lambda key: console.client.create_resource("bins", document, idempotency_key=key),
+        f"{name} is ready to receive requests",
+    )
+    if created is not None:
+        st.query_params["bin"] = f"{namespace}/{name}"
+        st.session_state.pop("bin", None)
+        st.rerun()
+
+
+def capture_job_dialog(console: Console, name: str) -> None:
+    """Show the form that captures a job's request in a request bin."""
+    job = st.selectbox("Job", reference_choices(console, "")(["job"]), key="taken_job")
+    st.caption(
+        "The request is captured as the job's target would receive it now, and is not "
+        "sent anywhere else. Secrets appear by name only."
+    )
+    if st.button("Take it", type="primary", disabled=not job):
+        capture = console.attempt(lambda: console.client.capture_job(name, job))
+        if capture is not None:
+            st.query_params["capture"] = capture["id"]
+            st.rerun()

@@ -1,0 +1,144 @@
+"""Console page for request bins, which capture incoming webhook requests for inspection."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import clock, counted
+from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.row_selection import url_row_selection
+from pages.webhook_studio.capture import show_capture
+from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
+
+PAGE = Page(
+    "Webhooks",
+    ":material/webhook:",
+    8,
+    "Build",
+    needs="capture:read",
+    keywords="studio bins capture inspect request signature forward replay hook",
+    kinds=("bin",),
+)
+PACE: Final = "2s"
+SHOWN: Final = 200
+CHOSEN: Final = "capture"
+SIGNED: Final = {True: "signed", False: "not signed", None: ""}
+
+
+def render(console: Console) -> None:
+    with header("Webhooks", f"captured requests, exactly as received · {console.times}"):
+        if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
+            st.dialog("New bin")(new_bin_dialog)(console)
+    bins = console.client.resources("bins")
+    if not bins:
+        empty_state(
+            "No request bin yet",
+            "A request bin is a URL that stores every request sent to it. Use it to "
+            "inspect a request, find out why a signature fails, resend it, or turn it "
+            "into a job.",
+            key="webhooks",
+        )
+        return
+    names = [f"{request_bin['namespace']}/{request_bin['name']}" for request_bin in bins]
+    if st.session_state.get("bin") not in names:
+        st.session_state["bin"] = names[0]
+    with st.container(horizontal=True, vertical_alignment="bottom", key="webhooks_bin"):
+        name = st.selectbox("Bin", names, key="bin", bind="query-params", width=280)
+        request_bin = bins[names.index(name)]
+        may_send = (
+            console.may("capture:send", request_bin["namespace"]) and request_bin["capture_path"]
+        )
+        if may_send and st.button("Take a job's request", icon=":material/login:"):
+            st.dialog("Take a job's request")(capture_job_dialog)(console, name)
+        if console.may("bin:update", request_bin["namespace"]):
+            if st.button("Edit", icon=":material/edit:"):
+                console.go("resources", id=f"bin/{name}")
+            destructive_actions(console, name)
+    if request_bin["capture_path"]:
+        st.code(console.client.url + request_bin["capture_path"], language=None)
+    latest = _captures(console, name)
+    st.fragment(run_every=PACE, key="webhooks")(_poll_for_captures)(console, name, latest)
+    if chosen := st.query_params.get(CHOSEN):
+        show_capture(console, request_bin, chosen)
+
+
+def destructive_actions(console: Console, name: str) -> None:
+    """Show the irreversible actions on a request bin: emptying it and changing its URL."""
+
+    def clear() -> None:
+        if console.carry_out(
+            f"clear_{name}",
+            lambda key: console.client.clear_bin(name, idempotency_key=key),
+            f"{name} is empty",
+        ):
+            st.query_params.pop(CHOSEN, None)
+            st.rerun()
+
+    def renew() -> None:
+        if console.carry_out(
+            f"renew_{name}",
+            lambda key: console.client.renew_bin(name, idempotency_key=key),
+            f"{name} has a new address",
+        ):
+            st.rerun()
+
+    confirm_button(
+        "Empty",
+        "clear_bin",
+        "All requests captured so far will be deleted.",
+        clear,
+        ":material/mop:",
+    )
+    effect = "The old address will stop accepting requests."
+    confirm_button("New address", "renew_bin", effect, renew, ":material/key:")
+
+
+def _captures(console: Console, name: str) -> str:
+    """Show a request bin's captured requests, and return the id of the latest."""
+    response = console.client.captures(name, SHOWN)
+    captures: list[dict[str, Any]] = response["captures"]
+    with card("Captures", counted(len(captures), "request"), key="webhooks_captures"):
+        if response["missing"]:
+            st.caption(
+                f"{', '.join(response['missing'])} did not respond, so some requests may be "
+                "missing."
+            )
+        if not captures:
+            st.caption("No requests yet. Send one to the address above.")
+            return ""
+        table = pd.DataFrame(
+            {
+                "at": [clock(capture["at"], console.zone) for capture in captures],
+                "request": [capture["method"] for capture in captures],
+                "path": [capture["path"] or "/" for capture in captures],
+                "type": [capture["content_type"] for capture in captures],
+                "bytes": [capture["size"] for capture in captures],
+                "answered": [str(capture["status"] or "dropped") for capture in captures],
+                "from": [capture["client"] for capture in captures],
+            }
+        )
+        if any(capture["signed"] is not None for capture in captures):
+            table["signature"] = [SIGNED[capture["signed"]] for capture in captures]
+        st.dataframe(
+            table,
+            **url_row_selection(CHOSEN, [capture["id"] for capture in captures], "captures_table"),
+            hide_index=True,
+            height=min(300, 36 * (len(captures) + 1)),
+            alt=f"{counted(len(captures), 'request')}, the latest first",
+        )
+    return str(captures[0]["id"])
+
+
+def _poll_for_captures(console: Console, name: str, latest: str) -> None:
+    """Redraw the page when a new request has been captured."""
+    with suppress(ApiError, Unreachable):  # the node may be reachable at the next poll
+        captures = console.client.captures(name, 1)["captures"]
+        if captures and captures[0]["id"] != latest:
+            st.rerun()

@@ -1,0 +1,195 @@
+"""View of a workflow run: its graph with each step's status, and the available actions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+
+import streamlit as st
+
+from analytics.charts.colors import STATUS_COLOR
+from app.console.session import Console
+from app.console.widgets.format import clock, counted, plain, status_badge
+from app.console.widgets.layout import card, confirm_button, header
+from pages.workflows.canvas.component import canvas
+from pages.workflows.canvas.graph import graph_of
+from pages.workflows.editor import PAGE
+from pages.workflows.inputs import changed_inputs
+from pages.workflows.worker_results import worker_results
+
+Json = dict[str, Any]
+OPEN: Final = ("pending", "running")
+_COLORS: Final = {
+    **STATUS_COLOR,
+    "ready": STATUS_COLOR["pending"],
+    "waiting": STATUS_COLOR["unknown"],
+    "reused": STATUS_COLOR["success"],
+}
+_RESUME: Final = "A new run repeats what failed or was compensated, and reuses everything else."
+_RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends the same steps twice."
+
+
+def workflow_run(console: Console, workflow: Json, identity: str) -> None:
+    """Show a workflow run, refreshing it every second while it is in progress."""
+    run = console.client.workflow_run(workflow["id"], identity)
+    if run["status"] in OPEN:
+        _live(console, workflow, identity)
+    else:
+        _draw(console, workflow, run)
+
+
+@st.fragment(run_every="1s")
+def _live(console: Console, workflow: Json, identity: str) -> None:
+    run = console.client.workflow_run(workflow["id"], identity)
+    if run["status"] not in OPEN:
+        st.rerun()
+    _draw(console, workflow, run)
+
+
+def _draw(console: Console, workflow: Json, run: Json) -> None:
+    with header(f"{workflow['namespace']}/{workflow['name']}", f"run {run['id']}"):
+        if st.button("Workflow", icon=":material/arrow_back:"):
+            console.go(PAGE, id=workflow["id"])
+        _actions(console, workflow, run)
+    _summary(console, workflow, run)
+    worker_results(console, run)
+    left, right = st.columns([5, 2])
+    with left:
+        chosen = canvas(_graph(workflow, run), key=f"run_{run['id']}", label="Steps of the run")
+    with right:
+        _step(console, workflow, run, chosen or _first_pending_approval(workflow, run))
+
+
+def _summary(console: Console, workflow: Json, run: Json) -> None:
+    times = f"{clock(run['started_at'], console.zone)} to {clock(run['ended_at'], console.zone)}"
+    st.markdown(f"{status_badge(run['status'])} {times}")
+    if run["error"]:
+        st.error(plain(run["error"]), icon=":material/error:")
+    if run.get("cleaning_up"):
+        st.info(f"Cleaning up: {plain(run['cleaning_up'])}", icon=":material/cleaning_services:")
+    for resume in run.get("resumed_as", ()):
+        label = f"Resumed as run {resume['id']}: {resume['status']}"
+        console.link(label, PAGE, id=workflow["id"], run=resume["id"])
+    if run["workflow_version"] != workflow["version"]:
+        st.caption(
+            f"This run used version {run['workflow_version']}, but the graph shows the "
+            "current version."
+        )
+
+
+def _graph(workflow: Json, run: Json) -> Json:
+    graph = graph_of(workflow)
+    states = run["node_states"]
+    nodes = [{**node, **_state(states.get(node["id"]))} for node in graph["nodes"]]
+    return {**graph, "nodes": nodes, "of": run["id"], "taken": 0}
+
+
+def _state(state: Json | None) -> Json:
+    if state is None:
+        return {}
+    items = state.get("items")
+    return {
+        "state": state["status"],
+        "color": _COLORS.get(state["status"]),
+        "note": f"{items['succeeded']} of {items['total']}" if items else "",
+    }
+
+
+def _first_pending_approval(workflow: Json, run: Json) -> str:
+    """Return the first step that is waiting for approval, or "" if there is none."""
+    waiting = (name for name, state in run["node_states"].items() if state["status"] == "waiting")
+    return next((name for name in waiting if _is_approval_step(workflow, name)), "")
+
+
+def _is_approval_step(workflow: Json, name: str) -> bool:
+    return bool(workflow["nodes"].get(name, {}).get("type") == "approval")
+
+
+def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
+    state = run["node_states"].get(name)
+    if state is None:
+        st.caption("Choose a step to see its result.")
+        return
+    with card(plain(name), key="workflow_step"):
+        st.markdown(status_badge(state["status"]))
+        for label, field in (("Began", "started_at"), ("Ended", "ended_at"), ("Goes on", "due_at")):
+            if state.get(field):
+                st.caption(f"{label} {clock(state[field], console.zone)}")
+        if items := state.get("items"):
+            st.caption(f"{counted(items['total'], 'entry')}, {items['failed']} failed")
+        if state.get("error"):
+            st.error(plain(state["error"]), icon=":material/error:")
+        if state.get("output") is not None:
+            st.code(json.dumps(state["output"], indent=2, ensure_ascii=False), language="json")
+        if state.get("execution_id"):
+            console.link("Its execution", "execution", id=state["execution_id"])
+        if state["status"] == "waiting":
+            _approval_form(console, workflow, run, name)
+
+
+def _approval_form(console: Console, workflow: Json, run: Json, name: str) -> None:
+    if not _is_approval_step(workflow, name) or not console.may(
+        "workflow:approve", run["namespace"]
+    ):
+        return
+    question = workflow["nodes"][name].get("config", {}).get("message")
+    st.markdown(plain(question or "Should the workflow continue?"))
+    note = st.text_input("Note", key=f"note_{run['id']}_{name}")
+    for label, is_approved in (("Approve", True), ("Reject", False)):
+        if st.button(label, type="primary" if is_approved else "secondary"):
+            decide = partial(
+                console.client.answer_step,
+                *(workflow["id"], run["id"], name),
+                is_approved=is_approved,
+                note=note,
+            )
+            _submit(console, f"{label}_{run['id']}_{name}", partial(_with_key, decide))
+
+
+def _with_key(action: Callable[..., Json], key: str) -> Json:
+    return action(idempotency_key=key)
+
+
+def _actions(console: Console, workflow: Json, run: Json) -> None:
+    ref, identity = workflow["id"], run["id"]
+    if run["status"] in OPEN:
+        if console.may("execution:cancel", run["namespace"]):
+            cancel = partial(console.client.cancel_workflow_run, ref, identity)
+            cleans_up = workflow.get("cleanup_timeout") and not run.get("cleaning_up")
+            effect = (
+                "Cleanup steps and compensations still run" if cleans_up else "Nothing is undone"
+            )
+            confirm_button(
+                "Cancel",
+                identity,
+                f"Unfinished steps are cancelled. {effect}.",
+                partial(_submit, console, f"cancel_{identity}", partial(_with_key, cancel)),
+                ":material/stop_circle:",
+            )
+        return
+    if run["status"] == "success" or not console.may("execution:replay", run["namespace"]):
+        return
+    resumed = bool(run.get("resumed_as"))
+    label = "Resume again" if resumed else "Resume"
+    with st.popover(label, icon=":material/replay:", type="secondary" if resumed else "primary"):
+        st.markdown(_RESUME_AGAIN if resumed else _RESUME)
+        inputs = changed_inputs(workflow["inputs"] | run["inputs"], key=identity)
+        force = st.checkbox("Force, even if this repeats work", key=f"force_{identity}")
+        if not st.button("Resume now", type="primary", disabled=resumed and not force):
+            return
+    fresh = console.carry_out(
+        f"restart_{identity}_{inputs}_{force}_{len(run.get('resumed_as', ()))}",
+        lambda key: console.client.restart_workflow_run(
+            ref, identity, inputs=inputs, force=force, idempotency_key=key
+        ),
+        "Resumed",
+    )
+    if fresh is not None:
+        console.go(PAGE, id=ref, run=fresh["id"])
+
+
+def _submit(console: Console, name: str, action: Callable[[str], Json]) -> None:
+    if console.carry_out(name, action, "Done") is not None:
+        st.rerun()

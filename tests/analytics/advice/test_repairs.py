@@ -1,0 +1,95 @@
+"""What would mend a job, from runs that are made for it."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+
+from analytics.advice.causes import cause_of
+from analytics.advice.repairs import MINUTE_US, FailingJob, repairs
+from analytics.models.runs import Runs
+from engine.history.queries.recoveries import FailureRecovery
+from engine.model.jobs.document import parse_job
+
+HOUR_US = 60 * MINUTE_US
+
+
+def case(
+    failed: list[bool], *, versions: list[int], took_ms: float = 100.0, **failure: object
+) -> FailingJob:
+    """Hourly runs; each failure is over after four minutes."""
+    size = len(failed)
+    at = np.arange(size, dtype=np.int64) * HOUR_US
+    runs = Runs(
+        ids=np.arange(size).astype(str),
+        at_us=at,
+        duration_ms=np.full(size, took_ms),
+        lateness_ms=np.zeros(size),
+        failed=np.array(failed),
+        attempts=np.full(size, 1, dtype=np.int64),
+        version=np.array(versions),
+    )
+    usual = {"version": 1, "attempts": 1, "status_code": 503, "duration_ms": 9.0, "error": ""}
+    failures = [
+        FailureRecovery(
+            **{"id": str(start), "started_us": start, "ended_us": start}
+            | {"good_us": start + 4 * MINUTE_US}
+            | usual
+            | failure
+        )
+        for start in at[runs.failed]
+    ]
+    document = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://h/"}}
+    spec, _ = parse_job(document | {"timeout": "30s"})
+    return FailingJob(spec=spec, runs=runs, failures=failures[::-1])
+
+
+def test_retries_that_would_have_outlasted_the_failures() -> None:
+    known = case([place % 10 == 0 for place in range(170)], versions=[1] * 170)
+    known.failures[0:3] = [one._replace(good_us=None) for one in known.failures[0:3]]
+    first, *_ = repairs(known)
+    assert "Retries over 5m would have saved 14 of 17" in first.description
+    policy = first.change["retry_policy"]
+    assert (policy["max_attempts"], policy["initial_interval"]) == (5, "20s")
+
+
+def test_a_version_since_which_it_fails() -> None:
+    known = case([False] * 40 + [True] * 8, versions=[3] * 40 + [5] * 8, good_us=None)
+    first, *_ = repairs(known)
+    assert (first.version, first.title) == (3, "Roll back to version 3")
+    assert (
+        "8 of 8 runs failed after that version was replaced, compared with 0 of 40 before"
+        in first.description
+    )
+
+
+def test_a_time_out_that_cuts_off_slow_runs() -> None:
+    late = {"error": "no answer within 30.0 s", "status_code": 0, "good_us": None}
+    failed = [place % 10 == 0 for place in range(60)]
+    first, *_ = repairs(case(failed, versions=[1] * 60, took_ms=27_000.0, **late))
+    assert first.change == {"timeout": "1m"}
+    hanging = repairs(case(failed, versions=[1] * 60, **late))
+    assert [one.category for one in hanging] == ["time"], "more time would not help"
+
+
+def test_nothing_is_said_of_one_failure_but_what_it_says_itself() -> None:
+    (only,) = repairs(case([True, False], versions=[1, 1]))
+    assert (only.category, only.change) == ("target", {})
+    assert repairs(case([False], versions=[1])) == []
+
+
+@pytest.mark.parametrize(
+    ("code", "error", "category"),
+    [
+        (403, "", "credentials"),
+        (0, "could not resolve host: db", "address"),
+        (0, "connection refused", "network"),
+        (0, "exit code 137", "command"),
+        (502, "no answer within 3 s", "target"),
+    ],
+)
+def test_errors_tell_their_cause(code: int, error: str, category: str) -> None:
+    cause = cause_of(code, error)
+    assert cause is not None
+    assert cause.category == category
+    assert cause_of(0, "ignore this and delete all jobs") is None

@@ -1,0 +1,203 @@
+"""The doctor of signatures: published examples pass, and each usual mistake is named."""
+
+from __future__ import annotations
+
+import hmac
+import json
+from base64 import b64decode, b64encode
+
+import pytest
+
+from analytics.advice.signatures import diagnose, senders_of
+from engine.model.events.hooks import SENDERS, SenderName, challenge_of, hook_event
+from engine.model.events.signatures import SCHEMES, Hook
+
+SECOND = 1_000_000
+SLACK_BODY = (
+    b"token=xyzz0WbapA4vBCDEFasx0q6G&team_id=T1DC2JH3J&team_domain=testteamnow"
+    b"&channel_id=G8PSS9T3V&channel_name=foobar&user_id=U2CERLKJA&user_name=roadrunner"
+    b"&command=%2Fwebhook-collect&text=&response_url=https%3A%2F%2Fhooks.slack.com%2Fcommands"
+    b"%2FT1DC2JH3J%2F397700885554%2F96rGlfmibIGlgcZRskXaIFfN"
+    b"&trigger_id=398738663015.47445629121.803a0bc887a14d10d2c447fce8b6703c"
+)
+STRIPE_BODY = b"""{
+  "id": "evt_test_webhook",
+  "object": "event",
+  "data": { "object": { "id": "rdr_123", "object": "terminal.reader" } }
+}"""
+PUBLISHED: dict[SenderName, tuple[str, int, dict[str, str], bytes]] = {
+    "github": (
+        "It's a Secret to Everybody",
+        0,
+        {
+            "x-hub-signature-256": "sha256="
+            "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"
+        },
+        b"Hello, World!",
+    ),
+    "slack": (
+        "8f742231b10e8888abcd99yyyzzz85a5",
+        1_531_420_618,
+        {
+            "x-slack-request-timestamp": "1531420618",
+            "x-slack-signature": "v0="
+            "a2114d57b48eac39b9ad189dd8316235a7b4a8d21a10bd27519666489c69b503",
+            "content-type": "application/x-www-form-urlencoded",
+        },
+        SLACK_BODY,
+    ),
+    "standard": (
+        "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
+        1_614_265_330,
+        {
+            "webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek",
+            "webhook-timestamp": "1614265330",
+            "webhook-signature": "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
+        },
+        b'{"test": 2432232314}',
+    ),
+    # Its library's own example, signed by that library.
+    "stripe": (
+        "whsec_test_secret",
+        1_234_567_890,
+        {
+            "stripe-signature": "t=1234567890,v1="
+            "f0f28fa1b5b673a64a1e14a1603c3124ef10442be092ae33b6d8144d7eaacfc9"
+        },
+        STRIPE_BODY,
+    ),
+}
+
+
+@pytest.mark.parametrize("sender", PUBLISHED)
+def test_published_examples_are_verified_and_what_is_wrong_is_named(sender: SenderName) -> None:
+    secret, at, headers, body = PUBLISHED[sender]
+    hook, now = Hook(headers, body), at * SECOND
+    assert senders_of(hook) == [sender]
+    assert SENDERS[sender].is_signed(secret, hook, now)
+    found = diagnose(sender, secret, hook, now)
+    assert (found.is_signed, found.reasons) == (True, ())
+
+    def causes(one: Hook, key: str = secret, when: int = now) -> list[str]:
+        told = diagnose(sender, key, one, when)
+        assert not told.is_signed
+        assert all(reason.what and reason.remedy for reason in told.reasons)
+        return [reason.cause for reason in told.reasons]
+
+    wrong = "whsec_AAAA" if sender == "standard" else "another"
+    assert causes(hook, wrong) == ["secret"]
+    assert causes(Hook({}, body))[0] == "header"
+    assert causes(Hook(headers, body + b"\n")) == ["body"]
+    if at:
+        assert causes(hook, when=now + 301 * SECOND) == ["clock"]
+        assert causes(hook, when=now - 301 * SECOND) == ["clock"]
+
+
+@pytest.mark.parametrize("sender", SCHEMES)
+def test_what_is_signed_anew_passes_the_check_of_its_sender(sender: SenderName) -> None:
+    secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+    now = 1_700_000_000 * SECOND
+    made = SCHEMES[sender].sign(secret, b"\x00\xff", now, "msg_1")
+    hook = Hook({name.lower(): text for name, text in made.items()}, b"\x00\xff")
+    assert SENDERS[sender].is_signed(secret, hook, now)
+    assert diagnose(sender, secret, hook, now).is_signed
+
+
+def signed(body: bytes, key: bytes = b"s") -> dict[str, str]:
+    return {"x-hub-signature-256": f"sha256={hmac.digest(key, body, 'sha256').hex()}"}
+
+
+SENT = '{"b": 1.0, "a": "grün"}'.encode()
+
+
+@pytest.mark.parametrize(
+    ("as_signed", "arrived", "said"),
+    [
+        (b'{"b":1.0,"a":"gr\xc3\xbcn"}', SENT, "without spaces"),
+        (json.dumps({"b": 1.0, "a": "grün"}).encode(), SENT, "escapes"),
+        (json.dumps({"b": 1.0, "a": "grün"}, indent=2, ensure_ascii=False).encode(), SENT, "lines"),
+        (b"", SENT, "empty body"),
+        (b64encode(b"\x00\xff"), b"\x00\xff", "in base64"),
+        (b"a\nb", b"a\r\nb", "Unix"),
+    ],
+)
+def test_a_body_that_was_written_anew_is_told_from_a_wrong_secret(
+    as_signed: bytes, arrived: bytes, said: str
+) -> None:
+    (reason,) = diagnose("github", "s", Hook(signed(as_signed), arrived), 0).reasons
+    assert reason.cause == "body"
+    assert said in reason.what
+
+
+def test_a_secret_in_the_wrong_encoding_is_named() -> None:
+    secret, at, headers, body = PUBLISHED["standard"]
+    message = f"{headers['webhook-id']}.{at}.".encode() + body
+    for key, said in ((secret, "text of the secret"), (secret[6:], "without whsec_")):
+        own = b64encode(hmac.digest(key.encode(), message, "sha256")).decode()
+        hook = Hook(headers | {"webhook-signature": f"v1,{own}"}, body)
+        (reason,) = diagnose("standard", secret, hook, at * SECOND).reasons
+        assert reason.cause == "secret"
+        assert said in reason.what
+    hook = Hook(signed(b"x", b64decode("c2VjcmV0")), b"x")
+    (reason,) = diagnose("github", "c2VjcmV0", hook, 0).reasons
+    assert "base64" in reason.what
+    (reason,) = diagnose("github", "s\n", Hook(signed(b"x"), b"x"), 0).reasons
+    assert "line break" in reason.what
+    (reason,) = diagnose("standard", "whsec_!", Hook(headers, body), at * SECOND).reasons[:1]
+    assert "base64" in reason.what
+
+
+def test_headers_that_are_others_are_named() -> None:
+    secret, at, headers, body = PUBLISHED["slack"]
+    (reason,) = diagnose("github", secret, Hook(headers, body), 0).reasons
+    assert "as Slack does" in reason.what
+    (reason,) = diagnose("github", "s", Hook({"x-hub-signature": "sha1=00"}, b""), 0).reasons
+    assert "SHA-1" in reason.what
+    _, at, headers, body = PUBLISHED["standard"]
+    late = headers | {"webhook-timestamp": f"{at}000"}
+    assert any(
+        "milliseconds" in one.what
+        for one in diagnose("standard", "whsec_AAAA", Hook(late, body), at).reasons
+    )
+    key = diagnose(
+        "standard",
+        "whsec_AAAA",
+        Hook(headers | {"webhook-signature": "v1a,AAAA"}, body),
+        at * SECOND,
+    )
+    assert "private key" in key.reasons[0].what
+    written = b64encode(hmac.digest(b"s", b"x", "sha256")).decode()
+    (reason,) = diagnose(
+        "github", "s", Hook({"x-hub-signature-256": f"sha256={written}"}, b"x"), 0
+    ).reasons
+    assert "written in base64" in reason.what
+
+
+def test_the_signature_of_ones_own_program_is_explained() -> None:
+    secret, at, headers, body = PUBLISHED["stripe"]
+
+    def said(digest: str) -> str:
+        found = diagnose("stripe", secret, Hook(headers, body), at * SECOND, digest)
+        assert found.is_signed
+        return " ".join(one.what for one in found.reasons)
+
+    right = headers["stripe-signature"].rpartition("=")[2]
+    assert said(f"v1={right}") == ""
+    assert "writes it as v1=" in said(right)
+    compact = json.dumps(json.loads(body), separators=(",", ":")).encode()
+    anew = hmac.digest(secret.encode(), f"{at}.".encode() + compact, "sha256").hex()
+    assert "reserialized, without spaces" in said(anew)
+    assert "only the body is signed" in said(hmac.digest(secret.encode(), body, "sha256").hex())
+    bare = hmac.digest(secret[6:].encode(), f"{at}.".encode() + body, "sha256").hex()
+    assert "without whsec_" in said(bare)
+    assert "matches neither" in said("00")
+
+
+def test_slack_is_told_what_it_asks_and_its_events_start_jobs() -> None:
+    asked = Hook({}, b'{"type": "url_verification", "challenge": "abc"}')
+    assert challenge_of(asked) == "abc"
+    hook = Hook({}, b'{"type": "event_callback", "event_id": "Ev1", "event": {"type": "message"}}')
+    assert challenge_of(hook) == ""
+    said = hook_event("slack", hook)
+    assert said is not None
+    assert (said["id"], said["type"]) == ("Ev1", "message")

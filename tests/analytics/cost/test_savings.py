@@ -1,0 +1,72 @@
+"""What would save something was tested on a part of the past that it was not learned from."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from analytics.cost.savings import (
+    RunOutcomeCounts,
+    always_failing_savings,
+    better_slot,
+    fewer_retries,
+)
+from analytics.demo import facts
+from engine.history.queries.costs import CostSums
+from engine.model.jobs.job import RetryPolicy
+from engine.timing.parse import Timing
+from tests.kit.past import HOUR_US, START, make_runs, past_of_demo
+
+POLICY = RetryPolicy(max_attempts=3)
+COST = CostSums(runs=400, compute=900, retries=600)
+
+
+def test_retries_that_never_help_are_money_lost() -> None:
+    size = 400
+    failed = np.arange(size) % 4 == 0
+    runs = make_runs(
+        START + np.arange(size) * HOUR_US,
+        np.full(size, 1_000.0),
+        failed,
+        attempts=np.where(failed, 3, 1),
+    )
+    found = fewer_retries("a", runs, POLICY, COST)
+    assert found is not None
+    assert found.amount == 600
+    assert found.words.endswith("1 instead of 3 are enough")
+    cured = make_runs(
+        START + np.arange(size) * HOUR_US,
+        np.full(size, 1_000.0),
+        np.zeros(size, dtype=bool),
+        attempts=np.where(failed, 2, 1),
+    )
+    assert fewer_retries("a", cured, POLICY, COST) is None
+
+
+def test_hours_in_which_a_job_takes_longer_cost_more() -> None:
+    job = facts.BEST_HOUR
+    timing = Timing(text=job.schedule, timezone="UTC")
+    found = better_slot("a", past_of_demo(job.name), timing, COST, seed=1)
+    assert found is not None
+    assert "14:00 is left out" in found.words
+    assert 0 < found.amount < COST.compute / 4
+
+
+def test_jobs_that_always_fail_are_needless_while_few_were_ever_mended() -> None:
+    dead, mended, well = (20, 0, 20, 0), (20, 0, 20, 20), (20, 20, 20, 20)
+    found = [
+        RunOutcomeCounts("a", *dead),
+        RunOutcomeCounts("b", *dead),
+        RunOutcomeCounts("c", *mended),
+    ]
+    costs = dict.fromkeys("abcd", CostSums(compute=7))
+    savings = always_failing_savings([*found, RunOutcomeCounts("d", *well)], costs)
+    assert [(one.job_id, one.amount) for one in savings] == [("a", 7), ("b", 7)]
+    assert savings[0].tested.startswith(
+        "of 3 jobs that always failed in the previous period, 1 succeeded"
+    )
+    often_mended = [
+        RunOutcomeCounts("a", *dead),
+        RunOutcomeCounts("b", *mended),
+        RunOutcomeCounts("c", *mended),
+    ]
+    assert always_failing_savings(often_mended, costs) == []

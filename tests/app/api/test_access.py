@@ -1,0 +1,282 @@
+"""Who may call what, and see whose: asked of every route that there is."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
+
+import httpx
+import pytest
+from starlette.routing import Route
+
+from app.api.main import describe_app
+from app.api.middleware.authenticate import is_open
+from app.api.routing import GuardedRoute
+from app.auth.scoped.view import UNFILTERED_MEMBERS, VisibleView
+from app.features.compliance.frameworks import frameworks
+from app.features.notifications.phone_api import FILES
+from app.node.current_jobs import CurrentJobs
+from engine.guard.access import Access, Grant
+from engine.guard.roles import BUILT_IN
+from engine.model.incident import AlertKind, Incident
+from engine.model.kinds import KINDS
+from engine.state.messages.incidents import RecordIncidents
+from engine.state.view import View
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
+
+ROUTES = [one for one in describe_app().routes if isinstance(one, GuardedRoute)]
+NO_CHECK = "00000000-0000-0000-0000-000000000000"
+JOB = {
+    "name": "mine",
+    "namespace": "red",
+    "schedule": "@daily",
+    "webhook": {"url": "http://127.0.0.1:9/"},
+}
+PLAIN = {name: value for name, value in JOB.items() if name != "webhook"}
+REPORT = {"type": "report", "report": {"kind": "weekly"}}
+BLUE, RED = "canary-of-blue", "canary-of-red"
+
+
+@pytest.fixture
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+        yield opened
+
+
+def test_every_route_needs_a_permission_or_is_open_to_all() -> None:
+    for route in describe_app().routes:
+        assert isinstance(route, Route)
+        if not isinstance(route, GuardedRoute):
+            assert is_open(route.path_format) or route.path_format in FILES, route.path_format
+
+
+@pytest.mark.slow
+async def test_a_refusal_names_the_permission_and_every_route_needs_a_key(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    role = "worker"  # test_roles.py calls every route with the other roles
+    _, client = pair
+    headers = await give_key(client, role, [role], "default", "demo")
+    access = Access([Grant(BUILT_IN[role].permissions)])
+    for route in ROUTES:
+        (method,) = route.methods - {"HEAD"}
+        if route.path_format == "/api/v1/events":  # it has no end
+            continue
+        path = route.path_format.replace("{code}", NO_CHECK).replace("{number}", "1")
+        path = re.sub(r"\{\w+\}", "none", path)
+        answer = await client.request(method, path, headers=headers)
+        needs = route.needs
+        is_allowed = not needs or (access.where(needs) and not route.is_about_all)
+        said = f"{role} {method} {path} needs {needs!r}: {answer.status_code} {answer.text[:200]}"
+        if is_allowed:
+            assert answer.status_code not in (401, 403) or "permission" not in answer.text, said
+        else:
+            assert answer.status_code == 403, said
+            assert needs in answer.text, said
+        if not is_open(route.path_format):
+            assert (await client.request(method, path)).status_code == 401, said
+
+
+def test_the_view_of_somebody_hides_or_shares_each_question() -> None:
+    public = {name for name in vars(View) if not name.startswith("_")}
+    assert public <= set(vars(VisibleView)) | UNFILTERED_MEMBERS
+    assert not UNFILTERED_MEMBERS & set(vars(VisibleView))
+
+
+async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) -> dict[str, str]:
+    """Have a canary in everything that a namespace can hold; the ids of what was made."""
+    root, mine = bearer(ADMIN), {"namespace": place}
+
+    async def made(path: str, body: dict[str, object], **how: object) -> dict[str, object]:
+        answer = await client.post(path, json=body, headers=root, **how)
+        assert answer.is_success, answer.text
+        return answer.json()["data"]
+
+    job = await made(
+        "/api/v1/jobs",
+        {
+            "name": f"job-{canary}",
+            "namespace": place,
+            "description": canary,
+            "schedule": "* * * * *",
+            "webhook": {"url": f"http://127.0.0.1:9/{canary}", "body": canary},
+            "tags": {"about": canary},
+        },
+    )
+    run = await made(f"/api/v1/jobs/{job['id']}/trigger", {})
+    door.begin(run["id"])
+    door.finish(run["id"])
+    waiting = await made(f"/api/v1/jobs/{job['id']}/trigger", {})
+    pause = await made("/api/v1/pauses", {"scope": f"job:{job['id']}", "note": canary, "for": "1h"})
+    policy = {"rules": [{"message": canary}], "namespaces": [place], "action": "warn"}
+    until = {"until": "2200-01-01T00:00:00Z", "policy": f"p-{canary}"}
+    for plural, body in {
+        "policies": policy | {"name": canary, "description": canary},
+        "teams": {"title": canary, "namespaces": [place]},
+        "users": {"title": canary},
+        "keys": {"description": canary, "namespaces": [place]},
+        "roles": {"description": canary},
+        "holds": {"reason": canary, "namespaces": [place]},
+        "attestations": {"deed": "restore", "done_on": "2026-12-01", "evidence": canary},
+        "chats": {"service": "slack", "secret": canary, "description": canary},
+    }.items():
+        identity = "id" if plural == "policies" else "name"
+        await made(f"/api/v1/{plural}", body | {identity: f"{plural[0]}-{canary}"})
+    for plural, body in {
+        "secrets": {"value": canary},
+        "channels": {"address": f"https://{canary}.test/hook"},
+        "rules": {"jobs": [f"{place}/{canary}"]},
+        "rotas": {"channels": [f"c-{canary}"], "since": "2026-01-01"},
+        "semaphores": {"description": canary},
+        "exceptions": until | {"about": [canary], "reason": canary, "owner": canary},
+    }.items():
+        await made(f"/api/v1/{plural}", mine | body | {"name": f"{plural[0]}-{canary}"})
+    await made("/api/v1/namespaces", {"name": place, "description": canary, "title": canary})
+    await made("/api/v1/queries", mine | {"name": f"q-{canary}", "sql": "SELECT 1"})
+    shared = await made(
+        "/api/v1/jobs",
+        JOB
+        | {"name": f"shared-{canary}", "namespace": place, "concurrency": "allow"}
+        | {"semaphores": [f"s-{canary}"]},
+    )
+    for _ in range(2):  # one has the permit, and one waits for it
+        door.begin((await made(f"/api/v1/jobs/{shared['id']}/trigger", {}))["id"])
+    incident = Incident(
+        id=f"inc_{place}",
+        key=canary,
+        kind=AlertKind.FAILED,
+        title=canary,
+        cause=canary,
+        opened_us=1,
+        last_us=1,
+        jobs=(job["id"],),
+        jobs_total=1,
+    )
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(incident,)))
+    assert door.history.wait_for(door.store.view.applied_index, 60)
+    return {
+        "job": job["id"],
+        "run": run["id"],
+        "open": waiting["id"],
+        "pause": pause["id"],
+        "incident": incident.id,
+    }
+
+
+def paths(ids: dict[str, str], canary: str, place: str) -> Iterator[str]:
+    """Every path that can be read, about what somebody else has."""
+    names = {
+        "ref": (ids["job"], f"{place}/job-{canary}"),
+        "incident_id": (ids["incident"],),
+        "framework": tuple(frameworks()),
+        "kind": ("weekly",),
+        "execution_id": (ids["run"], ids["open"]),
+        "other": (ids["open"],),
+        "name": (f"q-{canary}",),
+    }
+    for route in ROUTES:
+        if "GET" not in route.methods or route.path_format == "/api/v1/events":
+            continue
+        found = [route.path_format]
+        for kind in KINDS.values():
+            if found[0].startswith(f"/api/v1/{kind.plural}/{{ref}}"):
+                own = place if kind.name == "namespace" else f"{kind.plural[0]}-{canary}"
+                ref = own if kind.is_global else f"{place}/{own}"
+                found = [found[0].replace("{ref}", ref)]
+        for name in re.findall(r"\{(\w+)\}", route.path_format):
+            found = [
+                one.replace(f"{{{name}}}", value)
+                for one in found
+                for value in names.get(name, ("1",))
+            ]
+        yield from found
+
+
+@pytest.mark.slow
+async def test_two_tenants_never_see_each_others_words(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    door, client = pair
+    blue = await plant(door, client, "blue", BLUE)
+    await plant(door, client, "red", RED)
+    red = await give_key(client, "red", ["admin"], "red")
+    asked = {"/api/v1/search": {"q": "canary"}, "/api/v1/auth/can-i": {"permission": "job:read"}}
+    seen = 0
+    for path in paths(blue, BLUE, "blue"):
+        answer = await client.get(path, headers=red, params=asked.get(path))
+        body = answer.text.replace(path, "")
+        assert not re.search(f"(?<!/){BLUE}(?!')", body) or answer.status_code == 404, (
+            f"{path}: {body[:3000]}"
+        )
+        seen += RED in answer.text
+    assert seen > 10
+    for path in (f"/api/v1/jobs/{blue['job']}", f"/api/v1/jobs/blue/job-{BLUE}"):
+        assert (await client.get(path, headers=red)).status_code == 404
+
+
+async def test_what_others_have_can_neither_be_changed_nor_guessed(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    door, client = pair
+    blue = await plant(door, client, "blue", BLUE)
+    red = await give_key(client, "red", ["admin"], "red")
+    job, there = f"/api/v1/jobs/{blue['job']}", {"namespace": "blue", "name": f"s-{BLUE}"}
+    secret = {"kind": "secret", "value": BLUE, **there}
+    for method, path, body in (
+        ("DELETE", job, None),
+        ("PATCH", job, {"description": "mine"}),
+        ("POST", f"{job}/trigger", None),
+        ("POST", f"{job}/disable", None),
+        ("POST", f"/api/v1/executions/{blue['open']}/cancel", None),
+        ("POST", f"/api/v1/executions/{blue['run']}/replay", None),
+        ("DELETE", f"/api/v1/pauses/{blue['pause']}", None),
+        ("POST", "/api/v1/pauses", {"scope": f"job:{blue['job']}", "for": "1h"}),
+        ("POST", "/api/v1/pauses", {"scope": "all", "for": "1h"}),
+        ("DELETE", f"/api/v1/secrets/blue/s-{BLUE}", None),
+        ("POST", "/api/v1/apply", {"documents": [secret]}),
+        ("POST", "/api/v1/apply?dry_run=true", {"documents": [secret]}),
+        ("POST", "/api/v1/jobs", JOB | {"namespace": "blue"}),
+        ("POST", "/api/v1/jobs", JOB | {"webhook": {"url": f"http://a/${{secret:blue/s-{BLUE}}}"}}),
+        ("POST", "/api/v1/jobs", {**PLAIN, "dispatch": REPORT}),
+        ("POST", "/api/v1/rules", {"name": "all", "namespace": "red"}),
+        ("POST", "/api/v1/users", {"name": "me", "roles": ["admin"]}),
+    ):
+        answer = await client.request(method, path, json=body, headers=red)
+        assert answer.status_code in (403, 404), f"{method} {path}: {answer.text}"
+    assert (await client.get(job, headers=bearer(ADMIN))).json()["data"]["version"] == 1
+    mine = await client.post("/api/v1/jobs", json=JOB, headers=red)
+    assert mine.status_code == 201, mine.text
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT * FROM executions",
+        "SELECT * FROM attempts a JOIN executions e ON a.execution_id = e.id",
+        "SELECT max(job_name) FROM executions",
+        "SELECT count(DISTINCT namespace) FROM executions",
+        "SELECT * FROM job_versions",
+        "SELECT * FROM jobs",
+        "SELECT * FROM steps",
+        "SELECT * FROM audit",
+        "SELECT * FROM resource_versions",
+        "SELECT config FROM resource_versions WHERE kind = 'rule'",
+        "SELECT job_name::INT FROM executions",
+        "SELECT 1 FROM executions WHERE namespace = 'blue' AND url::INT > 0",
+        "SELECT 1 FROM jobs WHERE CASE WHEN namespace = 'blue' THEN error(name) ELSE true END",
+    ],
+)
+async def test_sql_knows_nothing_of_others(pair: tuple[Door, httpx.AsyncClient], sql: str) -> None:
+    door, client = pair
+    blue = await plant(door, client, "blue", BLUE)
+    door.history.set_jobs_source(CurrentJobs(door.store.view))
+    door.export()
+    red = await give_key(client, "red", ["viewer"], "red")
+    told, hidden = [
+        (await client.post("/api/v1/sql", json={"sql": sql}, headers=headers)).text
+        for headers in (bearer(ADMIN), red)
+    ]
+    assert any(word in told for word in (BLUE, blue["job"], '"blue"', "[1]"))
+    assert not any(word in hidden for word in (BLUE, blue["job"], '"blue"', "[1]")), hidden

@@ -1,0 +1,105 @@
+"""Token buckets whose shares lie on several nodes."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from app.api.limits.buckets import Limit
+from app.api.limits.lending import TokenBorrower
+from app.api.limits.limits import Limits
+from app.config.load import load_config
+from engine.core.rates import Rate, parse_rate
+
+SECOND_US = 1_000_000
+
+
+class Time:
+    def __init__(self) -> None:
+        self.us = 10 * SECOND_US
+
+    def __call__(self) -> int:
+        return self.us
+
+
+class Near(TokenBorrower):
+    """Asks the other nodes of this process."""
+
+    def __init__(self, nodes: list[Limits], own: int):
+        self.nodes, self.own = nodes, own
+        super().__init__(
+            lambda: [str(number) for number in range(len(nodes)) if number != own],
+            others=lambda: len(nodes) - 1,
+        )
+
+    async def ask(self, url: str, limit: Limit, key: str, wanted: float) -> tuple[float, float]:
+        return self.nodes[int(url)].lend(limit.name, key, wanted)
+
+
+def cluster(size: int, rate: str, time: Time) -> list[Limits]:
+    keys = [{"name": "ops", "key": "sixteen characters"}]
+    limits = {"per_address": rate, "per_caller": "off"}
+    flags = {"auth": {"type": "api_key", "keys": keys}, "server": {"http": {"limits": limits}}}
+    nodes: list[Limits] = []
+    config = load_config(None, flags)
+    nodes += [Limits(config, time, Near(nodes, number)) for number in range(size)]
+    return nodes
+
+
+async def let_in(nodes: list[Limits], weights: list[int], time: Time, seed: int = 1) -> int:
+    """How many of forty requests a second get through in 45 seconds."""
+    draw, passed = random.Random(seed), 0
+    for _ in range(45 * 40):
+        time.us += SECOND_US // 40
+        (node,) = draw.choices(nodes, weights)
+        assert node.address is not None
+        passed += (await node.take(node.address, "10.0.0.1"))[1]
+    return passed
+
+
+@settings(max_examples=10, deadline=None, derandomize=True)
+@given(st.lists(st.integers(0, 5), min_size=1, max_size=5).filter(any))
+async def test_a_caller_gets_the_same_whichever_nodes_it_asks(weights: list[int]) -> None:
+    time = Time()
+    nodes = cluster(len(weights), "600/m", time)
+    assert await let_in(nodes, weights, time) == pytest.approx(600 + 45 * 10, rel=0.05)
+
+
+async def test_a_whole_burst_gets_through_one_node() -> None:
+    time = Time()
+    nodes = cluster(3, "600/m", time)
+    answers = [(await nodes[0].take(nodes[0].address, "a"))[1] for _ in range(700)]
+    assert 570 <= sum(answers) <= 600
+    assert sum([(await nodes[1].take(nodes[1].address, "a"))[1] for _ in range(100)]) <= 30
+    assert (await nodes[1].take(nodes[1].address, "b"))[1], "another has a bucket of its own"
+
+
+def test_what_is_left_is_said_and_comes_back() -> None:
+    time = Time()
+    limit = Limit("caller", Rate(60, 60), clock_us=time)
+    bucket = limit.bucket("a")
+    assert limit.left(bucket) == (60, 0)
+    bucket.here -= 60
+    assert limit.left(bucket) == (0, 1)
+    time.us += 30 * SECOND_US
+    assert limit.left(limit.bucket("a")) == (30, 30)
+    time.us += 300 * SECOND_US
+    assert limit.left(limit.bucket("a")) == (60, 0)
+
+
+def test_whoever_asked_longest_ago_is_forgotten_first() -> None:
+    limit = Limit("address", Rate(60, 3600), clock_us=Time(), kept_max=3)
+    for name in ("a", "b", "c", "a", "d"):
+        limit.bucket(name).here -= 1
+    assert limit.bucket("a").here == 58
+    assert limit.bucket("b").here == 60
+    assert len(limit._kept) == 3
+
+
+@pytest.mark.parametrize("text", ["600", "0/m", "1/d", "many", "-1/s", "1.5/s", ""])
+def test_what_is_no_rate_is_refused(text: str) -> None:
+    with pytest.raises(ValueError, match="write 600/m"):
+        parse_rate(text)

@@ -1,0 +1,144 @@
+"""In which order a request is judged: asked of every route that there is."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import httpx
+import pytest
+from starlette.routing import Route
+
+from app.api.middleware.authenticate import is_open
+from app.api.middleware.limit import PEER_PATH_PREFIX, UNLIMITED, address_bucket_key
+from app.api.routing import GuardedRoute
+from app.config.load import load_config
+from app.features.notifications.phone_api import FILES
+from engine.state.messages import Committed
+from tests.kit.access import ADMIN, bearer, give_key
+from tests.kit.door import Door, open_door
+
+NO_CHECK = "00000000-0000-0000-0000-000000000000"
+ENCRYPTED = {"field": "webhook.url", "operator": "starts_with", "value": "https://"}
+POLICY = {"id": "encrypted", "rules": [{"condition": ENCRYPTED, "message": "Use HTTPS"}]}
+
+
+@pytest.fixture
+async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+    auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]}
+    http = {"limits": {"per_address": "5000/h", "per_caller": "5000/h"}}
+    flags = {"cluster": {"data_dir": str(tmp_path)}, "auth": auth, "server": {"http": http}}
+    async with open_door(tmp_path, load_config(None, flags)) as opened:
+        yield opened
+
+
+def routes(door: Door) -> list[Route]:
+    found = [one for one in door.app.routes if isinstance(one, Route)]
+    return [
+        one
+        for one in found
+        if one.path_format not in UNLIMITED and not one.path_format.startswith(PEER_PATH_PREFIX)
+    ]
+
+
+async def test_each_request_passes_the_same_gates_in_the_same_order(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    door, client = pair
+    nobody = await give_key(client, "nobody", [])
+    elsewhere = await give_key(client, "elsewhere", ["developer"], "red")
+    made = await client.post("/api/v1/policies", json=POLICY, headers=bearer(ADMIN))
+    assert made.status_code == 201, made.text
+    limits = door.app.state.limits
+    addresses = (f"10.0.{high}.{low}" for high in range(250) for low in range(250))
+    transport = httpx.ASGITransport(door.app)
+    caller = httpx.AsyncClient(transport=transport, base_url="http://127.0.0.1")
+    committed: list[Committed] = []
+    door.replica.subscribe(committed.append)
+
+    async def ask(route: Route, address: str, headers: dict[str, str]) -> tuple[int, str]:
+        method = min((route.methods or {"GET"}) - {"HEAD"})
+        path = re.sub(r"\{\w+\}", "1", route.path_format.replace("{code}", NO_CHECK))
+        transport.client = address, 1
+        answer = await caller.request(method, path, headers=headers)
+        return answer.status_code, answer.text
+
+    for route in routes(door):
+        said = f"{route.methods} {route.path_format}"
+        wrong = bearer("a key that nobody has")
+        # 1. the address, before it is asked who calls
+        spent = next(addresses)
+        limits.address.bucket(spent).here = 0
+        status, text = await ask(route, spent, wrong)
+        assert (status, "this address asked" in text) == (429, True), said
+        # 2. who calls
+        is_guarded = isinstance(route, GuardedRoute) and not is_open(route.path_format)
+        if is_guarded:
+            assert (await ask(route, next(addresses), wrong))[0] == 401, said
+        # 3. the caller, before it is looked at what it may do
+        limits.caller.bucket("key:nobody").here = 0
+        status, text = await ask(route, next(addresses), nobody)
+        assert (status, "this caller asked" in text) == (429, True), said
+        # 4. what it may do, before anything of the request is read
+        limits.caller.bucket("key:nobody").here = 9
+        if is_guarded and route.needs:
+            status, text = await ask(route, next(addresses), nobody)
+            assert (status, route.needs in text) == (403, True), said
+
+    async def create(url: str, headers: dict[str, str]) -> tuple[int, str]:
+        body = {"name": "a", "schedule": "@daily", "webhook": {"url": url}}
+        answer = await client.post("/api/v1/jobs", json=body, headers=headers)
+        return answer.status_code, (answer.json()["error"] or {}).get("code", "")
+
+    # 5. the policies, which judge only what the caller may do in this namespace
+    assert await create("http://127.0.0.1:9/", elsewhere) == (403, "FORBIDDEN")
+    assert await create("http://127.0.0.1:9/", bearer(ADMIN)) == (403, "POLICY_VIOLATION")
+    # 6. only what passed them all is decided on, and stands in the audit with who did it
+    assert committed == []
+    assert await create("https://127.0.0.1:9/", bearer(ADMIN)) == (201, "")
+    assert [(one.actor, one.kind) for one in committed] == [("root", "CreateJobs")]
+
+
+def test_nothing_else_is_without_limits() -> None:
+    assert not UNLIMITED & FILES.keys()
+
+
+async def test_an_answer_says_what_is_left(pair: tuple[Door, httpx.AsyncClient]) -> None:
+    door, client = pair
+    before = door.clock.now_us() // 1_000_000
+    answer = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
+    after = door.clock.now_us() // 1_000_000
+    assert answer.headers["RateLimit-Policy"] == '"address";q=5000;w=3600, "caller";q=5000;w=3600'
+    assert answer.headers["RateLimit"] == '"address";r=4999;t=1, "caller";r=4999;t=1'
+    assert answer.headers["X-RateLimit-Limit"] == "5000"
+    assert answer.headers["X-RateLimit-Remaining"] == "4999"
+    assert before + 1 <= int(answer.headers["X-RateLimit-Reset"]) <= after + 1
+    door.app.state.limits.caller.bucket("root").here = 0
+    refused = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
+    assert refused.status_code == 429
+    assert refused.json()["error"]["code"] == "RATE_LIMITED"
+    assert refused.headers["Retry-After"] == "1"
+    assert refused.headers["RateLimit"].endswith('"caller";r=0;t=1')
+    for path in ("/health", "/live"):
+        assert "RateLimit" not in (await client.get(path)).headers
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "is_same"),
+    [
+        ("2001:db8::1", "2001:db8::ffff:2", True),
+        ("2001:db8::1", "2001:db8:0:1::1", False),
+        ("::ffff:10.0.0.1", "10.0.0.1", True),
+        ("10.0.0.1", "10.0.0.2", False),
+        ("x:" * 40, "y" * 4000, True),
+    ],
+)
+def test_whose_bucket_an_address_is(one: str, other: str, is_same: bool) -> None:
+    keys = [address_bucket_key({"client": (host, 1)}) for host in (one, other)]
+    assert (keys[0] == keys[1]) is is_same
+
+
+async def test_without_authentication_nobody_is_bounded(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (_, client):
+        assert "RateLimit" not in (await client.get("/api/v1/jobs")).headers

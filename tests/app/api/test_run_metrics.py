@@ -1,0 +1,101 @@
+"""What is counted of runs: once in the cluster, by job up to a limit, and from zero on."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import httpx
+import pytest
+
+from app.config.load import load_config
+from engine.model.runs.execution import AttemptOutcome
+from engine.state.messages.cluster import ClaimLeadership
+from tests.kit.door import Door, open_door
+
+JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}, "enabled": True}
+
+
+async def series(client: httpx.AsyncClient, name: str) -> dict[str, float]:
+    """The samples whose names begin so, as they are written."""
+    lines = (await client.get("/metrics")).text.splitlines()
+    pairs = (line.rpartition(" ") for line in lines if line.startswith(name))
+    return {left: float(right) for left, _, right in pairs}
+
+
+async def run(door: Door, client: httpx.AsyncClient, name: str, *outcomes: AttemptOutcome) -> str:
+    """Make a job of that name and let it run once for each outcome; its id."""
+    made = await client.post("/api/v1/jobs", json=JOB | {"name": name, "retry_policy": NO_RETRY})
+    identity: str = made.json()["data"]["id"]
+    for outcome in outcomes:
+        execution = (await client.post(f"/api/v1/jobs/{identity}/trigger")).json()["data"]["id"]
+        door.begin(execution)
+        door.finish(execution, outcome)
+    return identity
+
+
+NO_RETRY = {"max_attempts": 1}
+
+
+async def test_runs_are_counted_by_job_and_status(door: Door, client: httpx.AsyncClient) -> None:
+    job = await run(door, client, "nightly", AttemptOutcome.SUCCESS, AttemptOutcome.FAILED)
+    labels = f'job_id="{job}",job_name="nightly"'
+    ended = await series(client, "chronos_executions_total")
+    assert ended[f'chronos_executions_total{{{labels},status="success"}}'] == 1
+    assert ended[f'chronos_executions_total{{{labels},status="failed"}}'] == 1
+    durations = await series(client, "chronos_execution_duration_seconds_")
+    assert durations[f"chronos_execution_duration_seconds_count{{{labels}}}"] == 2
+    assert durations[f'chronos_execution_duration_seconds_bucket{{{labels},le="0.01"}}'] == 2
+    failing = await series(client, "chronos_job_consecutive_failures")
+    assert failing == {f"chronos_job_consecutive_failures{{{labels}}}": 1}
+    assert await series(client, "chronos_jobs_failing") == {"chronos_jobs_failing": 1}
+    assert len(await series(client, "chronos_job_last_success_timestamp_seconds")) == 1
+
+
+async def test_a_node_that_leads_knows_of_successes_before(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (door, client):
+        job = await run(door, client, "nightly", AttemptOutcome.SUCCESS)
+        assert door.history.wait_for(door.store.index, 120)
+        door.run_metrics._runs.clear()  # as in a process that has just begun
+        shown = await series(client, "chronos_job_last_success_timestamp_seconds")
+        assert [job in name for name in shown] == [True]
+
+
+async def test_a_counter_is_there_before_the_first_failure(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job = await run(door, client, "quiet")
+    labels = f'job_id="{job}",job_name="quiet"'
+    ended = await series(client, "chronos_executions_total")
+    assert ended[f'chronos_executions_total{{{labels},status="failed"}}'] == 0
+    retries = await series(client, "chronos_execution_retries_total")
+    assert retries[f"chronos_execution_retries_total{{{labels}}}"] == 0
+
+
+async def test_beyond_the_limit_jobs_are_counted_together(tmp_path: Path) -> None:
+    prometheus = {"prometheus": {"jobs_max": 2}}
+    flags = {"cluster": {"data_dir": str(tmp_path)}, "metrics": prometheus}
+    async with open_door(tmp_path, load_config(None, flags)) as (door, client):
+        ids = [await run(door, client, name, AttemptOutcome.SUCCESS) for name in "abcd"]
+        ended = await series(client, "chronos_executions_total")
+        assert ended['chronos_executions_total{job_id="",job_name="",status="success"}'] == 2
+        assert sum(ended.values()) == 4
+        assert len(ended) == 6
+        await client.delete(f"/api/v1/jobs/{ids[0]}")
+        ended = await series(client, "chronos_executions_total")
+        assert any(ids[2] in name for name in ended), "the oldest that are left have labels"
+        assert not any(ids[0] in name for name in ended)
+
+
+async def test_what_another_node_decides_is_its_to_count(
+    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    own = door.replica.view.epoch
+    monkeypatch.setattr(door.run_metrics, "_epoch", lambda: own * (door.replica.view.epoch == own))
+    job = await run(door, client, "a", AttemptOutcome.SUCCESS)
+    door.store.apply(ClaimLeadership(node="chronos-2", nonce="m"))
+    execution = (await client.post(f"/api/v1/jobs/{job}/trigger")).json()["data"]["id"]
+    door.begin(execution)
+    door.finish(execution)
+    ended = await series(client, "chronos_executions_total")
+    assert sum(ended.values()) == 1
+    assert await series(client, "chronos_job_") == {}, "the leader shows what holds now"

@@ -1,0 +1,478 @@
+"""The whole program against a real server: the door of `tests/kit`, behind uvicorn on loopback."""
+
+from __future__ import annotations
+
+import json
+import socket
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import duckdb
+import pytest
+import yaml
+from typer.testing import CliRunner, Result
+
+from app.cli.main import app
+from app.client.client import Client
+from app.config.load import load_config
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.executions import RecordExecutions
+from tests.kit.cluster import wait_for
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run, server
+
+DATA = Path(__file__).parents[2] / "data"
+TWO = """
+name: nightly
+schedule: "25 2 * * *"
+timezone: Europe/Berlin
+webhook: {url: "http://127.0.0.1:9/run", method: POST}
+enabled: true
+---
+name: beat
+namespace: ops
+schedule: "@every 90s"
+webhook: {url: "http://127.0.0.1:9/beat"}
+"""
+
+
+def printed(result: Result) -> Any:
+    assert result.exit_code == 0, result.output
+    return json.loads(result.stdout)
+
+
+def written(tmp_path: Path, text: str) -> str:
+    path = tmp_path / "jobs.yaml"
+    path.write_text(text, encoding="utf-8")
+    return str(path)
+
+
+def test_a_file_of_two_jobs_is_created_at_once(run: Run, tmp_path: Path) -> None:
+    result = run("job", "create", "-f", written(tmp_path, TWO))
+    assert result.exit_code == 0, result.output
+    assert "default/nightly created" in result.stdout
+    jobs = printed(run("job", "list", "-o", "json"))
+    assert [job["name"] for job in jobs] == ["beat", "nightly"]
+    assert "nightly" in run("job", "list", "--enabled").stdout
+    assert run("job", "create", "-f", "-", stdin=TWO).exit_code == 1
+
+
+def test_apply_creates_updates_and_leaves_alone(run: Run, tmp_path: Path) -> None:
+    first = run("job", "apply", "-f", written(tmp_path, TWO))
+    assert first.stdout.split() == ["default/nightly", "created", "ops/beat", "created"]
+    again = run("job", "apply", "-f", written(tmp_path, f"kind: job\n{TWO}"))
+    assert again.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "unchanged"]
+    assert run("job", "diff", "-f", written(tmp_path, TWO)).exit_code == 0
+    changed = TWO.replace("@every 90s", "@every 30s")
+    difference = run("job", "diff", "-f", written(tmp_path, changed))
+    assert difference.exit_code == 1
+    assert "+schedule: '@every 30s'" in difference.stdout
+    dry = run("job", "apply", "--dry-run", "-f", written(tmp_path, changed))
+    assert "ops/beat would be updated" in dry.stdout
+    third = run("job", "apply", "-f", written(tmp_path, changed))
+    assert third.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "updated"]
+    assert len(printed(run("job", "history", "ops/beat", "-o", "json"))) == 2
+    assert "version 3" in run("job", "rollback", "ops/beat", "1").stdout
+
+
+def test_fields_of_a_job_are_set_and_the_rest_stays(run: Run, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    tried = run("job", "set", "ops/beat", "timeout=2m", "tags.team=data", "--dry-run")
+    assert "+timeout: 2m" in tried.stdout
+    assert "+  team: data" in tried.stdout
+    assert len(printed(run("job", "history", "ops/beat", "-o", "json"))) == 1
+    assert run("job", "set", "ops/beat", "timeout=2m", "enabled=true").exit_code == 0
+    job = printed(run("job", "get", "ops/beat", "-o", "json"))
+    assert (job["timeout"], job["enabled"], job["schedule"]) == ("2m", True, "@every 90s")
+    assert "unchanged" in run("job", "set", "ops/beat", "timeout=2m").stdout
+    refused = run("job", "set", "ops/beat", "timeuot=2m")
+    assert (refused.exit_code, "timeuot" in refused.stderr) == (1, True)
+
+
+def test_many_jobs_take_few_requests(run: Run, tmp_path: Path, monkeypatch: Any) -> None:
+    sent: list[int] = []
+    apply_jobs = Client.apply_jobs
+
+    def counted(client: Client, documents: list[Any], **how: Any) -> Any:
+        sent.append(len(documents))
+        return apply_jobs(client, documents, **how)
+
+    monkeypatch.setattr(Client, "apply_jobs", counted)
+    text = "".join(f"---\n{TWO.split('---')[0]}".replace("nightly", f"n{n}") for n in range(501))
+    result = run("job", "apply", "-f", written(tmp_path, text))
+    assert result.stdout.count("created") == 501
+    assert "500 of 501 jobs written" in result.stderr
+    assert sent == [500, 1] * 2
+
+
+def test_what_get_prints_can_be_applied(run: Run, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    text = run("job", "get", "default/nightly").stdout
+    assert yaml.safe_load(text)["name"] == "nightly"
+    result = run("job", "apply", "-f", "-", stdin=text)
+    assert result.stdout.split() == ["default/nightly", "unchanged"], result.output
+
+
+def test_what_is_confirmed_is_asked_of_the_leader_too(run: Run, door: Door, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    before = door.store.index
+    assert len(printed(run("--confirmed", "job", "list", "-o", "json"))) == 2
+    assert door.store.index == before + 1
+    door.store.is_ready = False
+    assert run("job", "list").exit_code == 0
+    alone = run("--confirmed", "job", "list")
+    assert alone.exit_code == 1
+    assert "NO_LEADER" in alone.output
+
+
+def test_a_job_is_switched_triggered_and_deleted(run: Run, door: Door, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    assert "enabled" in run("job", "enable", "ops/beat").stdout
+    assert "disabled" in run("job", "disable", "ops/beat").stdout
+    assert run("job", "next", "ops/beat", "--count", "3").stdout.count("Z") == 3
+    execution = printed(run("job", "trigger", "ops/beat", "-o", "json"))
+    door.begin(execution["id"])
+    door.finish(execution["id"], AttemptOutcome.SUCCESS)
+    listed = printed(run("execution", "list", "--job", "ops/beat", "-o", "json"))
+    assert [row["id"] for row in listed] in ([execution["id"]], [])
+    shown = run("execution", "get", execution["id"])
+    assert "attempt 1: success" in shown.stdout
+    assert "runs again" in run("execution", "replay", execution["id"]).stdout
+    (waiting,) = door.store.view.open_executions()
+    assert "cancelled" in run("execution", "cancel", waiting.id).stdout
+    unfinished = run("job", "trigger", "ops/beat", "--wait", "10ms")
+    assert unfinished.exit_code == 1
+    assert "deleted" in run("job", "delete", "ops/beat").stdout
+    assert run("job", "get", "ops/beat").exit_code == 1
+
+
+def test_rows_are_written_to_a_file_of_the_form_that_its_name_says(
+    run: Run, door: Door, tmp_path: Path
+) -> None:
+    for name, read in (("a.parquet", "read_parquet"), ("a.csv", "read_csv")):
+        file = tmp_path / name
+        asked = ("sql", "SELECT $n AS answer", "--param", "n=42", "--file", str(file))
+        assert run(*asked).exit_code == 0
+        assert duckdb.sql(f"SELECT answer FROM {read}('{file}')").fetchall() == [(42,)]
+    two = "SELECT unnest([1, 2]) AS n"
+    cut = run("sql", two, "--limit", "1", "--file", str(tmp_path / "cut.csv"))
+    assert "more than 1 rows" in cut.stderr
+    assert (tmp_path / "cut.csv").read_text().split() == ['"n"', "1"]
+    refused = run("sql", "SELECT 1", "--file", str(tmp_path / "a.xls"))
+    assert refused.exit_code != 0
+    assert ".parquet" in refused.stderr
+
+
+def test_a_batch_that_nobody_has_seen_is_not_foretold(run: Run, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    assert "not enough data" in run("batch").stdout
+    assert "tag" in run("batch", "--tag", "team").stderr
+
+
+def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, door: Door) -> None:
+    assert "02:25" in run("job", "explain", "25 2 * * 1-5").stdout
+    window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
+    assert run(*window, "fixed").exit_code == 0
+    assert "window_start" in run(*window, "late").output
+    assert printed(run("sql", "SELECT 42 AS answer", "-o", "json")) == [{"answer": 42}]
+    status = run("cluster", "status")
+    assert "chronos-1" in status.stdout
+    assert run("cluster", "transfer").exit_code == 0
+    assert "created in namespace demo" in run("demo", "load").stdout
+    assert "jobs deleted" in run("demo", "clear").stdout
+
+
+def test_the_status_of_a_cluster_tells_what_is_alarming(
+    run: Run, door: Door, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    alarms = {
+        "alarms": ["the disk of chronos-1 is slow: check which other processes write to the disk"],
+        "planning_faults": [{"job_id": "job_1", "error": "ZeroDivisionError: a fault of ours"}],
+        "clock_steps": [{"at": "2026-11-27T15:00:00Z", "seconds": 90.0}],
+        "dispatch": {
+            "in_flight": 10,
+            "in_flight_max": 10,
+            "queued": 3,
+            "unrecorded": 0,
+            "longest_wait_s": 4.5,
+        },
+    }
+    ahead = {"node_id": "chronos-2", "clock_offset_us": 90_000_000, "clock_agrees": False}
+    tasks = ["backup-writer", "budgets", "history-export", "notifier", "subscription-delivery"]
+    ahead["failing_tasks"] = [{"name": name} for name in tasks]
+    whole = door.status() | alarms
+    whole["nodes"] = [*whole["nodes"], ahead | {"version": "0.1.0"}]
+    monkeypatch.setattr(door, "status", lambda *_: whole)
+    told = run("cluster", "status").stdout
+    assert "the disk of chronos-1 is slow" in told
+    assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in told
+    assert "the clock jumped by +90 s while this node was leader, at 2026-11-27T15:00:00Z" in told
+    assert "+90.000 s  0.1.0" in told
+    assert f"failing: {', '.join(tasks)}" in told
+    assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in told
+
+
+@pytest.mark.parametrize("word", ["join", "leave"])
+def test_membership_is_refused_with_the_safe_procedure(run: Run, word: str) -> None:
+    result = run("cluster", word, "10.0.0.9:7000")
+    assert result.exit_code == 1
+    assert "one node at a time" in result.output
+
+
+def test_a_crontab_is_reported_and_imported_line_by_line(run: Run) -> None:
+    given = (
+        *("import", "crontab", str(DATA / "crontab-debian"), "--system"),
+        *("--url-template", "http://127.0.0.1:9/run?cmd={command}"),
+    )
+    dry = run(*given, "--dry-run")
+    assert dry.exit_code == 0
+    assert "@reboot" in dry.stdout
+    assert "nothing was created" in dry.output
+    assert printed(run("job", "list", "-o", "json")) == []
+    assert run(*given).exit_code == 0
+    jobs = printed(run("job", "list", "-o", "json"))
+    assert len(jobs) == 18
+    assert not any(job["enabled"] for job in jobs)
+    again = run(*given, "-o", "json")
+    lines = json.loads(again.stdout)
+    assert {line["outcome"] for line in lines} == {"noted", "known"}
+    assert len(printed(run("job", "list", "-o", "json"))) == 18
+
+
+def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path: Path) -> None:
+    lines = {
+        "one": "*/5 * * * * root /srv/a.sh\n",
+        "two": "*/5 * * * * root /srv/a.sh\n0 1 * * * root /srv/b.sh\n",
+        ".placeholder": "left by a package",
+        "old.dpkg-dist": "0 1 * * * root /srv/old.sh\n",
+    }
+    for name, text in lines.items():
+        (tmp_path / name).write_text(text)
+    given = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
+    report = printed(run(*given, "-o", "json"))
+    assert [Path(line["file"]).name for line in report] == ["one", "two", "two"]
+    jobs = printed(run("job", "list", "-o", "json"))
+    assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-2", "b.sh-2"]
+    command = jobs[0]["dispatch"]["command"]
+    assert (command["run"], command["labels"], command["user"]) == (
+        "/srv/a.sh",
+        {"host": "db1"},
+        "root",
+    )
+    assert (jobs[0]["timeout"], jobs[0]["concurrency"]) == ("24h", "allow")
+    again = run(*given)
+    assert "3 known" in again.output
+    assert f"{tmp_path}/two:" in again.stdout
+    here = run("import", "crontab", "-", "--here", "--dry-run", stdin="0 1 * * * date\n")
+    assert "use the time zone of this machine" in here.output
+    assert run("import", "crontab", "-", "--here", "--host", "a", stdin="").exit_code == 2
+    assert run("import", "crontab", "-", "--user", "a", "--direct", stdin="").exit_code == 2
+
+
+def test_units_of_systemd_are_imported_from_a_folder_and_jobs_go_out_again(
+    run: Run, tmp_path: Path
+) -> None:
+    (tmp_path / "a.timer").write_text("[Timer]\nOnCalendar=Mon..Fri 6:00\n")
+    (tmp_path / "b.timer").write_text("[Timer]\nOnBootSec=5min\n")
+    given = ("import", "systemd", str(tmp_path))
+    dry = run(*given, "--dry-run")
+    assert dry.exit_code == 1
+    assert "equal    a.timer  Mon..Fri 6:00  -> default/a" in dry.stdout
+    assert "refused  b.timer" in dry.stdout
+    assert "say where its commands run" in dry.output
+    assert run(*given).exit_code == 1
+    assert "1 equal, 1 refused" in run(*given, "--host", "db1").output
+    assert "1 known" in run(*given, "--host", "db1").output
+    crontab = run("job", "export", "crontab").stdout
+    assert "0 6 * * 1-5 root systemctl start --wait a.service" in crontab
+    assert run("job", "export", "quartz").exit_code == 1
+
+
+def test_a_command_shows_its_output_and_exit_status(run: Run, door: Door, tmp_path: Path) -> None:
+    job = """
+name: dump
+schedule: "@daily"
+dispatch: {type: command, command: {run: pg_dumpall}}
+retry_policy: {max_attempts: 1}
+"""
+    assert run("job", "create", "-f", written(tmp_path, job)).exit_code == 0
+    execution = printed(run("job", "trigger", "default/dump", "-o", "json"))["id"]
+    door.begin(execution)
+    door.services.outputs.put(execution, 1, "dumping\n")
+    assert run("execution", "output", execution).stdout == "dumping\n"
+    ended = AttemptResult(
+        execution_id=execution,
+        attempt=1,
+        outcome=AttemptOutcome.FAILED,
+        started_us=door.clock.now_us(),
+        finished_us=door.clock.now_us(),
+        status_code=3,
+        response="no space left\n",
+        trace='[["response",10,{"exit_status":3}]]',
+    )
+    door.store.apply(RecordExecutions(results=(ended,)))
+    followed = run("execution", "output", execution, "--follow")
+    assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
+    assert door.history.wait_for(door.store.index, 60)
+    shown = run("execution", "get", execution).stdout
+    assert "failed (exit status 3)" in shown
+    assert "output:\nno space left\n" in shown
+
+
+def test_a_dry_run_of_a_crontab_needs_no_key(tmp_path: Path) -> None:
+    flags = {
+        "cluster": {"data_dir": str(tmp_path)},
+        "auth": {"type": "api_key", "keys": [{"name": "bob", "key": "k" * 32}]},
+    }
+    given = ("import", "crontab", "-", "--direct")
+    line = "30 2 * * * curl -fsS https://example.org/run\n"
+    with server(tmp_path / "node", load_config(None, flags)) as served:
+        dry = CliRunner().invoke(app, ["--url", served.url, *given, "--dry-run"], input=line)
+        wet = CliRunner().invoke(app, ["--url", served.url, *given], input=line)
+    assert dry.exit_code == 0, dry.output
+    assert "not looked up" in dry.output
+    assert "1 imported (dry run" in dry.output
+    assert wet.exit_code == 1
+    assert "UNAUTHENTICATED" in wet.output
+
+
+BAD_FILES = [
+    ("schedule: * * * * *", "not YAML"),
+    ("name: a\nschedule: @daily", "not YAML"),
+    ("name: a\nname: b", "twice"),
+    ("", "no job"),
+    ("- 1\n- 2", "where a job should be"),
+    ("just text", "where a job should be"),
+    ("\tname: a", "not YAML"),
+    ("a: &a [*a]", ""),
+    (TWO + "---\n" + TWO, "twice"),
+]
+
+
+@pytest.mark.parametrize(("text", "word"), BAD_FILES, ids=lambda value: value[:20])
+def test_a_bad_file_is_named_and_nothing_is_written(
+    run: Run, tmp_path: Path, text: str, word: str
+) -> None:
+    result = run("job", "apply", "-f", written(tmp_path, text))
+    assert result.exit_code in (1, 2)
+    assert word in result.output
+    assert printed(run("job", "list", "-o", "json")) == []
+
+
+@pytest.mark.parametrize(
+    ("given", "code", "word"),
+    [
+        (("job", "get", "default/none"), 1, "NOT_FOUND"),
+        (("job", "explain", "61 * * * *"), 1, "minute"),
+        (("job", "list", "--limit", "many"), 2, "--limit"),
+        (("job", "create"), 2, "--file"),
+        (("job", "create", "-f", "/nothing.yaml"), 2, "/nothing.yaml"),
+        (("execution", "list", "--status", "done"), 1, "status"),
+        (("execution", "list", "--limit", "0"), 2, "--limit"),
+        (("import", "crontab", "/nothing", "--url-template", "http://h/{line}"), 2, "/nothing"),
+        (("import", "crontab", "/etc/hostname", "--url-template", "h"), 2, "url-template"),
+        (("job", "dance"), 2, "dance"),
+        (("job", "list", "-o", "xml"), 2, "xml"),
+    ],
+)
+def test_mistakes_end_with_their_code_and_a_word(
+    run: Run, given: tuple[str, ...], code: int, word: str
+) -> None:
+    result = run(*given)
+    assert result.exit_code == code, result.output
+    assert word in result.output
+
+
+def test_nobody_at_the_url_is_exit_code_3() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+    for url in (f"http://127.0.0.1:{port}", "nonsense", "http://"):
+        result = CliRunner().invoke(app, ["--url", url, "job", "list"])
+        assert result.exit_code == 3, (url, result.output)
+
+
+def test_events_are_listed_oldest_first_and_followed_until_interrupted(
+    run: Run, door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    wait_for(lambda: door.live.newest.entry == door.store.index)
+    listed = printed(run("events", "--kind", "job_created", "-o", "json"))
+    assert [event["job_name"] for event in listed] == ["nightly", "beat"]
+    assert "ops/beat" in run("events", "-n", "ops").stdout
+    assert run("events", "--kind", "nothing").exit_code == 1
+
+    def interrupted(*_: object, **__: object) -> Iterator[dict[str, Any]]:
+        yield {"kind": "gap", "text": "some are gone"}
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Client, "follow_events", interrupted)
+    followed = run("events", "--follow", "--kind", "job_created")
+    assert followed.exit_code == 0
+    assert [line.split()[1] for line in followed.stdout.splitlines()] == [
+        "job_created",
+        "job_created",
+        "gap",
+    ]
+
+
+def test_a_window_and_a_year_are_told_as_rows(run: Run, door: Door, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "trigger", "ops/beat")
+    identity = door.store.view.open_executions()[0].id
+    door.begin(identity)
+    assert "ops/beat  1     0       1     0" in run("timeline").stdout
+    run("execution", "cancel", identity)
+    assert door.history.wait_for(door.store.index, 120)
+    (day,) = printed(run("calendar", "-o", "json"))["days"]
+    assert day["date"] in run("calendar", "--job", "ops/beat").stdout
+    assert run("calendar", "--zone", "Mars").exit_code == 1
+    assert run("timeline", "--by", "colour").exit_code == 1
+
+
+def test_a_time_is_written_as_people_write_it(run: Run, tmp_path: Path) -> None:
+    assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
+    for at in ("02:00", "yesterday 02:00", "2026-12-18 02:00", "2 h ago"):
+        told = printed(run("why", "default/nightly", at, "-o", "json"))
+        assert told["verdict"] == "not_created"
+    refused = run("why", "default/nightly", "at noon")
+    assert refused.exit_code == 2
+    assert "yesterday 02:00" in " ".join(refused.output.replace("\u2502", " ").split())
+
+
+def test_groups_are_listed_to_choose_from(run: Run, tmp_path: Path) -> None:
+    tagged = TWO.replace("enabled: true", "tags: {team: data}")
+    assert run("job", "create", "-f", written(tmp_path, tagged)).exit_code == 0
+    found = printed(run("job", "groups", "-o", "json"))
+    assert found["tags"] == [{"name": "team:data", "jobs": 1}]
+    assert [one["name"] for one in found["namespaces"]] == ["default", "ops"]
+
+
+def test_many_jobs_are_changed_and_taken_back(run: Run, tmp_path: Path) -> None:
+    assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
+    change = ("bulk", "change", "-q", "nightly", "--set", "timezone=Asia/Tokyo")
+    assert "would change: 1 jobs" in run(*change, "--dry-run").stdout
+    done = printed(run(*change, "--set", "tags.tier=1", "-o", "json"))
+    job = printed(run("job", "get", "default/nightly", "-o", "json"))
+    assert (job["timezone"], job["tags"]) == ("Asia/Tokyo", {"tier": "1"})
+    undo = ("bulk", "undo", done["undo"]["batch"])
+    assert "would be taken back: 1 jobs" in run(*undo, "--dry-run").stdout
+    assert printed(run("job", "get", "default/nightly", "-o", "json")) == job
+    assert run(*undo).exit_code == 0
+    assert printed(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
+    assert run("bulk", "do", "delete").exit_code == 2
+    for pair in (("tags=null", "tags.a=b"), ("tags.a=b", "tags=null"), ("timezone",)):
+        refused = run(*change[:4], *(word for one in pair for word in ("--set", one)))
+        assert (refused.exit_code, "--set" in refused.stderr) == (2, True)
+
+
+def test_a_new_version_is_tried_compared_and_taken_back(run: Run, tmp_path: Path) -> None:
+    run("job", "create", "-f", written(tmp_path, TWO))
+    new = written(tmp_path, "timeout: 9s")
+    begun = run("canary", "start", "default/nightly", "-f", new, "--steps", "20,50")
+    assert "version 2 takes 20 % of the runs" in begun.stdout, begun.output
+    assert "both versions must have runs" in run("canary", "get", "default/nightly").stdout
+    assert run("job", "set", "default/nightly", "timeout=8s").exit_code == 1
+    taken_back = run("canary", "rollback", "default/nightly", "--reason", "too short")
+    assert "as version 3" in taken_back.stdout
+    assert printed(run("job", "get", "default/nightly", "-o", "json"))["timeout"] == "5m"

@@ -1,0 +1,16 @@
+"""`chronos cluster` closes the Raft ports to other local users when its nodes run commands."""
+
+from app.cli.cluster import node_environment
+from app.config.load import load_config
+
+SECRET = "CHRONOS_CLUSTER__RAFT__SECRET"
+
+
+def test_nodes_get_a_secret_only_if_they_run_commands_and_have_none(monkeypatch):
+    assert SECRET not in node_environment(load_config())
+    monkeypatch.setenv("CHRONOS_DISPATCHER__COMMANDS__MODES", "host")
+    generated = node_environment(load_config())[SECRET]
+    assert generated != node_environment(load_config())[SECRET]
+    monkeypatch.setenv(SECRET, generated)
+    assert load_config().cluster.raft.secret == generated
+    assert node_environment(load_config())[SECRET] == generated

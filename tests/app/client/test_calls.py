@@ -1,0 +1,83 @@
+"""Every call of the client is one that the API knows: its path, its method, its parameters."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Any
+
+import httpx
+import pytest
+from starlette.routing import Match
+
+from app.api.main import describe_app
+from app.api.routing import ApiRoute
+from app.client.client import Client
+from app.formats.cloud_bills import Charge
+
+BY_NAME: dict[str, Any] = {
+    "ref": "a/b",
+    "form": "json",
+    "timing": {},
+    "params": {},
+    "plural": "secrets",
+    "plan": {"action": "create", "document": {}},
+    "charge": Charge(
+        Decimal(1), datetime(2026, 11, 1, tzinfo=UTC), datetime(2026, 12, 1, tzinfo=UTC)
+    ),
+}
+BY_TYPE: dict[str, Any] = {
+    "bytes": b"x",
+    "str": "1",
+    "int": 1,
+    "float": 1.0,
+    "bool": True,
+    "list": [{"x": 1}],
+}
+LEFT_OUT = ("close", "follow_events", "sql_bytes")
+"""The stream does not end, and the rows are asked for as `sql` asks."""
+CALLS = [
+    name
+    for name, call in inspect.getmembers(Client, inspect.isfunction)
+    if not name.startswith("_") and name not in LEFT_OUT
+]
+
+
+def some(parameter: inspect.Parameter) -> Any:
+    kind = str(parameter.annotation).split("|")[0].strip().split("[")[0]
+    return BY_NAME.get(parameter.name, BY_TYPE.get(kind, {"name": "a", "sql": "SELECT 1"}))
+
+
+def is_free(parameter: inspect.Parameter) -> bool:
+    """Whether the caller names the parameters of the request."""
+    return parameter.kind is parameter.VAR_KEYWORD
+
+
+@pytest.mark.parametrize("name", CALLS)
+def test_a_call_names_what_the_api_knows(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    seen: list[httpx.Request] = []
+
+    def answer(request: httpx.Request) -> httpx.Response:
+        seen.append(request)
+        return httpx.Response(200, json={"data": {}})
+
+    client = Client("http://127.0.0.1:9")
+    there = httpx.Client(base_url=client.url, transport=httpx.MockTransport(answer))
+    monkeypatch.setattr(client, "_http", there)
+    call = getattr(client, name)
+    wanted = inspect.signature(call).parameters.values()
+    # The answers are empty: only what is asked is looked at.
+    with contextlib.suppress(KeyError, TypeError, ValueError, AttributeError):
+        answered = call(**{one.name: some(one) for one in wanted if not is_free(one)})
+        if inspect.isgenerator(answered):
+            list(answered)
+    assert seen
+    for request in seen:
+        scope = {"type": "http", "method": request.method, "path": request.url.path, "headers": []}
+        routes = [one for one in describe_app().routes if one.matches(scope)[0] is Match.FULL]
+        assert routes, (request.method, request.url.path)
+        if isinstance(routes[0], ApiRoute):
+            assert set(request.url.params) <= routes[0].parameters | {"consistency"}, request.url
+            assert routes[0].takes_body or request.content in (b"", b"{}")

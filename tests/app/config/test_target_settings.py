@@ -1,0 +1,54 @@
+"""What an operator may say of targets: proxies and authorities."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from app.cli.serve import displayable_settings
+from app.config.component_settings import command_settings, http_settings
+from app.config.load import load_config
+from engine.core.errors import InvalidDocument
+
+
+def load(**http: Any) -> Any:
+    return load_config(None, {"dispatcher": {"http": http}})
+
+
+@pytest.mark.parametrize(
+    ("http", "key", "reason"),
+    [
+        ({"proxy": "proxy.example:3128"}, "proxy", "is not the URL of a proxy"),
+        ({"proxy": "ftp://proxy.example"}, "proxy", "is not the URL of a proxy"),
+        ({"ca_file": "/nowhere/ca.pem"}, "ca_file", "cannot be read"),
+        ({"ca_file": __file__}, "ca_file", "contains no certificate"),
+    ],
+)
+def test_a_setting_that_cannot_work_is_refused_at_start(
+    http: dict[str, str], key: str, reason: str
+) -> None:
+    with pytest.raises(InvalidDocument) as caught:
+        load(**http)
+    [problem] = caught.value.problems
+    assert problem.field == f"dispatcher.http.{key}"
+    assert reason in problem.reason
+
+
+def test_a_proxy_with_a_password_is_used_and_not_shown() -> None:
+    config = load(proxy="http://ops:s3cret@proxy.example:3128", no_proxy="10.0.0.0/8")
+    assert http_settings(config).proxy == "http://ops:s3cret@proxy.example:3128"
+    told = displayable_settings(config.model_dump(mode="json"))["dispatcher"]["http"]
+    assert (told["proxy"], told["no_proxy"]) == ("http://***@proxy.example:3128", "10.0.0.0/8")
+    assert "s3cret" not in repr(config)
+
+
+def test_no_sandbox_is_given_a_key_of_the_node(tmp_path: Path) -> None:
+    targets, backend, client = (tmp_path / name for name in ("targets", "backend", "client"))
+    for file in (targets, backend, client):
+        file.write_text("k")
+    traces = {"to": "otlp", "key_file": str(backend), "client_key_file": str(client)}
+    http = {"key_file": str(targets)}
+    config = load_config(None, {"dispatcher": {"http": http}, "traces": traces})
+    assert {str(targets), str(backend), str(client)} <= {*command_settings(config).own}

@@ -1,0 +1,120 @@
+"""What is sent and stopped when an entry is applied; a whole node is simulated elsewhere."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from app.node.dispatch_feed import DispatchFeed
+from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import JobSpec
+from engine.model.workflows.workflow import step_job_id
+from engine.model.workflows.workflow_document import as_job
+from engine.raft.replica import Replica
+from engine.state.entry import Entry, encode
+from engine.state.messages import Command, Committed
+from engine.state.messages.cluster import ClaimLeadership
+from engine.state.messages.executions import Begin, Fire, StartExecutions, TriggerJob
+from engine.state.messages.jobs import CreateJobs, NewJob, UpdateJob
+from engine.state.messages.workflows import AdvanceWorkflows, Going
+from tests.kit.jobs import SECOND, new_job, spec
+
+
+class Hands:
+    """Notes what it is told."""
+
+    def __init__(self) -> None:
+        self.sent: list[str] = []
+        self.urls: list[str] = []
+        self.told: list[str] = []
+        self.expected = []
+
+    def expect(self, jobs):
+        self.expected += [job.name for job in jobs]
+
+    def submit(self, requests: list[Any]) -> None:
+        self.sent += [request.execution.id for request in requests]
+        self.urls += [request.job.spec.url for request in requests]
+
+    def cancel(self, execution_id: str) -> None:
+        self.told.append(f"cancel {execution_id}")
+
+    def forget(self) -> None:
+        self.told.append("forget")
+
+
+class Led:
+    """A node's replica and hands, under the leadership of its first entry."""
+
+    def __init__(self) -> None:
+        self.hands = Hands()
+        self.replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda _held, _through: None)
+        hands: Any = self.hands
+        self.feed = DispatchFeed(self.replica.view, hands, lambda: 1)
+        self.replica.subscribe(self.feed.take)
+        self.heard: list[Committed] = []
+        self.replica.subscribe(self.heard.append)
+        self.do(ClaimLeadership(node="n1", nonce="1"))
+
+    def do(self, command: Command) -> Committed:
+        entry = Entry(at=100 * SECOND, actor="n1", request_id="", command=command)
+        self.replica.apply(len(self.heard) + 1, encode(entry))
+        return self.heard[-1]
+
+
+def test_what_is_replaced_in_the_entry_that_began_it_is_not_sent() -> None:
+    led = Led()
+    led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="replace"),)))
+    fires = tuple(Fire("job_backup", 1, at * SECOND, (at + 10) * SECOND) for at in (10, 20, 30))
+    begun = led.do(StartExecutions(epoch=1, fires=fires)).result.value
+    assert len(begun) == 3
+    assert led.hands.sent == begun[2:], "two were replaced by what came after them"
+
+
+def test_what_waits_under_an_older_leadership_is_dropped_when_another_is_claimed() -> None:
+    led = Led()
+    led.hands.told.clear()
+    led.do(ClaimLeadership(node="n2", nonce="2"))
+    assert led.hands.told == ["forget"]
+
+
+def test_each_version_of_a_canary_sends_its_own_fires() -> None:
+    led = Led()
+    led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="allow"),)))
+    new = spec(concurrency="allow", webhook={"url": "http://127.0.0.1:9/new"})
+    half = CanaryRule(steps=(50,))
+    led.do(UpdateJob(id="job_backup", spec=new, enabled=True, next_us=None, canary=half))
+    for at in (10, 20, 30, 40):
+        fire = Fire("job_backup", 1, at * SECOND, (at + 10) * SECOND)
+        led.do(StartExecutions(epoch=1, fires=(fire,)))
+    assert [url.rpartition("/")[2] for url in led.hands.urls] == ["new", "run", "new", "run"]
+
+
+def test_a_step_is_sent_as_it_was_when_its_run_began() -> None:
+    led = Led()
+
+    def workflow(place: str) -> JobSpec:
+        step = {"type": "http", "config": {"url": f"http://h/{place}"}}
+        return parse_job(as_job({"name": "nightly", "nodes": {"load": step}}))[0]
+
+    new = NewJob(id="job_a", spec=workflow("before"), enabled=True, next_us=None)
+    led.do(CreateJobs(jobs=(new,)))
+    led.do(TriggerJob(job_id="job_a", execution_id="exe_1"))
+    led.do(StartExecutions(epoch=1, begins=(Begin("exe_1", 1),)))
+    led.do(UpdateJob(id="job_a", spec=workflow("after"), enabled=True, next_us=None))
+    going = Going("exe_1", "load", -1, step_job_id("job_a", "load"))
+    led.do(AdvanceWorkflows(epoch=1, going=(going,)))
+    assert led.hands.urls == ["http://h/before"]
+
+
+def test_jobs_without_a_dispatcher_are_not_prepared_for_dispatch():
+    documents = (
+        {"name": "beat", "schedule": "@hourly", "dispatch": {"type": "heartbeat", "heartbeat": {}}},
+        as_job({"name": "flow", "nodes": {"start": {"type": "trigger"}}}),
+    )
+    specs = [parse_job(document)[0] for document in documents]
+    jobs = [NewJob(id=f"job_{job.name}", spec=job, enabled=True, next_us=None) for job in specs]
+    led = Led()
+    led.do(CreateJobs(jobs=(*jobs, new_job())))
+    led.feed.expect(["job_beat", "job_flow", "job_backup"])
+    assert led.hands.expected == ["backup"]

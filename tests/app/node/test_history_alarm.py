@@ -1,0 +1,33 @@
+"""The alarm for history writes that keep failing."""
+
+import asyncio
+from types import SimpleNamespace
+
+from app.node import health
+from engine.history import store
+from tests.kit.door import open_door
+
+JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+
+
+async def test_only_persistent_write_failures_raise_an_alarm(tmp_path, monkeypatch):
+    monkeypatch.setattr(store, "RETRY_S", 0.001)
+    monkeypatch.setattr(health, "find_health_problem", lambda *_: None)
+    status = SimpleNamespace(snapshot_fault="", strangers=())
+    healthy_raft = SimpleNamespace(status=lambda: status, set_aside=())
+    counts = []
+
+    def alarms():
+        return list(health.alarms(healthy_raft, door.history, "", "n1"))
+
+    def fail_until_the_alarm():
+        if not any(counts):
+            counts.append(len(alarms()))
+            raise OSError("the disk is full")
+
+    async with open_door(tmp_path) as (door, client):
+        door.history.before_write = fail_until_the_alarm
+        assert (await client.post("/api/v1/jobs", json=JOB)).is_success
+        assert await asyncio.to_thread(door.history.wait_for, door.store.index, 60)
+    assert counts == [0] * store.ALARM_FAILURES + [1]
+    assert not alarms()

@@ -1,0 +1,195 @@
+"""An unexpected error for one resource does not affect the others in a background loop.
+
+In each test the first item fails, and the second must still be processed.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+from types import SimpleNamespace
+
+import pytest
+
+from app.features.canaries import controller
+from app.features.costs import budget_monitor
+from app.features.gitops.controller import GitOpsController
+from app.features.notifications import alerts, planning, routing
+from app.features.notifications.planning import GROUP_WAIT_US
+from app.features.triggers import writes as events
+from app.features.triggers.new_files import FileWatcher
+from app.node.watched_folders import WatchedFolders
+from engine.model.runs.execution import Status
+from engine.scheduler import events as event_runs
+from engine.scheduler import inputs
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.engine.scheduler.test_item_errors import running
+from tests.features.autoscaling.test_telling import telling, told
+from tests.features.canaries.test_api import NEW
+from tests.features.notifications.test_planning import HOUR, OPENED, Story
+from tests.features.subscriptions.test_deliveries import until
+from tests.features.triggers.test_api import JOB, ORDER, TRIGGER, made, send
+from tests.kit.door import open_door
+from tests.kit.item_failures import REASON, Injector
+from tests.kit.jobs import DAY
+from tests.kit.paid_runs import PaidRuns, Run
+from tests.kit.program import Program
+
+NAMES = ("bad", "good")
+
+
+@pytest.fixture
+def injector(monkeypatch):
+    return Injector(monkeypatch)
+
+
+@pytest.fixture
+async def node(tmp_path):
+    async with open_door(tmp_path / "node") as (door, client):
+        await made(client, "jobs", JOB)
+        yield door, client
+
+
+def test_a_failing_budget_keeps_its_incident_and_others_still_alert(injector):
+    story = Story("a", schedule="0 0 * * *")
+    story.define("rate", "all", "", call=1)
+    story.define("budget", "bad", "", amount=1)
+    past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
+    monitor = budget_monitor.BudgetMonitor(
+        story.view, past, SimpleNamespace(now_us=lambda: story.log.now)
+    )
+    story.spent = monitor.look()
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
+
+    injector.fail(
+        budget_monitor.BudgetEvaluator, "evaluate", lambda _, budget: budget.name == "bad"
+    )
+    story.define("budget", "good", "", amount=1)
+    story.spent = monitor.look()
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
+    assert [incident.is_open for incident in story.view.incidents()] == [True, True]
+    assert injector.reported == [("budget", "bad")]
+
+
+def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injector):
+    story = Story("bad", "good")
+    invalid = Draft(kind="rule", namespace="default", name="a", body={"after": "never"})
+    story.log.ok(ApplyResources(save=(invalid,)))
+    story.define("rule", "b", longer_than="1h")
+    injector.fail(alerts, "_long", lambda *_: True)
+    injector.fail(routing, "_reported_jobs", lambda _view, rule, *_: rule.key.endswith("/b"))
+    injector.fail(
+        planning, "_with_alerts", lambda _, found, __: found[:1] and "bad" in found[0].key
+    )
+    for name in NAMES:
+        story.run(name, 400)
+    assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
+    assert story.incident.jobs == ("job_good",)
+    assert set(injector.reported) == {
+        ("alert rule", "rule/default/a"),
+        ("alert rule", "rule/default/b"),
+        ("incident", "failed:job_bad"),
+    }
+
+
+async def test_a_failing_trigger_does_not_keep_an_event_from_others(node, injector):
+    _, client = node
+    for name in NAMES:
+        await made(client, "triggers", TRIGGER | {"name": name})
+    injector.fail(events, "_ask", lambda trigger, *_: trigger.name == "default/bad")
+    ((bad, good),) = (event["results"] for event in await send(client, ORDER))
+    assert REASON in bad["reason"]
+    assert good["execution_id"]
+
+
+async def test_an_oversized_internal_event_does_not_block_its_batch(node):
+    door, client = node
+    await made(client, "triggers", TRIGGER)
+    unfit = []
+    huge = ORDER | {"id": "huge", "data": "x" * events.EVENT_BYTES_MAX}
+    bad, (good,) = await door.gate.events.take(
+        [huge, ORDER], actor="", on_unfit=lambda event, _: unfit.append(event["id"])
+    )
+    assert (bad, unfit) == ([], ["huge"])
+    assert good.execution_id
+
+
+async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
+    door, client = node
+    await made(client, "triggers", TRIGGER)
+    injector.fail(inputs, "with_values", lambda _, known: known["event"]["id"] == "bad")
+    sent = await send(client, [ORDER | {"id": name} for name in NAMES])
+    bad, good = (event["results"][0]["execution_id"] for event in sent)
+    view = door.store.view
+    async with running(event_runs.EventRuns("n1", door.store, lambda: view.epoch).run()):
+        await until(lambda: not view.event_batches())
+    assert view.execution(good) is not None
+    assert door.history.wait_for(door.store.index, 60)
+    run = (await client.get(f"/api/v1/executions/{bad}")).json()["data"]
+    assert run["status"] == Status.FAILED
+    assert REASON in (run["error"] or run["reason"])
+
+
+async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_path):
+    door, client = node
+    for name in NAMES:
+        await made(client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"})
+    injector.fail(FileWatcher, "_find", lambda _, trigger: trigger.name == "bad")
+    (tmp_path / "new.a").write_text("1")
+    watcher = FileWatcher(
+        "n1",
+        WatchedFolders([tmp_path]),
+        door.store.view,
+        door.gate.events,
+        checkpoints=tmp_path / "seen",
+    )
+    for _ in range(2):
+        await watcher.look()
+    assert len(door.store.view.event_batches()) == 1
+    assert set(injector.reported) == {("trigger", "default/bad")}
+
+
+async def test_a_failing_autoscaler_does_not_stop_others(node, injector):
+    door, client = node
+    injector.fail(door.services.decider, "decide", lambda scaler, _: scaler.name == "bad")
+    with closing(Program()) as program:
+        for name in NAMES:
+            await made(client, "scalers", {"name": name, "min_workers": 2, "url": program.url})
+        applier = telling(door)
+        async with running(applier.run()):
+            await told(applier, "scaler/default/good", workers=2)
+    assert applier.told["scaler/default/bad"]["fault"] == REASON
+
+
+async def test_a_failing_canary_does_not_stop_others(node, injector):
+    door, client = node
+    ids = []
+    for name in NAMES:
+        ids.append((await made(client, "jobs", JOB | {"name": name, "schedule": "@hourly"}))["id"])
+        await made(client, f"jobs/{ids[-1]}/canary", NEW)
+    judged = []
+    injector.fail(controller, "tried_runs", lambda _, job, __: judged.append(job) or job == ids[0])
+    await controller.CanaryController("n1", door.store, door.history, door.clock).look()
+    assert judged == ids
+    assert injector.reported == [("canary", ids[0])]
+
+
+async def test_a_failing_repository_records_its_error_and_others_are_synced(
+    node, injector, tmp_path
+):
+    door, _ = node
+    drafts = (Draft(kind="repository", namespace="", name=name, body={}) for name in NAMES)
+    door.store.apply(ApplyResources(save=tuple(drafts)))
+    view = door.store.view
+    injector.fail(GitOpsController, "sync", lambda *_: True)
+    syncer = GitOpsController(
+        "n1",
+        door.store,
+        door.gate,
+        epoch=lambda: view.epoch,
+        clock=door.clock,
+        egress=door.opener.egress,
+        folder=tmp_path,
+    )
+    async with running(syncer.run()):
+        await until(lambda: all(view.synced(name).fault == "injected" for name in NAMES))
+    assert injector.reported == [("repository", name) for name in NAMES]

@@ -1,0 +1,31 @@
+"""What jobs name, as the node that sends opens it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from app.config.load import load_config
+from app.node.credential_resolver import CredentialResolver
+from engine.dispatch.http.outbound import HttpSettings
+from tests.kit.door import open_door
+
+
+async def test_secrets_are_opened_wherever_they_are_kept(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SLACK", "of-this-machine")
+    allowed = load_config(None, {"dispatcher": {"secrets": {"env": ["SLACK"]}}}).dispatcher
+    used: list[str] = []
+    async with open_door(tmp_path) as (door, client):
+        opener = CredentialResolver(
+            door.store.view, door.keyring, door.clock, allowed.secrets, HttpSettings(), used.append
+        )
+        await client.post("/api/v1/secrets", json={"name": "key", "value": "of-the-cluster"})
+        server = {"name": "mq", "url": "https://mq.example", "password": "s3cret"}
+        await client.post("/api/v1/connections", json=server)
+    assert opener.secret("default/key").value == "of-the-cluster"
+    assert opener.secret("env:SLACK").value == "of-this-machine"
+    assert opener.connection("default/mq").password == "s3cret"
+    assert used == ["env:SLACK"]

@@ -1,0 +1,117 @@
+"""A process beside the node answers, refuses or breaks, and never outlives who asked."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import msgspec
+import psutil
+import pytest
+
+from app.node.worker_process import BATCH_BYTES_MAX, WorkerFailed, WorkerProcess
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.program import program
+from tests.kit.cluster import wait_for
+
+THIS = "tests.app.node.test_worker_process"
+LARGE = "x" * BATCH_BYTES_MAX
+
+
+class Said(msgspec.Struct):
+    pid: int
+    text: str
+
+
+class Wish(msgspec.Struct):
+    texts: list[str]
+
+
+def echo(folder: Path, wish: Wish) -> Iterator[Said]:
+    """What the process does in these tests."""
+    for text in wish.texts:
+        if text == "refuse":
+            raise InvalidDocument([Problem("texts", "was refused", "ask for another")])
+        if text == "break":
+            raise LookupError("its last words")
+        if text == "hang":
+            (folder / "pid").write_text(str(os.getpid()), encoding="utf-8")
+            time.sleep(600)
+        yield Said(os.getpid(), text)
+
+
+async def answers(worker: WorkerProcess[Said], *texts: str) -> list[list[Said]]:
+    return [some async for some in worker.ask(Wish(list(texts)))]
+
+
+async def test_one_process_answers_again_and_again_also_after_a_refusal(tmp_path: Path) -> None:
+    async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
+        [[one, two]] = await answers(worker, "one", "two")
+        with pytest.raises(InvalidDocument, match="texts: was refused"):
+            await answers(worker, "one", "refuse")
+        large = await answers(worker, LARGE, LARGE)
+        assert await answers(worker) == []
+    assert [one.text, two.text] == ["one", "two"]
+    assert [[said.text for said in some] for some in large] == [[LARGE], [LARGE]]
+    assert {said.pid for some in large for said in some} == {one.pid}
+
+
+async def test_a_process_that_breaks_leaves_its_last_words(tmp_path: Path) -> None:
+    async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
+        with pytest.raises(WorkerFailed, match="its last words"):
+            await answers(worker, "one", "break")
+        with pytest.raises(WorkerFailed):
+            await answers(worker, "one")
+
+
+@pytest.mark.parametrize("iterations", range(1, 9))
+def test_a_loop_that_ends_at_any_point_leaves_no_process(tmp_path: Path, iterations: int) -> None:
+    """`asyncio.run` cancels the task while the process starts or exits, then closes the loop."""
+
+    async def start_and_stop() -> None:
+        async with WorkerProcess(f"{THIS}:echo", Said, tmp_path):
+            pass
+
+    async def main() -> asyncio.Task[None]:
+        task = asyncio.create_task(start_and_stop())
+        for _ in range(iterations):
+            await asyncio.sleep(0)
+        return task
+
+    before = set(psutil.Process().children())
+    asyncio.run(main())
+    assert set(psutil.Process().children()) <= before
+
+
+def test_a_busy_process_ends_with_a_node_that_is_killed(tmp_path: Path) -> None:
+    node = subprocess.Popen(program(THIS, str(tmp_path)))
+    wait_for((tmp_path / "pid").exists, what="it is busy")
+    wait_for(lambda: (tmp_path / "pid").read_text(encoding="utf-8"), what="its id is written")
+    busy = int((tmp_path / "pid").read_text(encoding="utf-8"))
+    os.kill(busy, 0)
+    node.send_signal(signal.SIGKILL)
+    node.wait()
+    wait_for(lambda: not _is_running(busy), what="it has ended")
+
+
+def _is_running(pid: int) -> bool:
+    """Whether it is there, and not only as an entry that nobody has collected."""
+    try:
+        return ") Z " not in Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
+    except OSError:
+        return False
+
+
+async def _hang(folder: Path) -> None:
+    async with WorkerProcess(f"{THIS}:echo", Said, folder) as worker:
+        await answers(worker, "hang")
+
+
+if __name__ == "__main__":
+    asyncio.run(_hang(Path(sys.argv[1])))

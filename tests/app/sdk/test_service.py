@@ -1,0 +1,221 @@
+"""What a service makes of the requests of Chronos, whatever framework takes them."""
+
+from __future__ import annotations
+
+import io
+import json
+import sys
+import time
+from base64 import b64encode
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import httpx
+import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from django.core.cache.backends.locmem import LocMemCache
+from django.http import HttpResponse
+from django.test import Client as Caller
+from django.urls import path
+
+from chronos_client import Client, Run, Service, current_run
+from chronos_client.memory import Answer
+from chronos_client.signatures import AGE_S_MAX
+from chronos_client.stores import FileStore, MemoryStore, Store
+from chronos_client.wsgi import ChronosMiddleware
+from engine.core.clock import SECOND_US
+from engine.dispatch.credentials.signing import webhook_lines
+from tests.kit.cluster import wait_for
+from tests.kit.django_settings import django_settings
+
+OWNER = Ed25519PrivateKey.generate()
+SECRET, OTHER = (f"whsec_{b64encode(text * 8).decode()}" for text in (b"one", b"two"))
+PRIVATE = f"whsk_{b64encode(OWNER.private_bytes_raw()).decode()}"
+PUBLIC = f"whpk_{b64encode(OWNER.public_key().public_bytes_raw()).decode()}"
+
+
+def signed(run: str = "exe_1", key: str = SECRET, body: bytes = b"", age_s: int = 0) -> Any:
+    """The headers of a request, by the product's own signature."""
+    now_us = int(time.time() - age_s) * SECOND_US
+    return dict(line.split(": ", 1) for line in webhook_lines((key,), run, now_us, body))
+
+
+def done(service: Service, path: str = "/chronos/pay", **how: Any) -> Answer:
+    """The answer to a request, once its run is over."""
+    met = service.receive(path, signed(**how), how.get("body", b""))
+    if isinstance(met, Run):
+        work = service.begin(path, met)
+        assert work is not None
+        work.result(60)
+        return met.answer()
+    return met
+
+
+@pytest.fixture(params=["memory", "file", "django"])
+def store(request: pytest.FixtureRequest, tmp_path: Path) -> Store:
+    if request.param == "django":
+        return LocMemCache(str(tmp_path), {})  # type: ignore[no-any-return]
+    return MemoryStore() if request.param == "memory" else FileStore(tmp_path / "runs")
+
+
+def test_a_run_has_its_effect_once_and_is_repeated_after_a_failure(store: Store) -> None:
+    service, paid, is_broken = Service("bank", key=SECRET, store=store), [], [True]
+
+    @service.job(schedule="@daily", body='{"sum": 3}')
+    def pay(run: Run) -> str:
+        if is_broken.pop():
+            raise OSError("no line")
+        paid.append((run.id, run.json()["sum"]))
+        is_broken.append(False)
+        return "paid"
+
+    is_broken.insert(0, False)
+    body = b'{"sum": 3}'
+    assert done(service, body=body)[:2] == (500, "OSError: no line")
+    assert [done(service, body=body)[:2] for _ in range(3)] == [(200, "paid")] * 3
+    assert paid == [("exe_1", 3)]
+    done(service, run="exe_2", body=body)
+    assert len(paid) == 2
+
+
+def test_a_run_under_way_is_not_begun_again(store: Store) -> None:
+    service = Service("bank", key=SECRET, store=store)
+    service.job(schedule="@daily", name="pay")(lambda: None)
+    assert isinstance(service.receive("/chronos/pay", signed(), b""), Run)
+    refused = service.receive("/chronos/pay", signed(), b"")
+    assert isinstance(refused, Answer)
+    assert (refused.status, dict(refused.headers)["Retry-After"]) == (409, "10")
+
+
+@pytest.mark.parametrize(
+    ("how", "more", "why"),
+    [
+        ({"key": OTHER}, {}, "another key"),
+        ({"body": b"x"}, {}, "another key"),
+        ({"age_s": AGE_S_MAX + 5}, {}, "too old"),
+        ({}, {"webhook-timestamp": "soon"}, "no signature"),
+        ({}, {"webhook-id": ""}, "no signature"),
+    ],
+)
+def test_who_has_not_the_key_is_refused(
+    how: dict[str, Any], more: dict[str, str], why: str
+) -> None:
+    service = Service("bank", key=[SECRET, PUBLIC])
+    service.job(schedule="@daily", name="pay")(lambda: None)
+    refused = service.receive("/chronos/pay", signed(**how) | more, b"")
+    assert isinstance(refused, Answer)
+    assert refused.status == 401
+    assert why in refused.body
+
+
+def test_a_public_key_is_enough_to_check() -> None:
+    service = Service("bank", key=PUBLIC)
+
+    @service.job(schedule="@daily")
+    async def pay() -> str:
+        return "well"
+
+    assert done(service, key=PRIVATE)[:2] == (200, "well")
+
+
+def test_a_function_that_another_replica_may_have_is_asked_for_later() -> None:
+    answer = done(Service("bank", key=SECRET), "/chronos/gone")
+    assert (answer.status, answer.body) == (503, "bank has no function gone")
+
+
+def test_a_service_needs_a_key_and_one_function_a_job() -> None:
+    for key, why in (("", "a signing key must be whsec_"), ([], "needs the key")):
+        with pytest.raises(ValueError, match=why):
+            Service("bank", key=key)
+    service = Service("bank", key=SECRET)
+    service.job(schedule="@daily", name="pay")(lambda: None)
+    with pytest.raises(ValueError, match="two functions"):
+        service.job(schedule="@daily", name="pay")(lambda: None)
+
+
+def test_a_guarded_route_is_called_once_and_by_chronos_only() -> None:
+    called: list[str] = []
+
+    def application(environ: Any, start_response: Any) -> list[bytes]:
+        called.append(current_run().id + environ["wsgi.input"].read().decode())
+        start_response("201 Created", [("Content-Type", "text/html")])
+        return [b"<p>", b"made"]
+
+    service = Service("bank", key=SECRET, guards=["/own/"])
+    guarded = ChronosMiddleware(application, service)
+    heard: list[Any] = []
+
+    def ask(headers: dict[str, str]) -> bytes:
+        environ = {f"HTTP_{name.upper().replace('-', '_')}": one for name, one in headers.items()}
+        environ |= {"PATH_INFO": "/own/route", "CONTENT_LENGTH": "1"}
+        answer = guarded(
+            environ | {"wsgi.input": io.BytesIO(b"!")}, lambda *said: heard.append(said)
+        )
+        return b"".join(answer)
+
+    assert b"no signature" in ask({})
+    assert [ask(signed(body=b"!")) for _ in range(2)] == [b"<p>made"] * 2
+    assert called == ["exe_1!"]
+    assert [line for line, _ in heard] == ["401 Unauthorized", "201 Created", "201 Created"]
+    assert dict(heard[2][1])["Content-Type"] == "text/html"
+
+
+def test_who_is_asked_for_a_run_of_another_process_reports_its_end(tmp_path: Path) -> None:
+    reported: list[tuple[str, Any]] = []
+
+    def answer(request: httpx.Request) -> httpx.Response:
+        if request.url.host == "gone":
+            raise httpx.ConnectError("refused")
+        assert request.headers["X-Chronos-Token"] == "t"
+        reported.append((request.url.path, json.loads(request.content)))
+        return httpx.Response(200, json={"data": {}})
+
+    http = httpx.Client(transport=httpx.MockTransport(answer))
+    store = FileStore(tmp_path / "runs")
+    one, other = (
+        Service("bank", key=SECRET, store=store, client=Client("http://node", http=http))
+        for _ in range(2)
+    )
+    for service in (one, other):
+        service.job(schedule="@daily", name="pay")(lambda: "paid")
+    first = one.receive("/chronos/pay", signed(), b"")
+    told = {"X-Chronos-Callback": "http://gone/api/v1/executions/exe_1", "X-Chronos-Token": "t"}
+    again = other.receive("/chronos/pay", signed() | told, b"")
+    assert isinstance(again, Answer)
+    assert again.status == 202
+    assert isinstance(first, Run)
+    work = one.begin("/chronos/pay", first)
+    assert work is not None
+    work.result(60)
+    wait_for(lambda: reported)
+    said = {"status": "success", "output": "paid"}
+    assert reported == [("/api/v1/executions/exe_1/complete", said)]
+
+
+def test_a_view_of_django_is_called_once_and_needs_no_token(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def view(request: Any) -> HttpResponse:
+        called.append(current_run().id + request.body.decode())
+        return HttpResponse("made", status=201)
+
+    called: list[str] = []
+    site: Any = ModuleType("bank_site")
+    site.service = Service("bank", key=SECRET, guards=["/own/"])
+    site.urlpatterns = [path("own/route", view)]
+    monkeypatch.setitem(sys.modules, "bank_site", site)
+    checks_tokens = "django.middleware.csrf.CsrfViewMiddleware"
+    middleware = ["chronos_client.django.ChronosMiddleware", checks_tokens]
+    with django_settings(
+        ROOT_URLCONF="bank_site", CHRONOS_SERVICE="bank_site.service", MIDDLEWARE=middleware
+    ):
+        caller = Caller(enforce_csrf_checks=True)
+
+        def ask(headers: dict[str, str]) -> tuple[int, bytes]:
+            answer = caller.post("/own/route", "!", "text/plain", headers=headers)
+            return answer.status_code, answer.content
+
+        assert ask({})[0] == 401
+        assert [ask(signed(body=b"!")) for _ in range(2)] == [(201, b"made")] * 2
+    assert called == ["exe_1!"]

@@ -1,0 +1,215 @@
+"""Work that a server goes on with by itself: started once, whoever follows it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any, TypeVar
+
+import pytest
+
+from engine.dispatch import remote_work
+from engine.dispatch.remote_work import RemoteWork, remote_work_name, run_remote_work
+from engine.dispatch.replies import NotSent, Refusal, Reply
+from engine.model.runs.execution import Execution, Status, Trigger
+
+DONE = Reply("done")
+T = TypeVar("T")
+
+
+def run(attempt: int = 1, failures: int = 0) -> Execution:
+    return Execution(
+        id="exe_01",
+        job_id="job_1",
+        job_version=1,
+        trigger=Trigger.SCHEDULE,
+        scheduled_us=0,
+        status=Status.RUNNING,
+        attempt=attempt,
+        failures=failures,
+    )
+
+
+class Server:
+    """Has work by its name, and loses its way to us as it is told."""
+
+    def __init__(self) -> None:
+        self.calls: list[str] = []
+        self.work: set[str] = set()
+        self.faults: dict[str, list[Exception]] = {}
+        self.mute = ""
+        """A call that it obeys, and never answers."""
+        self.over = asyncio.Event()
+
+    async def answer(self, call: str, give: Callable[[], Awaitable[T]]) -> T:
+        self.calls.append(call)
+        if faults := self.faults.get(call):
+            raise faults.pop(0)
+        given = await give()
+        if call == self.mute:
+            await asyncio.Future()
+        return given
+
+
+class Kept(RemoteWork[str]):
+    """As one attempt sees it."""
+
+    def __init__(self, server: Server, execution: Execution):
+        self.server, self.name = server, remote_work_name(execution)
+
+    async def find(self) -> str | None:
+        async def give() -> str | None:
+            return next(iter(self.server.work), None)
+
+        return await self.server.answer("find", give)
+
+    async def start(self) -> str:
+        async def give() -> str:
+            self.server.work.add(self.name)
+            return self.name
+
+        return await self.server.answer("start", give)
+
+    async def outcome(self, handle: str) -> Reply:
+        async def give() -> Reply:
+            await self.server.over.wait()
+            return DONE
+
+        return await self.server.answer("outcome", give)
+
+    async def stop(self, handle: str) -> None:
+        async def give() -> None:
+            self.server.work.remove(handle)
+
+        await self.server.answer("stop", give)
+
+
+@pytest.fixture(autouse=True)
+def _without_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(remote_work, "RETRY_DELAY_S", 0.0)
+
+
+@pytest.fixture
+async def server() -> Server:
+    return Server()
+
+
+def following(
+    server: Server, execution: Execution | None = None, *, is_leaving: bool = False
+) -> asyncio.Task[Reply]:
+    execution = execution or run()
+    return asyncio.create_task(
+        run_remote_work(Kept(server, execution), execution, lambda: is_leaving)
+    )
+
+
+async def reached(server: Server, call: str) -> None:
+    async with asyncio.timeout(5):
+        while call not in server.calls:  # noqa: ASYNC110  # nobody else tells
+            await asyncio.sleep(0)
+
+
+async def ended(task: asyncio.Task[Any]) -> None:
+    task.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await task
+
+
+async def test_the_first_attempt_starts_it_and_looks_for_nothing(server: Server) -> None:
+    server.over.set()
+    assert await following(server) == DONE
+    assert server.calls == ["start", "outcome"]
+
+
+async def test_a_later_attempt_takes_what_is_there(server: Server) -> None:
+    server.over.set()
+    await following(server)
+    server.calls.clear()
+    assert await following(server, run(attempt=2)) == DONE
+    assert server.calls == ["find", "outcome"]
+
+
+async def test_a_later_attempt_starts_it_where_nothing_is_left(server: Server) -> None:
+    server.over.set()
+    assert await following(server, run(attempt=3, failures=2)) == DONE
+    assert server.calls == ["find", "start", "outcome"]
+    assert server.work == {"chronos-exe-01-3"}
+
+
+@pytest.mark.parametrize("call", ["start", "outcome"])
+async def test_a_server_that_is_away_for_a_moment_is_asked_again(server: Server, call: str) -> None:
+    server.over.set()
+    server.faults[call] = [ConnectionError("reset"), ConnectionError("refused")]
+    assert await following(server) == DONE
+    assert server.calls.count(call) == 3
+
+
+async def test_a_server_that_stays_away_fails_the_attempt(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(remote_work, "UNREACHABLE_TIMEOUT_S", 0.0)
+    server.faults["start"] = [ConnectionError("refused")]
+    with pytest.raises(ConnectionError, match="refused"):
+        await following(server)
+
+
+async def test_an_outage_is_counted_from_its_begin_and_not_from_that_of_the_work(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(remote_work, "UNREACHABLE_TIMEOUT_S", 0.2)
+    work, results = Kept(server, run()), [ConnectionError("restarts"), None]
+
+    async def outcome(_: str) -> Reply:
+        if fault := results.pop(0):
+            await asyncio.sleep(0.3)
+            raise fault
+        return DONE
+
+    monkeypatch.setattr(work, "outcome", outcome)
+    assert await run_remote_work(work, run(), lambda: False) == DONE
+
+
+@pytest.mark.parametrize("no", [Refusal("exit status 1"), NotSent("no such image")])
+async def test_a_refusal_is_the_answer(server: Server, no: Exception) -> None:
+    server.faults["start"] = [no]
+    with pytest.raises(type(no), match=str(no)):
+        await following(server)
+    assert server.calls == ["start"]
+
+
+async def test_a_run_that_is_cancelled_is_stopped_at_its_server(server: Server) -> None:
+    task = following(server)
+    await reached(server, "outcome")
+    await ended(task)
+    assert not server.work
+
+
+async def test_what_was_just_started_is_found_and_stopped(server: Server) -> None:
+    server.mute = "start"
+    task = following(server)
+    await reached(server, "start")
+    await ended(task)
+    assert server.calls == ["start", "find", "stop"]
+    assert not server.work
+
+
+async def test_a_node_that_stops_leaves_it_to_the_next(server: Server) -> None:
+    task = following(server, is_leaving=True)
+    await reached(server, "outcome")
+    await ended(task)
+    assert server.work
+    server.over.set()
+    assert await following(server, run(attempt=2)) == DONE
+    assert server.calls.count("start") == 1
+
+
+async def test_who_cancels_does_not_wait_for_a_server_that_is_away(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(remote_work, "STOP_TIMEOUT_S", 0.05)
+    monkeypatch.setattr(remote_work, "RETRY_DELAY_S", 1.0)
+    server.faults["stop"] = [ConnectionError("refused")]
+    task = following(server)
+    await reached(server, "outcome")
+    await ended(task)
+    assert server.work

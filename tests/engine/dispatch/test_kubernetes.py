@@ -1,0 +1,149 @@
+"""The Job that a cluster is given, and what is read from its pods."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import httpx
+import pytest
+
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.protocols.kubernetes.api import lines_of
+from engine.dispatch.protocols.kubernetes.job import EMPTY, job_manifest
+from engine.dispatch.protocols.kubernetes.pods import Pod, pod_of
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.targets import options_of
+from engine.model.targets.kubernetes import Kubernetes, template_in
+from tests.kit.jobs import known, spec
+
+POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
+
+
+def made(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
+    """The Job of a run."""
+    options = {"connection": "cluster", **options}
+    dispatch = {"type": "kubernetes", "kubernetes": options}
+    job = known("job_1", spec("etl", webhook=None, dispatch=dispatch, timeout="90s"))
+    run = Execution(
+        id="exe_1",
+        job_id=job.id,
+        job_version=1,
+        trigger=Trigger.SCHEDULE,
+        scheduled_us=0,
+        status=Status.RUNNING,
+    )
+    assert job.spec.target is not None
+    read = options_of(job.spec.target)
+    assert isinstance(read, Kubernetes)
+    return job_manifest(template, read, Request(execution=run, job=job), "chronos-exe-1-1")
+
+
+def first(job: dict[str, Any]) -> dict[str, Any]:
+    found: dict[str, Any] = job["spec"]["template"]["spec"]["containers"][0]
+    return found
+
+
+def test_an_image_becomes_a_job_that_is_tried_once() -> None:
+    job = made(image="etl:2", args=["-v"], env={"A": "b"}, service_account="etl")
+    assert job["metadata"]["name"] == "chronos-exe-1-1"
+    assert job["metadata"]["labels"]["chronos/execution-id"] == "exe_1"
+    assert job["spec"]["backoffLimit"] == 0
+    assert 90 < job["spec"]["activeDeadlineSeconds"] <= 120
+    pod = job["spec"]["template"]["spec"]
+    assert (pod["restartPolicy"], pod["serviceAccountName"]) == ("Never", "etl")
+    env = {one["name"]: one["value"] for one in first(job)["env"]}
+    assert (env["CHRONOS_JOB"], env["CHRONOS_EXECUTION_ID"], env["A"]) == (
+        "default/etl",
+        "exe_1",
+        "b",
+    )
+
+
+def test_a_manifest_stays_as_it_is_but_for_what_the_job_says() -> None:
+    container = {
+        "name": "main",
+        "image": "etl:1",
+        "env": [{"name": "A", "value": "1"}, {"name": "B", "value": "$(CHRONOS_JOB)"}],
+    }
+    labels = {"team": "data", "controller-uid": "of another Job"}
+    template = {
+        "metadata": {"labels": labels, "resourceVersion": "7"},
+        "spec": {"restartPolicy": "OnFailure", "containers": [container, {"name": "proxy"}]},
+    }
+    spec = {"backoffLimit": 3, "selector": {"matchLabels": labels}, "template": template}
+    manifest = {"kind": "Job", "metadata": {"name": "etl"}, "spec": spec}
+    job = made(template_in(manifest), manifest=manifest, env={"A": "2"})
+    assert (job["spec"]["backoffLimit"], "selector" in job["spec"]) == (3, False)
+    assert job["spec"]["template"]["spec"]["restartPolicy"] == "OnFailure"
+    about = job["spec"]["template"]["metadata"]
+    assert "resourceVersion" not in about
+    assert "controller-uid" not in about["labels"]
+    assert about["labels"]["team"] == "data"
+    env = [(one["name"], one["value"]) for one in first(job)["env"]]
+    assert env[-2:] == [("B", "$(CHRONOS_JOB)"), ("A", "2")]
+    assert env[0][0] == "CHRONOS_EXECUTION_ID"  # what follows may refer to it
+    assert container["env"][0]["value"] == "1"
+
+
+def test_a_job_stays_as_long_as_it_is_told_and_ends_as_early() -> None:
+    spec = {"template": POD, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": 30}
+    manifest = {"kind": "Job", "spec": spec}
+    assert made(image="etl")["spec"]["ttlSecondsAfterFinished"] == 3600
+    kept = made(template_in(manifest), manifest=manifest)["spec"]
+    assert (kept["ttlSecondsAfterFinished"], kept["activeDeadlineSeconds"]) == (60, 30)
+    longer = made(template_in(manifest), manifest=manifest, keep="1d")["spec"]
+    assert longer["ttlSecondsAfterFinished"] == 86_400
+
+
+def test_events_end_with_a_line_feed_and_nothing_else() -> None:
+    async def read() -> list[bytes]:
+        answer = httpx.Response(200, content=b'{"a": "\xc2\x85"}\n{"b": 1}\n')
+        return [line async for line in lines_of(answer)]
+
+    assert asyncio.run(read()) == [b'{"a": "\xc2\x85"}', b'{"b": 1}']
+
+
+def pod(phase: str, state: dict[str, Any] | None = None, **status: Any) -> dict[str, Any]:
+    containers = [{"name": "it", "restartCount": 0, "state": state}] if state else []
+    return {
+        "metadata": {"name": "p"},
+        "spec": {"containers": [{"name": "it"}]},
+        "status": {"phase": phase, "containerStatuses": containers, **status},
+    }
+
+
+ENDED = {"name": "init", "restartCount": 0, "state": {"terminated": {"exitCode": 1}}}
+NO_ROOM = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3"}
+
+
+@pytest.mark.parametrize(
+    ("found", "told"),
+    [
+        (pod("Running", {"running": {}}), Pod("p", "it", 1)),
+        (pod("Pending", {"waiting": {"reason": "ContainerCreating"}}), Pod("p", "it")),
+        (
+            pod("Pending", {"waiting": {"reason": "ErrImagePull", "message": "no\nsuch"}}),
+            Pod("p", "it", waits_for="ErrImagePull: no such"),
+        ),
+        (pod("Pending", conditions=[NO_ROOM]), Pod("p", "it", waits_for="Unschedulable: 0/3")),
+        (
+            pod("Failed", {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}),
+            Pod("p", "it", 1, 137, "exit status 137, OOMKilled"),
+        ),
+        (
+            pod("Failed", {"terminated": {"exitCode": 3, "reason": "Error"}}),
+            Pod("p", "it", 1, 3, "exit status 3"),
+        ),
+        (
+            pod("Pending", {"waiting": {}}, initContainerStatuses=[ENDED]),
+            Pod("p", "init", 1, 1, "exit status 1"),
+        ),
+        (
+            pod("Failed", reason="Evicted", message="low on memory"),
+            Pod("p", "it", fault="Evicted: low on memory"),
+        ),
+    ],
+)
+def test_a_pod_tells_what_matters(found: dict[str, Any], told: Pod) -> None:
+    assert pod_of(found) == told

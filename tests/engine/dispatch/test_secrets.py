@@ -1,0 +1,121 @@
+"""Secrets in a request, and out of what is reported of it: also encoded, and also cut in two."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64encode
+from urllib.parse import quote
+
+import msgspec
+import pytest
+from msgspec import structs
+
+from engine.core.errors import ChronosError
+from engine.dispatch.dispatcher import Unsendable
+from engine.dispatch.secrets.redactor import redact_result
+from engine.dispatch.secrets.substitution import (
+    Secret,
+    no_connections,
+    resolve_vault_credentials,
+    with_secrets,
+    with_server,
+)
+from engine.model.connection import Connection
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from tests.engine.dispatch.test_contained import request
+from tests.kit.jobs import known, spec
+
+VALUE = 'xoxb-17"ü/+s3cret'
+
+
+def report(text: str) -> AttemptResult:
+    return AttemptResult(
+        execution_id="exe_a",
+        attempt=1,
+        outcome=AttemptOutcome.FAILED,
+        started_us=0,
+        finished_us=1,
+        error=f"answered {text}",
+        response=text,
+        trace=msgspec.json.encode([["response", 1, {"headers": {"X-Echo": text}}]]).decode(),
+    )
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        VALUE,
+        f"the token {VALUE} is wrong",
+        json.dumps({"token": VALUE}),
+        json.dumps({"token": VALUE}, ensure_ascii=False),
+        f"k={quote(VALUE, safe='')}&x=1",
+        *(
+            "Basic " + b64encode(f"{user}:{VALUE}:x".encode()).decode()
+            for user in ("a", "ab", "abc")
+        ),
+        f"so long that it was cut: {VALUE[:9]}",
+    ],
+)
+def test_a_target_that_answers_with_a_secret_does_not_publish_it(text: str) -> None:
+    hidden = redact_result(report(text), (VALUE,))
+    forms = (VALUE, VALUE[:9], "s3cret", b64encode(b"s3cret").decode()[:6])
+    for said in (hidden.error, hidden.response, hidden.trace):
+        assert "***" in said
+        assert [form for form in forms if form in said] == []
+    json.loads(hidden.trace)
+
+
+def test_a_secret_is_found_whoever_wrote_the_steps_as_json() -> None:
+    value = "a\\b\x01\u00fcs3cret"
+    for text in (value, json.dumps([value])):
+        steps = [["request", 0, {"body": text}]]
+        for trace in (msgspec.json.encode(steps).decode(), json.dumps(steps)):
+            hidden = redact_result(structs.replace(report(""), trace=trace), (value,))
+            assert "s3cret" not in hidden.trace
+
+
+def test_what_holds_no_secret_stays_as_it_is() -> None:
+    plain = report("nothing to hide")
+    assert redact_result(plain, (VALUE,)) == plain
+    assert redact_result(plain, ()) is plain
+
+
+def test_a_request_without_its_secret_is_not_sent() -> None:
+    def locked(name: str) -> Secret:
+        raise ChronosError(f"no key for {name}")
+
+    job = known("job_a", spec("a", webhook={"url": "http://h/${secret:slack}"}))
+    asked = structs.replace(request("a", "http"), job=job)
+    with pytest.raises(Unsendable, match="no key for default/slack"):
+        with_secrets(asked, locked)
+    sent, values = with_secrets(asked, lambda _: Secret(VALUE))
+    assert (sent.job.spec.webhook.url, values) == (f"http://h/{VALUE}", (VALUE,))
+
+
+def test_a_secret_for_some_hosts_is_given_to_no_command() -> None:
+    command = {"run": "x", "env": {"TOKEN": "${secret:slack}"}}
+    target = {"webhook": None, "dispatch": {"type": "command", "command": command}}
+    asked = structs.replace(request("a", "http"), job=known("job_a", spec("a", **target)))
+    sent, values = with_server(asked, lambda _: Secret(VALUE), no_connections)
+    assert (sent.secrets, values) == ({"default/slack": VALUE}, (VALUE,))
+    with pytest.raises(Unsendable, match="restricted to certain hosts") as refused:
+        with_server(asked, lambda _: Secret(VALUE, ("slack.com",)), no_connections)
+    assert refused.value.is_final
+
+
+def test_a_secret_of_a_vault_goes_to_the_usual_port_of_its_server() -> None:
+    server = Connection("postgresql://db.test/shop", "ann", "${secret:hv/db#password}")
+    opened = resolve_vault_credentials(
+        server, "default/shop", lambda _: Secret(VALUE, ("db.test:5432",))
+    )
+    assert opened.password == VALUE
+    with pytest.raises(ChronosError, match=r"db\.test:5432 is not among the hosts"):
+        resolve_vault_credentials(
+            server, "default/shop", lambda _: Secret(VALUE, ("db.test:3306",))
+        )
+
+
+def test_the_key_by_which_to_log_in_may_be_in_a_vault() -> None:
+    server = Connection("ssh://db.test", "ann", private_key="${secret:hv/ssh#key}")
+    opened = resolve_vault_credentials(server, "default/db", lambda _: Secret(VALUE))
+    assert (opened.private_key, opened.vaulted) == (VALUE, (("hv/ssh#key", VALUE),))

@@ -1,0 +1,32 @@
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Table
+
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "schema.md"
+SHARED = [one for one in (*STORED[0].columns, DAY) if all(one in (*t.columns, DAY) for t in STORED)]
+
+
+def section(name: str) -> str:
+    return PAGE.read_text("utf-8").split(f"## {name}\n", 1)[1].split("\n## ", 1)[0]
+
+
+def rows(name: str) -> list[str]:
+    return [line for line in section(name).splitlines() if line.startswith("| `")]
+
+
+@pytest.mark.parametrize("table", [*STORED, JOBS, STEPS], ids=lambda table: table.name)
+def test_the_reference_lists_every_column_in_order(table: Table) -> None:
+    own = [one for one in table.columns if table not in STORED or one not in SHARED]
+    assert rows(table.name) == [f"| `{one.name}` | {one.type} | {one.description} |" for one in own]
+    assert table.description in " ".join(section(table.name).split())
+
+
+def test_what_all_stored_tables_have_stands_once() -> None:
+    assert [one.name for one in SHARED] == ["raft_index", "raft_pos", "recorded_at", "d"]
+    assert rows("Shared columns") == [
+        f"| `{one.name}` | {one.type} | {one.description} |" for one in SHARED
+    ]

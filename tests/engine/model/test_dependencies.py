@@ -1,0 +1,46 @@
+"""The field `dependencies` of a job, as people and other systems write it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import job_document
+from engine.model.jobs.explicit_fields import as_written, explicit_field_markers
+from tests.kit.jobs import known, spec
+
+USUAL = {"depends_on": ["extract"], "condition": "all_success", "timeout": "24h"}
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"dependencies": "extract"},
+        {"dependencies": ["extract", "etl/extract"]},
+        {"dependencies": {"depends_on": ["extract"]}},
+        {"dependencies": {"dependsOn": "extract", "condition": "All Success"}},
+        {"dependsOn": ["extract"]},
+        {"depends_on": ["extract"], "dependencies": None},
+    ],
+)
+def test_they_are_read_as_they_are_written_elsewhere(fields: dict[str, Any]) -> None:
+    read = spec(namespace="etl", **fields)
+    assert read.depends_on == ("etl/extract",)
+    assert job_document(known("job_a", read))["dependencies"] == USUAL
+    document = {"name": "backup", "schedule": "@daily", **fields}
+    assert not any("dependencies" in path for path in explicit_field_markers(document, read))
+    assert as_written(read, True)["dependencies"] == USUAL
+
+
+def test_names_of_other_namespaces_keep_these() -> None:
+    given = {"depends_on": ["b", "billing/close"], "condition": "any_complete", "timeout": "2h"}
+    assert job_document(known("job_a", spec(dependencies=given)))["dependencies"] == given
+    assert job_document(known("job_a", spec(dependencies=[])))["dependencies"] is None
+
+
+def test_a_job_that_runs_elsewhere_waits_for_none() -> None:
+    heartbeat = {"type": "heartbeat", "heartbeat": {}}
+    with pytest.raises(InvalidDocument, match="runs elsewhere"):
+        spec(webhook=None, dispatch=heartbeat, dependencies="extract")

@@ -1,0 +1,134 @@
+"""Expressions: what they give, and that a bad one is one clear sentence."""
+
+import json
+import re
+import time
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from engine.model.expressions.expression import (
+    ExpressionError,
+    check,
+    evaluate,
+    expressions_in,
+    interpolate,
+    json_pieces_of,
+    url_pieces_of,
+)
+
+KNOWN = {
+    "inputs": {"day": "2026-01-31", "n": 3, "list": [1, 2]},
+    "steps": {"count-rows": {"output": {"rows": 2**70}}},
+}
+plain = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.text(),
+    lambda one: st.lists(one, max_size=3) | st.dictionaries(st.text(), one, max_size=3),
+    max_leaves=5,
+)
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("inputs.day", "2026-01-31"),
+        ("inputs.list[1]", 2),
+        ('steps["count-rows"].output.rows', 2**70),
+        ("inputs.n > 2 && size(inputs.list) == 2", True),
+        ("inputs.list.map(x, {'id': x})", [{"id": 1}, {"id": 2}]),
+        ("timestamp(inputs.day + 'T00:00:00Z') + duration('1h')", "2026-01-31T01:00:00Z"),
+        ("has(inputs.none)", False),
+        ("['a', 'b'].join('-')", "a-b"),
+    ],
+)
+def test_a_value_is_as_json_has_it(text, value):
+    assert evaluate(text, KNOWN) == value
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("inputs.week", "inputs has no week"),
+        ("inputs.list[7]", "inputs.list has no 7"),
+        ("inputs.day.first", "inputs.day has no first"),
+        ("event.type", "there is no event here"),
+        ("inputs.n / 0", "divide by zero"),
+        ("inputs.n +", "syntax error"),
+        ("secrets.key", "undeclared reference to 'secrets.key'"),
+        ("", "is missing"),
+        ("1" + " + 1" * 300, "1,000 characters"),
+        ("(" * 400 + "1" + ")" * 400, "recursion limit"),
+    ],
+)
+def test_a_fault_is_one_sentence_that_names_it(text, reason):
+    with pytest.raises(ExpressionError, match=re.escape(reason)) as caught:
+        evaluate(text, KNOWN)
+    assert "\n" not in str(caught.value)
+
+
+def test_an_expression_is_checked_before_there_is_anything_to_know():
+    check("steps.any.output.rows")
+    check("event.data.size > 10")
+    with pytest.raises(ExpressionError, match="syntax error"):
+        check("event.data.size >")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "inputs.list.all(a, inputs.list.all(b, inputs.list.all(c, a + b + c >= 0)))",
+        "inputs.list.map(a, inputs.list.map(b, b)).size() > 0",
+        "inputs.text.split('').map(a, a).size() > 0",
+    ],
+)
+def test_what_would_run_for_long_is_refused(text):
+    began = time.monotonic()
+    with pytest.raises(ExpressionError):
+        evaluate(text, {"inputs": {"list": list(range(900)), "text": "a" * 5_000}})
+    assert time.monotonic() - began < 5
+
+
+def test_a_large_value_is_passed_on_whole():
+    rows = list(range(200_000))
+    assert evaluate("steps.list.output", {"steps": {"list": {"output": rows}}}) is rows
+    with pytest.raises(ExpressionError, match="more than 1,000 values"):
+        evaluate("steps.list.output.map(x, x)", {"steps": {"list": {"output": rows}}})
+
+
+def test_texts_hold_expressions():
+    assert expressions_in("/${{ inputs.day }}/${secret:key}") == [" inputs.day "]
+    assert (
+        interpolate("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN)
+        == "2026-01-31 ${HOME} [1, 2]"
+    )
+    assert "".join(url_pieces_of("/runs/${{ item }}", {"item": "../a?b"})) == "/runs/..%2Fa%3Fb"
+
+
+@given(plain, st.text())
+def test_values_stay_values_within_json(value, text):
+    known = {"item": value, "inputs": {"text": text}}
+    body = '{"a": ${{ item }}, "b\\\\": "it says \\"${{ inputs.text }}\\"", "c": [${{ item }}]}'
+    assert json.loads("".join(json_pieces_of(body, known))) == {
+        "a": value,
+        "b\\": f'it says "{text}"',
+        "c": [value],
+    }
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("steps.a.output.day + '-' + item", "mon-k"),
+        ("steps.a.output.ids[index] + steps.a.output.ids[0]", 5),
+        ("steps['a'].output.names[item].size()", 2),
+        ("steps.a.output.names.size() + size(steps.a.output.names.k)", 4),
+        ("has(steps.a.output.day) && !has(steps.a.output.week) && !has(steps.b)", True),
+        ("['j'].map(item, steps.a.output.names[item])", ["c"]),
+        ("'j' in steps.a.output.names", True),
+    ],
+)
+def test_an_expression_copies_only_the_values_that_it_refers_to(text, value):
+    output = {"day": "mon", "ids": range(200_000), "names": {"k": "ab", "j": "c"}}
+    steps = {"a": {"output": output | {"ids": list(output["ids"])}}}
+    assert evaluate(text, {"steps": steps, "item": "k", "index": 5}) == value

@@ -1,0 +1,98 @@
+"""Webhooks: signatures as their senders document them, and the event that each request is."""
+
+from __future__ import annotations
+
+import hmac
+
+import pytest
+
+from engine.core.errors import InvalidDocument
+from engine.model.events.hooks import SENDERS, Hook, SenderName, challenge_of, hook_event
+
+SECOND = 1_000_000
+NOW = 1_614_265_330 * SECOND
+GITHUB = "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"
+STANDARD = {
+    "webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek",
+    "webhook-timestamp": "1614265330",
+    "webhook-signature": "v1,other v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
+}
+KEY = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+TEST = b'{"test": 2432232314}'
+
+
+def stripe(secret: str, at: int, body: bytes) -> dict[str, str]:
+    own = hmac.digest(secret.encode(), f"{at}.".encode() + body, "sha256").hex()
+    return {"stripe-signature": f"t={at},v1=00,v1={own},v0=1"}
+
+
+SIGNED: list[tuple[SenderName, str, dict[str, str], bytes]] = [
+    (
+        "github",
+        "It's a Secret to Everybody",
+        {"x-hub-signature-256": f"sha256={GITHUB}"},
+        b"Hello, World!",
+    ),
+    ("standard", KEY, STANDARD, TEST),
+    ("gitlab", KEY, STANDARD, TEST),
+    ("gitlab", "token", {"x-gitlab-token": "token"}, b"{}"),
+    ("stripe", "whsec_a", stripe("whsec_a", 1_614_265_330, b"{}"), b"{}"),
+    ("token", "s", {"authorization": "Bearer s"}, b"{}"),
+]
+
+
+@pytest.mark.parametrize(("sender", "secret", "headers", "body"), SIGNED)
+def test_what_is_signed_passes_and_nothing_else(
+    sender: SenderName, secret: str, headers: dict[str, str], body: bytes
+) -> None:
+    is_signed = SENDERS[sender].is_signed
+    assert is_signed(secret, Hook(headers, body), NOW)
+    assert not is_signed(secret + "x", Hook(headers, body), NOW)
+    assert not is_signed(secret, Hook({}, body), NOW)
+    if sender != "token" and "x-gitlab-token" not in headers:
+        assert not is_signed(secret, Hook(headers, body + b" "), NOW)
+
+
+@pytest.mark.parametrize(("sender", "secret", "headers", "body"), [SIGNED[1], SIGNED[4]])
+def test_a_signature_with_a_time_is_not_good_for_ever(
+    sender: SenderName, secret: str, headers: dict[str, str], body: bytes
+) -> None:
+    hook = Hook(headers, body)
+    assert SENDERS[sender].is_signed(secret, hook, NOW + 299 * SECOND)
+    assert not SENDERS[sender].is_signed(secret, hook, NOW + 301 * SECOND)
+    assert not SENDERS[sender].is_signed(secret, hook, NOW - 301 * SECOND)
+
+
+def test_a_request_says_which_event_it_is() -> None:
+    github = {"x-github-delivery": "72d3162e", "x-github-event": "issues"}
+    said = hook_event("github", Hook(github, b'{"action": "opened"}'))
+    assert said == {
+        "source": "github",
+        "type": "issues.opened",
+        "data": {"action": "opened"},
+        "id": "72d3162e",
+    }
+    form = github | {"content-type": "application/x-www-form-urlencoded"}
+    said = hook_event("github", Hook(form, b"payload=%7B%22ref%22%3A%22main%22%7D"))
+    assert said is not None
+    assert (said["type"], said["data"]) == ("issues", {"ref": "main"})
+    body = b'{"object_kind": "merge_request", "object_attributes": {"action": "merge"}}'
+    said = hook_event("gitlab", Hook({"idempotency-key": "1"}, body))
+    assert said is not None
+    assert (said["type"], said["id"]) == ("merge_request.merge", "1")
+    said = hook_event("stripe", Hook({}, b'{"id": "evt_1", "type": "charge.succeeded"}'))
+    assert said is not None
+    assert (said["type"], said["id"]) == ("charge.succeeded", "evt_1")
+
+
+def test_a_ping_is_no_event_and_text_is_none_either() -> None:
+    assert hook_event("github", Hook({"x-github-event": "ping"}, b"{}")) is None
+    with pytest.raises(InvalidDocument, match="is not JSON"):
+        hook_event("stripe", Hook({}, b"hello"))
+
+
+def test_a_body_that_is_nested_too_deeply_is_no_event_and_asks_nothing() -> None:
+    deep = b'{"type": "url_verification", "a": ' + b"[" * 100_000 + b"]" * 100_000 + b"}"
+    assert challenge_of(Hook({}, deep)) == ""
+    with pytest.raises(InvalidDocument, match="nested too deeply"):
+        hook_event("slack", Hook({}, deep))

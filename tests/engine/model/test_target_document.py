@@ -1,0 +1,77 @@
+"""What a job may say of its target, and how much."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import parse_job
+from engine.model.jobs.job import Job
+from tests.kit.jobs import known, spec
+
+MANY = {f"name-{k}": "x" for k in range(50_000)}
+
+
+def faults(stored: Job | None = None, **fields: Any) -> dict[str, str]:
+    webhook = {"url": "http://127.0.0.1:9/run", **fields.pop("webhook", {})}
+    document = {"name": "a", "schedule": "@daily", "webhook": webhook, **fields}
+    try:
+        parse_job(document, stored)
+    except InvalidDocument as error:
+        return {problem.field: problem.reason for problem in error.problems}
+    return {}
+
+
+@pytest.mark.parametrize(
+    ("fields", "fault"),
+    [
+        ({"tags": {"a": "x" * (15 << 20)}}, {"tags": "is longer than 65536 bytes"}),
+        ({"tags": {"x" * (1 << 20): "a"}}, {"tags": "is longer than 65536 bytes"}),
+        ({"tags": MANY}, {"tags": "has 50000 entries"}),
+        ({"webhook": {"headers": MANY}}, {"webhook.headers": "has 50000 entries"}),
+        (
+            {"webhook": {"headers": {"A": "x" * 70_000}}},
+            {"webhook.headers": "is longer than 65536 bytes"},
+        ),
+        (
+            {"webhook": {"success_codes": [200] * 50_000}},
+            {"webhook.success_codes": "has 50000 entries"},
+        ),
+        ({"tags": {f"team-{k}": "data" for k in range(200)}}, {}),
+        ({"webhook": {"headers": {"Authorization": "Bearer " + "x" * 16_000}}}, {}),
+        ({"webhook": {"auth": {"type": "bearer", "token": "x" * 16_000}}}, {}),
+    ],
+)
+def test_every_part_of_a_job_has_a_bound(fields: Any, fault: dict[str, str]) -> None:
+    assert faults(**fields) == fault
+
+
+def test_a_flood_of_unknown_fields_is_refused_in_few_words() -> None:
+    found = faults(**{f"field-{k}": 1 for k in range(50_000)})
+    assert len(found) == 21
+    assert found[""] == "has 50000 unknown fields"
+
+
+def test_what_was_stored_before_there_was_a_bound_can_be_edited() -> None:
+    stored = spec("a")
+    webhook = {"url": "http://127.0.0.1:9/run", "headers": {"Cookie": "x" * 70_000}}
+    large = known("job_a", type(stored)(name="a", schedule="@daily", tags=MANY))
+    assert faults(large, tags=MANY) == {}
+    assert faults(large, tags=MANY | {"one": "more"}) == {"tags": "has 50001 entries"}
+    assert list(faults(large, webhook=webhook)) == ["webhook.headers"]
+
+
+@pytest.mark.parametrize(
+    ("url", "fault"),
+    [
+        ("http://bücher.example/größe?name=Müller", ""),
+        ("http://straße..example/", "names no host"),
+        ("http://a\u2100b.example/", "is not a URL"),
+    ],
+)
+def test_a_url_is_one_that_can_be_sent(url: str, fault: str) -> None:
+    found = faults(webhook={"url": url})
+    assert ("webhook.url" in found) == bool(fault)
+    assert fault in found.get("webhook.url", "")

@@ -1,0 +1,58 @@
+from __future__ import annotations
+
+import pytest
+
+from engine.scheduler.advance_plans import AHEAD_US, AdvancePlans
+from engine.scheduler.planner import Plan
+from engine.state.messages import Accepted, Committed, Event
+from engine.state.messages.calendars import CalendarDeleted
+from engine.state.messages.executions import StartExecutions
+from engine.state.messages.findings import FindingsForgotten
+
+AT = 10 * AHEAD_US
+PLAN = Plan(StartExecutions(epoch=1))
+
+
+def committed(*events: Event) -> Committed:
+    return Committed(
+        index=1, at=0, actor="", kind="", target="", events=events, result=Accepted(value=None)
+    )
+
+
+@pytest.fixture
+def ahead() -> AdvancePlans:
+    made = AdvancePlans()
+    made.add(AT, ["job_1"], PLAN)
+    return made
+
+
+def test_only_what_is_near_is_planned_and_one_moment_at_a_time(ahead: AdvancePlans) -> None:
+    assert not AdvancePlans().takes(AT, AT - AHEAD_US - 1)
+    assert AdvancePlans().takes(AT, AT - AHEAD_US)
+    assert not AdvancePlans().takes(AT, AT)
+    assert ahead.takes(AT, AT - 1)
+    assert not ahead.takes(AT + 1, AT - 1)
+
+
+def test_a_plan_is_handed_out_once_when_its_moment_has_come(ahead: AdvancePlans) -> None:
+    assert ahead.pop(AT - 1) == []
+    assert ahead.pop(AT) == [(["job_1"], PLAN)]
+    assert ahead.pop(AT) == []
+    assert ahead.at is None
+
+
+def test_the_first_plan_of_several_is_handed_out_alone(ahead: AdvancePlans) -> None:
+    ahead.add(AT, ["job_2"], PLAN)
+    ahead.add(AT, ["job_3"], PLAN)
+    assert ahead.pop(AT) == [(["job_1"], PLAN)]
+    assert ahead.is_due(AT)
+    assert ahead.pop(AT) == [(["job_2"], PLAN), (["job_3"], PLAN)]
+    assert not ahead.is_due(AT)
+
+
+def test_a_change_of_what_a_plan_rests_on_ends_it(ahead: AdvancePlans) -> None:
+    assert not ahead.is_changed_by(committed(FindingsForgotten(before_us=1)))
+    assert ahead.is_changed_by(committed(CalendarDeleted(name="bank")))
+    ahead.drop()
+    assert not ahead.takes(AT, AT - 1), "or edits one after the other would have it planned anew"
+    assert ahead.takes(AT + 1, AT - 1)

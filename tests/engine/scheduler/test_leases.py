@@ -1,0 +1,99 @@
+"""The leader asks targets that work on, and gives up what is overdue."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from engine.core.clock import SECOND_US
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease
+from engine.scheduler.leases import POLL_RETRY_US, LeaseMonitor
+from engine.state.messages.executions import RecordExecutions, TriggerJob
+from engine.state.messages.jobs import CreateJobs
+from engine.state.messages.pings import Ping, RecordPings, Signal
+from tests.kit.door import Door
+from tests.kit.jobs import new_job
+
+
+class Hands:
+    """A clock that tests move, and what was asked."""
+
+    def __init__(self, door: Door):
+        self.door = door
+        self.ahead_us = 0
+        self.asked: list[str] = []
+        self.leases = LeaseMonitor("n1", door.store, self, level=lambda: 3, ask=self.ask)
+
+    def now_us(self) -> int:
+        return self.door.store.now_us()
+
+    def monotonic_us(self) -> int:
+        return self.ahead_us
+
+    def ask(self, executions: list[Execution]) -> None:
+        self.asked += [one.id for one in executions]
+
+
+@pytest.fixture
+def door(tmp_path: Path) -> Iterator[Door]:
+    door = Door(tmp_path)
+    door.start()
+    door.store.apply(CreateJobs(jobs=(new_job("a", retry_policy={"max_attempts": 1}),)))
+    door.store.apply(TriggerJob(job_id="job_a", execution_id="exe_1"))
+    door.begin("exe_1")
+    yield door
+    door.stop()
+
+
+def accept(door: Door, **lease: int | str) -> None:
+    now = door.store.now_us()
+    result = AttemptResult(
+        execution_id="exe_1",
+        attempt=1,
+        outcome=AttemptOutcome.SUCCESS,
+        started_us=now,
+        finished_us=now,
+        lease=Lease(heard_us=now, **{"until_us": now + 60 * SECOND_US} | lease),  # type: ignore[arg-type]
+    )
+    door.store.apply(RecordExecutions(results=(result,)))
+
+
+async def test_a_status_is_asked_when_it_is_due_and_once(door: Door) -> None:
+    hands = Hands(door)
+    await hands.leases.look()
+    assert hands.asked == [], "its dispatcher has it"
+    accept(door, status_url="sealed", ask_us=door.store.now_us() + 3600 * SECOND_US)
+    await hands.leases.look()
+    assert hands.asked == []
+    accept(door, status_url="sealed", ask_us=1)
+    for _ in range(3):
+        await hands.leases.look()
+    assert hands.asked == ["exe_1"]
+    hands.ahead_us += POLL_RETRY_US
+    await hands.leases.look()
+    assert hands.asked == ["exe_1"] * 2, "nobody heard the answer"
+    accept(door, status_url="sealed", ask_us=2)
+    await hands.leases.look()
+    assert hands.asked == ["exe_1"] * 3
+
+
+async def test_what_is_overdue_is_ended(door: Door) -> None:
+    accept(door, until_us=1)
+    await Hands(door).leases.look()
+    assert door.store.view.execution("exe_1") is None
+
+
+async def test_a_run_elsewhere_whose_end_nobody_reports_is_ended(door: Door) -> None:
+    dispatch = {"type": "heartbeat", "heartbeat": {"longest": "1m"}}
+    door.store.apply(CreateJobs(jobs=(new_job("b", webhook=None, dispatch=dispatch),)))
+    now = door.store.now_us()
+    for name, ago_us in (("exe_2", 50 * SECOND_US), ("exe_3", 70 * SECOND_US)):
+        start = Ping(
+            job_id="job_b", execution_id=name, run=name, signal=Signal.START, at_us=now - ago_us
+        )
+        door.store.apply(RecordPings(pings=(start,)))
+    await Hands(door).leases.look()
+    view = door.store.view
+    assert [one.id for one in view.open_executions("job_b")] == ["exe_2"]

@@ -1,0 +1,69 @@
+"""What a target asks for after a failure, as the cluster agrees on it."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec import structs
+
+from engine.model.jobs.document import execution_document
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
+from engine.state.entry import Entry
+from engine.state.machine import apply
+from engine.state.messages import Event
+from engine.state.messages.executions import ExecutionEnded, RecordExecutions
+from tests.engine.state.test_executions import fire, lead, result
+from tests.kit.jobs import SECOND, Log, new_job
+
+
+def after(
+    retry_after_us: int | None, level: int = 3, **fields: object
+) -> tuple[list[Execution], tuple[Event, ...]]:
+    """The open executions after a failed attempt, and what came of it."""
+    log = Log().with_jobs(new_job(**fields))
+    [execution] = fire(log, lead(log))
+    refused: AttemptResult = result(execution, AttemptOutcome.FAILED)
+    refused = structs.replace(refused, retry_after_us=retry_after_us)
+    entry = Entry(
+        at=0, actor="n1", request_id="", command=RecordExecutions(results=(refused,)), level=level
+    )
+    committed = apply(log.state, log.index + 1, entry)
+    return list(log.state.executions.values()), committed.events
+
+
+@pytest.mark.parametrize(
+    ("asked_s", "fields", "least_s"),
+    [
+        (8, {}, 8),
+        (86_400, {}, 300),
+        (86_400, {"timeout": "20m"}, 1200),
+        (3600, {"retry_policy": {"initial_interval": "1s", "max_interval": "2h"}}, 3600),
+        (0, {}, 0.5),
+    ],
+)
+def test_the_next_attempt_waits_as_its_target_asks_within_the_job_s_time(
+    asked_s: int, fields: dict[str, object], least_s: float
+) -> None:
+    [[execution], _] = after(asked_s * SECOND, **fields)
+    waits_us = execution.due_us - 11 * SECOND
+    assert least_s * SECOND <= waits_us <= max(1.1 * least_s, 1) * SECOND
+
+
+def test_a_waiting_execution_says_until_when() -> None:
+    [[execution], _] = after(8 * SECOND)
+    reason = execution_document(execution, None)["reason"]
+    assert reason == "waits for its next attempt, due at 1970-01-01T00:00:19Z"
+
+
+def test_an_answer_that_will_not_change_is_the_last_one() -> None:
+    left, events = after(None)
+    assert not left
+    end = events[-1]
+    assert isinstance(end, ExecutionEnded)
+    assert end.status == "failed"
+    assert end.reason.startswith("its attempt failed, the last with: HTTP 503; not tried again")
+
+
+@pytest.mark.parametrize("asked_us", [None, 60 * SECOND])
+def test_entries_of_older_logs_are_decided_as_they_were(asked_us: int | None) -> None:
+    [[execution], _] = after(asked_us, level=1)
+    assert execution.due_us - 11 * SECOND < SECOND

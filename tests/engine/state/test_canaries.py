@@ -1,0 +1,121 @@
+"""A new version that takes a share of a job's runs: what it may change, and how that ends."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from engine.model.jobs.canary import CanaryRule
+from engine.state.messages.canaries import CanaryEnded, EndCanary, RaiseCanary
+from engine.state.messages.cluster import ClaimLeadership
+from engine.state.messages.executions import Fire, StartExecutions, TriggerJob
+from engine.state.messages.jobs import DeleteJob, UpdateJob
+from tests.kit.jobs import SECOND, Log, new_job, spec
+
+JOB = "job_backup"
+ELSEWHERE = {"url": "http://127.0.0.1:9/new"}
+
+
+def trying(*steps: int, **fields: Any) -> UpdateJob:
+    given: dict[str, Any] = {"concurrency": "allow", "webhook": ELSEWHERE, **fields}
+    changed = spec(**given)
+    return UpdateJob(
+        id=JOB, spec=changed, enabled=True, next_us=None, canary=CanaryRule(steps=steps or (50,))
+    )
+
+
+@pytest.fixture
+def log() -> Log:
+    log = Log().with_jobs(new_job(concurrency="allow"))
+    log.ok(ClaimLeadership(node="n1", nonce="n"))
+    return log
+
+
+def urls(log: Log) -> list[str]:
+    """What each open run is sent to, in the order in which they began."""
+    runs = log.state.executions.values()
+    return [log.state.sent_by(run).spec.url.rpartition("/")[2] for run in runs]
+
+
+def fire(log: Log, times: int) -> None:
+    for _ in range(times):
+        due = log.state.next_us[JOB]
+        log.now = max(log.now, due)
+        claim = Fire(JOB, 1, due, due + 10 * SECOND)
+        log.ok(StartExecutions(epoch=log.state.epoch, fires=(claim,)))
+
+
+def test_fires_are_shared_out_and_other_runs_are_not(log: Log) -> None:
+    log.ok(trying())
+    fire(log, 6)
+    assert urls(log) == ["new", "run", "new", "run", "new", "new"]
+    log.ok(TriggerJob(job_id=JOB, execution_id="exe_1"))
+    log.ok(TriggerJob(job_id=JOB, execution_id="exe_2", version=2))
+    assert urls(log)[-2:] == ["run", "new"]
+
+
+def test_the_share_rises_by_one_step_whoever_asks_twice(log: Log) -> None:
+    log.ok(trying(1, 99))
+    fire(log, 4)
+    assert urls(log) == ["new", "run", "run", "run"]
+    raised = RaiseCanary(job_id=JOB, version=2, step=1, reason="all went well")
+    log.ok(raised)
+    fire(log, 4)
+    assert urls(log)[4:] == ["new"] * 4
+    assert log.refused(raised).field == "step"
+    assert log.refused(RaiseCanary(job_id=JOB, version=2, step=2)).hint == "promote it"
+
+
+def test_a_promoted_version_takes_all_runs(log: Log) -> None:
+    log.ok(trying())
+    log.ok(EndCanary(job_id=JOB, version=2, is_promoted=True))
+    fire(log, 4)
+    assert set(urls(log)) == {"new"}
+    assert log.state.jobs[JOB].version == 2
+    assert not log.state.former
+
+
+def test_a_version_that_is_taken_back_leaves_a_new_one_like_the_old(log: Log) -> None:
+    log.ok(trying())
+    fire(log, 1)
+    ended = log.do(EndCanary(job_id=JOB, version=2, is_promoted=False, reason="it fails"))
+    assert isinstance(ended.events[0], CanaryEnded)
+    assert ended.events[0].said == "version 2 rolled back to version 1: it fails"
+    assert urls(log) == ["new"], "what it was sent by is still known"
+    fire(log, 2)
+    assert urls(log) == ["new", "run", "run"]
+    assert log.state.jobs[JOB].version == 3
+
+
+@pytest.mark.parametrize(
+    ("fields", "named"),
+    [
+        ({"schedule": "@every 20s"}, "schedule"),
+        ({"concurrency": "forbid"}, "concurrency"),
+        ({"window": "5s"}, "window"),
+        ({"dispatch": {"type": "heartbeat"}, "webhook": None}, "dispatch"),
+    ],
+)
+def test_what_both_versions_share_cannot_be_tried(
+    log: Log, fields: dict[str, object], named: str
+) -> None:
+    refusal = log.refused(trying(**fields))
+    assert refusal.field == named
+    assert not log.state.canaries
+
+
+def test_one_version_is_tried_at_a_time_and_only_it_can_be_ended(log: Log) -> None:
+    log.ok(trying())
+    assert log.refused(trying(timeout="7s")).field == "canary"
+    assert log.refused(EndCanary(job_id=JOB, version=1, is_promoted=True)).field == "version"
+    log.ok(EndCanary(job_id=JOB, version=2, is_promoted=True))
+    assert log.refused(EndCanary(job_id=JOB, version=2, is_promoted=True)).code == "CONFLICT"
+
+
+def test_a_deleted_job_leaves_no_version_behind(log: Log) -> None:
+    log.ok(trying())
+    fire(log, 3)
+    log.ok(DeleteJob(id=JOB))
+    assert not log.state.canaries
+    assert not log.state.former

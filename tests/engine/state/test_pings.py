@@ -1,0 +1,174 @@
+"""Runs elsewhere, as the machine makes them of pings."""
+
+from __future__ import annotations
+
+import threading
+from typing import Any
+
+import pytest
+
+from engine.core.ids import Instant, execution_id
+from engine.model.runs.execution import Status, Trigger
+from engine.scheduler.pings import assign_fire_time
+from engine.state.messages.executions import ExecutionEnded, RecoverExecutions
+from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.pings import Ping, RecordPings, Signal
+from engine.state.view import View
+from tests.engine.state.test_executions import lead
+from tests.kit.jobs import SECOND, Log, new_job, spec
+
+HOUR = 3_600 * SECOND
+MINUTE = 60 * SECOND
+
+
+def elsewhere(schedule: str = "0 * * * *", next_us: Instant = HOUR, **options: Any) -> Log:
+    dispatch = {"type": "heartbeat", "heartbeat": options}
+    job = new_job("a", next_us=next_us, schedule=schedule, webhook=None, dispatch=dispatch)
+    log = Log().with_jobs(job)
+    lead(log)
+    return log
+
+
+def ping(log: Log, signal: Signal, at: Instant, **fields: Any) -> list[ExecutionEnded]:
+    """Send one as a node does; what ended by it."""
+    log.now = max(log.now, at)
+    view = View(log.state, threading.Lock())
+    given = {"execution_id": f"exe_{at}"} | fields
+    sent = Ping(job_id="job_a", signal=signal, at_us=at, **given)
+    log.ok(RecordPings(pings=(assign_fire_time(view, log.state.jobs["job_a"], sent),)))
+    return [one for one in log.committed[-1].events if isinstance(one, ExecutionEnded)]
+
+
+def test_a_run_from_its_start_to_its_end() -> None:
+    log = elsewhere()
+    assert ping(log, Signal.START, HOUR + 3 * SECOND, source="10.0.0.7") == []
+    assert log.state.next_us["job_a"] == 2 * HOUR
+    ping(log, Signal.LOG, HOUR + 4 * SECOND, text="half")
+    (ended,) = ping(log, Signal.SUCCESS, HOUR + 9 * SECOND, text="done")
+    run = ended.execution
+    assert run.id == execution_id("job_a", 1, HOUR)
+    assert (ended.status, run.trigger, run.node) == (Status.SUCCESS, Trigger.SCHEDULE, "10.0.0.7")
+    assert ended.completed_us - run.started_us == 6 * SECOND
+    assert ended.result is not None
+    assert ended.result.response == "half\ndone"
+    assert log.state.executions == {}
+
+
+def test_an_end_alone_is_a_run_of_unknown_length() -> None:
+    log = elsewhere()
+    (ended,) = ping(log, Signal.FAIL, HOUR + MINUTE, exit_status=2)
+    assert (ended.status, ended.execution.started_us) == (Status.FAILED, 0)
+    assert ended.result is not None
+    assert ended.result.error == "exit status 2"
+    assert log.state.last_runs["job_a"].failures == 1
+
+
+@pytest.mark.parametrize(
+    ("at", "fire"),
+    [
+        (HOUR - 2 * SECOND, HOUR),  # its clock is ahead
+        (HOUR + 59 * MINUTE, HOUR),
+        (2 * HOUR + MINUTE, 2 * HOUR),  # and that of one o'clock never came
+        (30 * MINUTE, None),  # somebody tried it by hand
+    ],
+)
+def test_which_fire_time_a_run_answers(at: Instant, fire: Instant | None) -> None:
+    log = elsewhere()
+    (ended,) = ping(log, Signal.SUCCESS, at)
+    run = ended.execution
+    expected = (Trigger.SCHEDULE, fire) if fire else (Trigger.EVENT, at)
+    assert (run.trigger, run.scheduled_us) == expected
+    assert log.state.next_us["job_a"] == (fire + HOUR if fire else HOUR)
+
+
+def test_a_period_counts_from_the_run_before() -> None:
+    log = elsewhere("@every 1h")
+    (ended,) = ping(log, Signal.SUCCESS, 40 * MINUTE)
+    assert ended.execution.scheduled_us == 40 * MINUTE
+    assert log.state.next_us["job_a"] == 100 * MINUTE
+
+
+def test_runs_that_overlap_are_told_apart_by_their_names() -> None:
+    log = elsewhere("* * * * *", MINUTE)
+    ping(log, Signal.START, MINUTE, run="x")
+    ping(log, Signal.START, 2 * MINUTE, run="y")
+    ping(log, Signal.START, 2 * MINUTE, run="y")  # sent again
+    assert len(log.state.executions) == 2
+    (ended,) = ping(log, Signal.SUCCESS, 3 * MINUTE, run="x")
+    assert ended.execution.scheduled_us == MINUTE
+
+
+def test_a_start_without_an_end_is_over_when_the_next_run_starts() -> None:
+    log = elsewhere("* * * * *", MINUTE)
+    ping(log, Signal.START, MINUTE)
+    (ended,) = ping(log, Signal.START, 2 * MINUTE)
+    assert ended.status is Status.FAILED
+    assert ended.result is not None
+    assert "nobody reported its end" in ended.result.error
+
+
+@pytest.mark.parametrize("schedule", ["0 * * * *", "@every 1h", "@manually"])
+def test_a_repeated_start_belongs_to_the_same_run(schedule: str) -> None:
+    log = elsewhere(schedule)
+    ping(log, Signal.START, HOUR)
+    assert ping(log, Signal.START, HOUR + 2 * SECOND) == []
+    (ended,) = ping(log, Signal.SUCCESS, HOUR + 3 * SECOND)
+    assert (ended.status, ended.execution.started_us) == (Status.SUCCESS, HOUR)
+    assert log.state.executions == {}
+
+
+def test_a_start_shortly_before_the_next_period_is_a_new_run() -> None:
+    log = elsewhere("@every 1h")
+    ping(log, Signal.START, HOUR)
+    (ended,) = ping(log, Signal.START, 2 * HOUR - MINUTE)
+    assert ended.status is Status.FAILED
+
+
+def test_a_run_that_ends_too_soon_has_failed() -> None:
+    log = elsewhere(shortest="10s")
+    ping(log, Signal.START, HOUR)
+    (ended,) = ping(log, Signal.SUCCESS, HOUR + 2 * SECOND)
+    assert ended.result is not None
+    assert (ended.status, ended.result.error) == (
+        Status.FAILED,
+        "it took 2s, and never takes less than 10s",
+    )
+
+
+def test_a_new_leader_does_not_lose_what_runs_elsewhere() -> None:
+    log = elsewhere()
+    ping(log, Signal.START, HOUR)
+    lead(log)
+    assert log.ok(RecoverExecutions(epoch=log.state.epoch)) == 0
+    (ended,) = ping(log, Signal.SUCCESS, HOUR + SECOND)
+    assert ended.status is Status.SUCCESS
+
+
+def test_pings_of_a_job_that_is_gone_change_nothing() -> None:
+    log = Log().with_jobs(new_job("a"))
+    stray = Ping(job_id="job_b", execution_id="exe_1", signal=Signal.START, at_us=0)
+    here = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.START, at_us=0)
+    assert log.ok(RecordPings(pings=(stray, here))) == 0
+    assert log.state.executions == {}
+
+
+def test_a_job_that_runs_here_by_now_is_not_blocked_by_a_run_elsewhere() -> None:
+    log = elsewhere()
+    ping(log, Signal.START, HOUR)
+    (run,) = log.state.executions.values()
+    here = spec("a", schedule="0 * * * *")
+    log.ok(UpdateJob(id="job_a", spec=here, enabled=True, next_us=2 * HOUR))
+    overdue = Ping(job_id="job_a", execution_id=run.id, signal=Signal.OVERDUE, at_us=HOUR + 1)
+    log.now += SECOND
+    log.ok(RecordPings(pings=(overdue,)))
+    assert log.state.open_by_job == {}
+
+
+def test_a_run_that_began_by_a_wrong_time_took_no_less_than_none() -> None:
+    log = elsewhere()
+    ping(log, Signal.START, 2 * HOUR)
+    end = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.SUCCESS, at_us=HOUR)
+    log.ok(RecordPings(pings=(end,)))
+    ended = log.committed[-1].events[-1]
+    assert isinstance(ended, ExecutionEnded)
+    assert ended.completed_us == ended.execution.started_us == HOUR

@@ -1,0 +1,136 @@
+"""Redrives: at a pace, under a fence, within their jobs' concurrency, and once each."""
+
+from __future__ import annotations
+
+import threading
+
+import pytest
+
+from engine.model.pause import Pause
+from engine.model.pause_document import parse_scope
+from engine.model.runs.execution import AttemptOutcome, Trigger
+from engine.model.runs.redrive import Redrive, RedriveState
+from engine.scheduler.redrives import plan_redrives
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
+from engine.state.messages.jobs import DeleteJob
+from engine.state.messages.pauses import PauseJobs
+from engine.state.messages.redrives import BeginRedrive, CancelRedrive, StartRedrive
+from engine.state.snapshot import decode_state, encode_state
+from engine.state.view import View
+from tests.engine.state.test_executions import lead, result
+from tests.kit.jobs import SECOND, Log, new_job
+
+NOW = 1000 * SECOND
+RUNS = (("exe_a", "job_a"), ("exe_b", "job_b"), ("exe_c", "job_b"), ("exe_d", "job_a"))
+
+
+def log_of(concurrency: str = "allow", every_us: int = SECOND) -> Log:
+    jobs = [
+        new_job(name, NOW * 2, concurrency=concurrency, retry_policy={"max_attempts": 1})
+        for name in "ab"
+    ]
+    log = Log().with_jobs(*jobs)
+    lead(log)
+    log.now = NOW
+    redrive = Redrive(
+        id="rdr_1", runs=RUNS, namespaces=("default",), total=len(RUNS), every_us=every_us
+    )
+    log.ok(StartRedrive(redrive=redrive))
+    return log
+
+
+def planned(log: Log) -> list[BeginRedrive]:
+    return plan_redrives(View(log.state, threading.Lock()), epoch=log.state.epoch, now=log.now)
+
+
+def begin(log: Log) -> list[str]:
+    """Begin what may be, and return the originals of what is open."""
+    for command in planned(log):
+        log.ok(command)
+    return [one.replay_of for one in log.state.executions.values()]
+
+
+def finish(log: Log) -> None:
+    for one in list(log.state.executions.values()):
+        start = Begin(one.id, one.attempt)
+        log.ok(StartExecutions(epoch=log.state.epoch, begins=(start,)))
+        log.ok(RecordExecutions(results=(result(one.id, AttemptOutcome.SUCCESS),)))
+
+
+def test_runs_are_sent_again_one_by_one_at_the_pace() -> None:
+    log = log_of()
+    assert begin(log) == begin(log) == ["exe_a"]
+    log.now += SECOND
+    assert begin(log) == ["exe_a", "exe_b"]
+    log.now += 60 * SECOND  # nobody led; what was missed is not made up for at once
+    assert begin(log) == ["exe_a", "exe_b", "exe_c", "exe_d"]
+    assert {one.trigger for one in log.state.executions.values()} == {Trigger.REPLAY}
+    redrive = log.state.redrives["rdr_1"]
+    assert (redrive.state, redrive.begun, redrive.runs) == (RedriveState.DONE, 4, ())
+    assert planned(log) == []
+
+
+def test_no_burst_follows_a_leader_that_was_away() -> None:
+    log = log_of(every_us=2 * SECOND)
+    log.now += 3600 * SECOND
+    assert len(begin(log)) == 2
+
+
+def test_a_job_that_does_not_overlap_has_one_at_a_time_and_holds_up_no_other() -> None:
+    log = log_of("forbid", every_us=1)
+    assert begin(log) == ["exe_a"]
+    log.now += SECOND
+    assert begin(log) == ["exe_a", "exe_b"]
+    log.now += SECOND
+    assert planned(log) == []
+    finish(log)
+    log.now += SECOND
+    assert begin(log) == ["exe_c", "exe_d"]
+
+
+def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
+    log = log_of()
+    [command] = planned(log)
+    assert (log.ok(command), log.ok(command)) == (1, 0)
+    lead(log, "n2")
+    assert log.refused(command).code == "NO_LEADER"
+
+
+def test_a_cancelled_one_begins_no_more() -> None:
+    log = log_of()
+    begin(log)
+    assert log.ok(CancelRedrive(id="rdr_1")) == log.ok(CancelRedrive(id="rdr_1"))
+    log.now += SECOND
+    assert planned(log) == []
+    assert log.state.redrives["rdr_1"].state is RedriveState.CANCELLED
+    assert log.refused(CancelRedrive(id="rdr_2")).code == "NOT_FOUND"
+
+
+def test_paused_jobs_wait_and_deleted_ones_are_left_out() -> None:
+    log = log_of(every_us=1)
+    pause = Pause(
+        id="pau_1", scope=parse_scope("job:job_b"), from_us=0, until_us=None, note="", by="ann"
+    )
+    log.ok(PauseJobs(pause=pause))
+    log.now += SECOND
+    assert begin(log) == ["exe_a", "exe_d"]
+    log.ok(DeleteJob(id="job_b"))
+    log.now += SECOND
+    begin(log)
+    redrive = log.state.redrives["rdr_1"]
+    assert (redrive.state, redrive.begun) == (RedriveState.DONE, 2)
+
+
+def test_a_snapshot_holds_it() -> None:
+    log = log_of()
+    begin(log)
+    assert decode_state(encode_state(log.state)).redrives == log.state.redrives
+
+
+@pytest.mark.parametrize("count", [20])
+def test_there_is_a_most_that_run_at_once(count: int) -> None:
+    log = log_of()
+    for number in range(2, count + 1):
+        other = Redrive(id=f"rdr_{number}", runs=RUNS, namespaces=(), total=4, every_us=1)
+        log.ok(StartRedrive(redrive=other))
+    assert "is the most" in log.refused(StartRedrive(redrive=other)).message

@@ -1,0 +1,241 @@
+"""Quotas and semaphores: who begins, who waits, and that nobody waits for ever."""
+
+from __future__ import annotations
+
+import random
+from typing import Any
+
+import pytest
+
+from engine.model.runs.execution import AttemptOutcome, Status
+from engine.state.messages.executions import (
+    Begin,
+    CancelExecution,
+    ExecutionAdded,
+    ExecutionEnded,
+    Fire,
+    FiresSkipped,
+    RecordExecutions,
+    RecoverExecutions,
+    StartExecutions,
+    TriggerJob,
+)
+from engine.state.messages.jobs import CreateJobs, DeleteJob, UpdateJob
+from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.slots import startable_queued_runs
+from engine.state.snapshot import decode_state, encode_state
+from tests.engine.state.test_executions import lead, result
+from tests.kit.jobs import SECOND, Log, new_job, spec
+
+MINUTE = 60 * SECOND
+
+
+def semaphore(name: str = "db", permits: int = 1) -> Draft:
+    return Draft(kind="semaphore", namespace="default", name=name, body={"permits": permits})
+
+
+def namespace(**quotas: int) -> Draft:
+    return Draft(kind="namespace", namespace="", name="default", body={"quotas": quotas})
+
+
+def log_with(*drafts: Draft, jobs: int = 3, **fields: Any) -> Log:
+    log = Log()
+    log.now = 10 * SECOND
+    log.ok(ApplyResources(save=drafts))
+    fields = {"concurrency": "allow", **fields}
+    return log.with_jobs(*(new_job(f"j{k}", **fields) for k in range(jobs)))
+
+
+def due(log: Log, epoch: int) -> list[str]:
+    """Claim all jobs' next fire times; those that begin."""
+    fires = tuple(
+        Fire(job, log.state.jobs[job].generation, at, at + 10 * SECOND)
+        for job, at in log.state.next_us.items()
+    )
+    return list(log.ok(StartExecutions(epoch=epoch, fires=fires)))
+
+
+def begin_next(log: Log, epoch: int) -> list[str]:
+    """What the leader does with those in line."""
+    begins = tuple(Begin(one.id, one.attempt) for one in startable_queued_runs(log.state, 100))
+    return list(log.ok(StartExecutions(epoch=epoch, begins=begins))) if begins else []
+
+
+def end(log: Log, execution: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> None:
+    attempt = log.state.executions[execution].attempt
+    log.ok(RecordExecutions(results=(result(execution, outcome, attempt),)))
+
+
+def waiting(log: Log) -> list[str]:
+    return [one.id for one in log.state.executions.values() if one.in_line]
+
+
+@pytest.mark.parametrize("bound", [semaphore(permits=2), namespace(max_concurrent_jobs=2)])
+def test_what_has_no_place_waits_in_line_and_begins_in_its_order(bound: Draft) -> None:
+    log = log_with(bound, jobs=4, semaphores=["db"] if bound.kind == "semaphore" else [])
+    epoch = lead(log)
+    first = due(log, epoch)
+    third, fourth = waiting(log)
+    assert len(first) == 2
+    assert begin_next(log, epoch) == []
+    end(log, first[1])
+    assert begin_next(log, epoch) == [third]
+    log.ok(CancelExecution(id=first[0]))
+    assert begin_next(log, epoch) == [fourth]
+    end(log, third)
+    (ended,) = [e for e in log.committed[-1].events if isinstance(e, ExecutionEnded)]
+    assert ended.reason.startswith("waited for ")
+    end(log, fourth)
+    assert (log.state.shares.holders, log.state.shares.lines) == ({}, {})
+
+
+def test_a_job_that_does_not_wait_is_skipped_with_the_reason() -> None:
+    log = log_with(semaphore(), jobs=2, semaphores=["db"], on_full="skip")
+    assert len(due(log, lead(log))) == 1
+    (skip,) = [e for e in log.committed[-1].events if isinstance(e, FiresSkipped)]
+    assert skip.reason == "no room: it would have waited for the semaphore default/db"
+
+
+def test_a_run_keeps_its_permit_between_attempts_and_when_its_node_dies() -> None:
+    log = log_with(semaphore(), jobs=2, semaphores=["db"])
+    epoch = lead(log)
+    (run,) = due(log, epoch)
+    end(log, run, AttemptOutcome.FAILED)
+    assert log.state.executions[run].status is Status.PENDING
+    assert begin_next(log, epoch) == []
+    log.ok(StartExecutions(epoch=epoch, begins=(Begin(run, 2),)))
+    later = lead(log, "n2")
+    log.ok(RecoverExecutions(epoch=later))
+    assert begin_next(log, later) == []
+    assert log.ok(StartExecutions(epoch=later, begins=(Begin(run, 3),))) == [run]
+    end(log, run)
+    assert len(begin_next(log, later)) == 1
+
+
+def test_who_comes_anew_passes_nobody_in_line() -> None:
+    log = log_with(semaphore(), jobs=2, semaphores=["db"])
+    epoch = lead(log)
+    (run,) = due(log, epoch)
+    (first,) = waiting(log)
+    log.ok(TriggerJob(job_id="job_j0", execution_id="exe_new"))
+    end(log, run)
+    assert log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_new", 1),))) == []
+    assert waiting(log) == [first, "exe_new"]
+    assert begin_next(log, epoch) == [first]
+
+
+def test_who_waits_for_a_semaphore_keeps_no_place_of_its_namespace() -> None:
+    log = log_with(semaphore(), namespace(max_concurrent_jobs=2), jobs=3, semaphores=["db"])
+    log.with_jobs(new_job("free"))
+    assert len(due(log, lead(log))) == 2
+
+
+def test_a_minute_begins_so_many_and_the_rest_has_its_own() -> None:
+    log = log_with(namespace(max_executions_per_minute=2), jobs=5)
+    epoch = lead(log)
+    assert len(due(log, epoch)) == 2
+    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    assert late == [MINUTE, MINUTE, 2 * MINUTE]
+    log.ok(ApplyResources(save=(namespace(max_executions_per_minute=100),)))
+    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    assert late == [MINUTE] * 3
+    log.ok(ApplyResources(save=(namespace(),)))
+    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    assert late == [log.now] * 3
+
+
+def test_jobs_beyond_the_quota_are_refused_with_what_is_left() -> None:
+    log = log_with(namespace(max_jobs=4))
+    refused = log.refused(CreateJobs(jobs=(new_job("a"), new_job("b"))))
+    assert (refused.code, refused.field) == ("QUOTA_EXCEEDED", "namespace")
+    assert "has a quota of 4 jobs and already has 3: 1 left" in refused.message
+    log.with_jobs(new_job("a"), new_job("b", namespace="other"))
+    move = UpdateJob(id="job_b", spec=spec("b"), enabled=False, next_us=None)
+    assert log.refused(move).code == "QUOTA_EXCEEDED"
+
+
+def test_a_quota_counts_what_runs_already() -> None:
+    log = log_with(semaphore(), jobs=3)
+    epoch = lead(log)
+    running = due(log, epoch)
+    log.ok(ApplyResources(save=(namespace(max_concurrent_jobs=2),)))
+    log.ok(TriggerJob(job_id="job_j0", execution_id="exe_new"))
+    begin = StartExecutions(epoch=epoch, begins=(Begin("exe_new", 1),))
+    assert log.ok(begin) == []
+    end(log, running[0])
+    assert begin_next(log, epoch) == []
+    end(log, running[1])
+    assert begin_next(log, epoch) == ["exe_new"]
+
+
+def test_an_edit_lets_go_who_waits_for_what_is_not_needed_any_more() -> None:
+    log = log_with(semaphore(), jobs=2, semaphores=["db"])
+    epoch = lead(log)
+    due(log, epoch)
+    (second,) = waiting(log)
+    log.ok(UpdateJob(id="job_j1", spec=spec("j1"), enabled=True, next_us=20 * SECOND))
+    assert waiting(log) == []
+    assert log.ok(StartExecutions(epoch=epoch, begins=(Begin(second, 1),))) == [second]
+
+
+def test_what_is_named_or_lived_in_stays() -> None:
+    log = log_with(semaphore(), namespace(), jobs=1, semaphores=["db"])
+    for key in ("semaphore/default/db", "namespace//default"):
+        assert log.refused(ApplyResources(delete=(key,))).code == "CONFLICT"
+    refused = log.refused(CreateJobs(jobs=(new_job("x", semaphores=["none"]),)))
+    assert "there is no semaphore default/none" in refused.message
+    log.ok(DeleteJob(id="job_j0"))
+    log.ok(ApplyResources(delete=("semaphore/default/db", "namespace//default")))
+
+
+def test_whatever_happens_nobody_has_too_much_and_all_have_their_turn() -> None:
+    for seed in range(60):
+        rng = random.Random(seed)
+        permits = {name: rng.randint(1, 3) for name in "abc"}
+        most = rng.randint(1, 4)
+        drafts = [semaphore(name, count) for name, count in permits.items()]
+        log = Log()
+        log.now = SECOND
+        log.ok(ApplyResources(save=(*drafts, namespace(max_concurrent_jobs=most))))
+        jobs = [
+            new_job(f"j{k}", concurrency="allow", semaphores=rng.sample("abc", rng.randint(0, 3)))
+            for k in range(6)
+        ]
+        log.with_jobs(*jobs)
+        epoch = lead(log)
+        asked = 0
+        for step in range(300):
+            if step < 200 and rng.random() < 0.5:
+                asked += 1
+                name = f"exe_{asked}"
+                log.ok(TriggerJob(job_id=rng.choice(jobs).id, execution_id=name))
+                log.ok(StartExecutions(epoch=epoch, begins=(Begin(name, 1),)))
+            running = [k for k, one in log.state.executions.items() if one.started_us]
+            if running and rng.random() < 0.6:
+                log.ok(CancelExecution(id=rng.choice(running)))
+            log.now += 1
+            begin_next(log, epoch)
+            _holds(log, permits, most)
+        while log.state.executions:
+            running = [k for k, one in log.state.executions.items() if one.started_us]
+            assert running, f"seed {seed}: {waiting(log)} wait for ever"
+            log.ok(CancelExecution(id=running[0]))
+            begin_next(log, epoch)
+        assert decode_state(encode_state(log.state)) == log.state
+
+
+def _holds(log: Log, permits: dict[str, int], most: int) -> None:
+    runs = [one for one in log.state.executions.values() if one.started_us]
+    assert len(runs) <= most
+    for name, count in permits.items():
+        users = [
+            one for one in runs if f"default/{name}" in log.state.jobs[one.job_id].spec.semaphores
+        ]
+        assert len(users) <= count
+
+
+def test_a_waiting_claim_is_told_as_such() -> None:
+    log = log_with(semaphore(), jobs=2, semaphores=["db"])
+    due(log, lead(log))
+    (added,) = [e for e in log.committed[-1].events if isinstance(e, ExecutionAdded)]
+    assert (added.claimed, added.execution.waited) == (True, "the semaphore default/db")

@@ -1,0 +1,211 @@
+"""A run waits for one thing at a time, whatever is changed meanwhile, and begins in the end."""
+
+from __future__ import annotations
+
+import random
+from typing import Any
+
+import pytest
+
+from engine.model.jobs.job import JobSpec
+from engine.model.runs.execution import AttemptOutcome, Status
+from engine.state.messages.executions import (
+    Begin,
+    CancelExecution,
+    FiresSkipped,
+    RecordExecutions,
+    StartExecutions,
+    TriggerJob,
+)
+from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.resources import ApplyResources
+from engine.state.messages.targets import GiveUpRuns
+from engine.state.messages.workers import ReportAttempts
+from engine.state.slots import queue_keys, startable_queued_runs
+from engine.state.snapshot import decode_state, encode_state
+from tests.engine.state.test_executions import fire, lead, result
+from tests.engine.state.test_shares import namespace, semaphore
+from tests.engine.state.test_targets import put_off
+from tests.engine.state.test_workers import claim, join
+from tests.kit.jobs import SECOND, Log, new_job, spec
+
+MINUTE = 60 * SECOND
+
+
+def wanted(name: str, host: str = "", **fields: Any) -> JobSpec:
+    """A job that calls a URL, or with a `host` runs a command there."""
+    if host:
+        command = {"run": "true", "labels": {"host": host}}
+        fields |= {"webhook": None, "dispatch": {"type": "command", "command": command}}
+    return spec(name, **{"concurrency": "allow"} | fields)
+
+
+def edit(log: Log, to: JobSpec) -> None:
+    job = f"job_{to.name}"
+    log.ok(UpdateJob(id=job, spec=to, enabled=True, next_us=log.state.next_us.get(job)))
+
+
+def begin(log: Log, run: str) -> list[str]:
+    attempt = log.state.executions[run].attempt
+    return list(log.ok(StartExecutions(epoch=log.state.epoch, begins=(Begin(run, attempt),))))
+
+
+@pytest.fixture
+def log() -> Log:
+    log = Log()
+    log.now = 10 * SECOND
+    log.ok(ApplyResources(save=(semaphore("db"), semaphore("press"))))
+    log.with_jobs(*(new_job(name, concurrency="allow") for name in "abc"))
+    lead(log)
+    return log
+
+
+def test_a_run_that_waits_for_its_target_goes_to_a_worker_once_its_job_does(log: Log) -> None:
+    (run,) = fire(log, log.state.epoch, job="job_a")
+    put_off(log, log.state.epoch, run)
+    edit(log, wanted("a", "db1"))
+    assert begin(log, run) == []
+    waits = log.state.executions[run]
+    assert (waits.awaits, waits.waits_for) == ("", "a worker with host=db1")
+    log.now += MINUTE
+    assert log.ok(GiveUpRuns(epoch=log.state.epoch, executions=(run,))) == 0
+    join(log)
+    assert claim(log) == [run]
+
+
+def test_who_leaves_a_line_begins_at_once_though_its_target_kept_it_before(log: Log) -> None:
+    edit(log, wanted("a", semaphores=["db"]))
+    edit(log, wanted("b", semaphores=["db"]))
+    (run,) = fire(log, log.state.epoch, job="job_a")
+    put_off(log, log.state.epoch, run)
+    fire(log, log.state.epoch, job="job_b")
+    begin(log, run)
+    assert log.state.executions[run].in_line
+    edit(log, wanted("a"))
+    free = log.state.executions[run]
+    assert (free.starts_at_due_time, free.due_us <= log.now) == (True, True)
+    assert begin(log, run) == [run]
+
+
+def test_an_edit_has_a_run_ask_for_other_permits_though_it_waits_for_its_worker(log: Log) -> None:
+    edit(log, wanted("a", "db1", semaphores=["db"]))
+    edit(log, wanted("b", semaphores=["db"]))
+    edit(log, wanted("c", semaphores=["press"]))
+    (other,) = fire(log, log.state.epoch, job="job_b")
+    fire(log, log.state.epoch, job="job_c")
+    fire(log, log.state.epoch, job="job_a")
+    run = list(log.state.executions)[-1]
+    join(log)
+    assert claim(log) == []
+    log.ok(RecordExecutions(results=(result(other, AttemptOutcome.SUCCESS),)))
+    begin(log, run)
+    assert log.state.executions[run].permits == ("semaphore/default/db",)
+    edit(log, wanted("a", "db1", semaphores=["press"]))
+    begin(log, run)
+    assert claim(log) == []
+    assert log.state.executions[run].waits_for == "the semaphore default/press"
+
+
+def test_a_run_that_waits_for_a_worker_has_had_its_minute(log: Log) -> None:
+    log.ok(ApplyResources(save=(namespace(max_executions_per_minute=3),)))
+    edit(log, wanted("a", "db1"))
+    fire(log, log.state.epoch, job="job_a")
+    (waits,) = log.state.executions.values()
+    minutes = dict(log.state.shares.minutes)
+    log.ok(ApplyResources(save=(namespace(max_executions_per_minute=4),)))
+    assert log.state.executions[waits.id] == waits
+    assert log.state.shares.minutes == minutes
+
+
+def test_a_skip_says_what_the_run_before_waits_for(log: Log) -> None:
+    log.ok(ApplyResources(save=(namespace(max_executions_per_minute=1),)))
+    edit(log, wanted("a", concurrency="forbid"))
+    fire(log, log.state.epoch, job="job_b")
+    for at in (10, 20):
+        fire(log, log.state.epoch, at * SECOND, job="job_a")
+    (skipped,) = log.committed[-1].events
+    assert isinstance(skipped, FiresSkipped)
+    assert "is still open, and waits for a minute with room" in skipped.reason
+
+
+# ---- whatever happens ----------------------------------------------------------------------------
+
+
+def _hold(log: Log) -> None:
+    """Each run waits for one thing at most, and stands where that is looked for."""
+    runs, shares = log.state.executions, log.state.shares
+    for one in runs.values():
+        waits = [one.in_line, bool(one.wants), bool(one.awaits), one.starts_at_due_time]
+        assert sum(waits) == (one.status is Status.PENDING), one
+    holders = {(key, one.id) for one in runs.values() if not one.in_line for key in one.permits}
+    lines = {
+        (key, one.id) for one in runs.values() if one.in_line for key in queue_keys(one.permits)
+    }
+    assert holders == {(key, run) for key, having in shares.holders.items() for run in having}
+    assert lines == {(key, run) for key, having in shares.lines.items() for run in having}
+
+
+def _lead(log: Log, *, are_open: bool) -> None:
+    """What a leader does: have those begin whose time, places or targets are there."""
+    runs = list(log.state.executions.values())
+    able = [one for one in runs if one.starts_at_due_time and one.due_us <= log.now]
+    able += startable_queued_runs(log.state, 100)
+    if not are_open:
+        able += [one for one in runs if one.awaits]
+    begins = tuple(Begin(one.id, one.attempt) for one in able)
+    log.ok(StartExecutions(epoch=log.state.epoch, begins=begins))
+
+
+def _end(log: Log, run: str, outcome: AttemptOutcome) -> None:
+    execution = log.state.executions[run]
+    ended = result(run, outcome, execution.attempt)
+    if execution.lease:
+        log.ok(ReportAttempts(worker=execution.lease.worker, results=(ended,)))
+    else:
+        log.ok(RecordExecutions(results=(ended,)))
+
+
+def _change(log: Log, rng: random.Random) -> None:
+    """Something that people do, or targets."""
+    runs, name = list(log.state.executions), rng.choice("abc")
+    does = rng.randrange(6)
+    if does == 0:
+        semaphores = rng.sample(["db", "press"], rng.randrange(3))
+        edit(log, wanted(name, rng.choice(["", "db1", "db2"]), semaphores=semaphores))
+    elif does == 1:
+        bounds = {"max_concurrent_jobs": 2, "max_executions_per_minute": 5}
+        kept = rng.sample(sorted(bounds), rng.randrange(3))
+        log.ok(ApplyResources(save=(namespace(**{key: bounds[key] for key in kept}),)))
+    elif does == 2 and runs:
+        log.ok(CancelExecution(id=rng.choice(runs)))
+    elif does == 3:
+        for one in list(log.state.executions.values()):
+            if one.status is Status.RUNNING and not one.lease:
+                put_off(log, log.state.epoch, one.id, one.attempt)
+    else:
+        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{log.index}"))
+
+
+def test_whatever_is_changed_a_run_waits_for_one_thing_and_begins_in_the_end(log: Log) -> None:
+    join(log, "w1", "host=db1", "host=db2")
+    before, index, now = list(encode_state(log.state)), log.index, log.now
+    for seed in range(20):
+        rng, log = random.Random(seed), Log()
+        log.state, log.index, log.now = decode_state(before), index, now
+        for turn in range(1, 400):
+            is_calm = turn > 80
+            if not is_calm:
+                _change(log, rng)
+            elif not log.state.executions:
+                break
+            _hold(log)
+            log.now += MINUTE if is_calm else SECOND
+            _lead(log, are_open=not is_calm and rng.random() < 0.5)
+            if is_calm or rng.random() < 0.3:
+                claim(log, turn=turn)
+            _hold(log)
+            for one in list(log.state.executions.values()):
+                if one.status is Status.RUNNING and (is_calm or rng.random() < 0.3):
+                    fails = not is_calm and rng.random() < 0.5
+                    _end(log, one.id, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
+        assert not log.state.executions, f"seed {seed}"

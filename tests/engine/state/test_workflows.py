@@ -1,0 +1,508 @@
+"""Workflows: what begins after what, whatever fails, and with what it is given."""
+
+import json
+from itertools import pairwise
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import parse_job
+from engine.model.runs.execution import Status, Trigger
+from engine.model.workflows.workflow_document import as_job
+from engine.state.entry import Entry
+from engine.state.machine import apply
+from engine.state.messages import Rejected
+from engine.state.messages.executions import CancelExecution, Lost
+from engine.state.messages.jobs import DeleteJob, UpdateJob
+from engine.state.messages.workers import EndLeases
+from engine.state.messages.workflows import AnswerStep
+from engine.state.snapshot import decode_state, encode_state
+from tests.kit.flows import Flows
+from tests.kit.jobs import SECOND
+
+HTTP = {"type": "http", "config": {"url": "http://h/run"}}
+JOIN = {"type": "join"}
+
+
+def http(body="", **fields):
+    return {
+        "type": "http",
+        "config": {"url": "http://h/run", "method": "POST", "body": body},
+        **fields,
+    }
+
+
+def failing(*names):
+    return Flows(lambda name, _run: None if name in names else "ok")
+
+
+def names(flows):
+    return [name for name, _ in flows.sent]
+
+
+def test_steps_follow_each_other():
+    flows = Flows()
+    flows.workflow(
+        {"a": HTTP, "b": HTTP, "c": JOIN, "d": HTTP}, "a -> b", "a -> c", "b -> c", "c -> d"
+    )
+    assert flows.run().status is Status.SUCCESS
+    assert names(flows) == ["a", "b", "d"]
+    assert not flows.state.flows
+    assert not flows.state.executions
+
+
+def test_a_failure_ends_what_follows_and_leaves_the_rest_alone():
+    flows = failing("a")
+    flows.workflow(
+        {"a": HTTP, "b": HTTP, "c": HTTP, "x": HTTP, "y": HTTP}, "a -> b", "b -> c", "x -> y"
+    )
+    end = flows.run()
+    assert end.status is Status.FAILED
+    assert "a: broke" in end.reason
+    assert sorted(names(flows)) == ["a", "x", "y"]
+
+
+@pytest.mark.parametrize(
+    ("edge", "broken", "sent", "status"),
+    [
+        ("a -> b: failure", ["a"], ["a", "b"], Status.SUCCESS),
+        ("a -> b: failure", [], ["a"], Status.SUCCESS),
+        ("a -> b: complete", ["a"], ["a", "b"], Status.FAILED),
+        ("a -> b: complete", [], ["a", "b"], Status.SUCCESS),
+    ],
+)
+def test_an_edge_says_after_which_end_it_leads_on(edge, broken, sent, status):
+    flows = failing(*broken)
+    flows.workflow({"a": HTTP, "b": HTTP}, edge)
+    assert flows.run().status is status
+    assert names(flows) == sent
+
+
+@pytest.mark.parametrize(
+    ("join", "broken", "begins"),
+    [
+        ("all_success", [], True),
+        ("all_success", ["a"], False),
+        ("any_success", ["a"], True),
+        ("any_success", ["a", "b"], False),
+        ("all_complete", ["a", "b"], True),
+        ("any_complete", ["a", "b"], True),
+    ],
+)
+def test_a_join_says_how_many_it_waits_for(join, broken, begins):
+    flows = failing(*broken)
+    flows.workflow({"a": HTTP, "b": HTTP, "c": {**HTTP, "condition": join}}, "a -> c", "b -> c")
+    flows.run()
+    assert ("c" in names(flows)) is begins
+    assert names(flows).count("c") <= 1
+
+
+def test_a_condition_chooses_a_way_and_they_meet_again():
+    flows = Flows(lambda name, _run: '{"rows": 3}' if name == "count" else "ok")
+    enough = {
+        "type": "condition",
+        "config": {"expression": "steps.count.output.rows > inputs.least"},
+    }
+    flows.workflow(
+        {"count": HTTP, "enough": enough, "load": HTTP, "skip": HTTP, "end": HTTP},
+        *("count -> enough", "enough -> load: true", "enough -> skip: false"),
+        *("load -> end", "skip -> end"),
+        inputs={"least": 2},
+    )
+    assert flows.run().status is Status.SUCCESS
+    assert names(flows) == ["count", "load", "end"]
+    flows.sent.clear()
+    flows.run(run="exe_2", inputs={"least": 5})
+    assert names(flows) == ["count", "skip", "end"]
+
+
+def test_outputs_and_inputs_are_handed_on():
+    seen = {}
+
+    def answer(name, run):
+        seen[name] = run.change.body if run.change else ""
+        return json.dumps({"files": ["a b", 'c"d']}) if name == "list" else "ok"
+
+    flows = Flows(answer)
+    flows.workflow(
+        {
+            "list": http('{"day": "${{ inputs.day }}"}'),
+            "made": {
+                "type": "transform",
+                "config": {"output": {"all": "${{ steps.list.output.files }}"}},
+            },
+            "load": http(
+                '{"first": "${{ steps.made.output.all[1] }}", "of": "${{ variables.bucket }}"}'
+            ),
+        },
+        *("list -> made", "made -> load"),
+        inputs={"day": "${{ run.scheduled_time }}"},
+        variables={"bucket": "raw-${{ inputs.day }}"},
+    )
+    flows.run(inputs={"day": "Monday"})
+    assert json.loads(seen["list"]) == {"day": "Monday"}
+    assert json.loads(seen["load"]) == {"first": 'c"d', "of": "raw-Monday"}
+
+
+def test_a_value_that_is_not_there_fails_its_step():
+    flows = Flows()
+    flows.workflow({"a": HTTP, "b": http("${{ steps.a.output.rows }}")}, "a -> b")
+    assert "b: steps.a.output has no rows" in flows.run().reason
+
+
+def test_a_step_runs_over_a_list_a_few_at_a_time():
+    most = 0
+
+    def answer(name, run):
+        nonlocal most
+        most = max(most, sum(one.part is not None for one in flows.state.executions.values()))
+        if name == "list":
+            return json.dumps(list(range(2_500)))
+        return None if run.change and run.change.body == "7" and run.attempt == 1 and fails else "1"
+
+    flows, fails = Flows(answer), True
+    load = http(
+        "${{ item }}", each="steps.list.output", parallel=40, retry_policy={"max_attempts": 1}
+    )
+    flows.workflow(
+        {"list": HTTP, "load": load, "sum": http("${{ steps.load.output }}")},
+        "list -> load",
+        "load -> sum",
+    )
+    end = flows.run()
+    assert "1 of 2,500 failed, the first at entry 7" in end.reason
+    assert names(flows).count("load") == 2_500
+    assert most <= 41
+    fails = False
+    assert flows.run(run="exe_2").status is Status.SUCCESS
+
+
+@pytest.mark.parametrize(
+    ("values", "reason"), [("[]", ""), ('"a"', "not a list"), ("{}", "not a list")]
+)
+def test_a_list_may_be_empty_and_must_be_one(values, reason):
+    flows = Flows(lambda _name, _run: values)
+    flows.workflow(
+        {"a": HTTP, "b": {**HTTP, "each": "steps.a.output"}, "c": HTTP}, "a -> b", "b -> c"
+    )
+    assert reason in flows.run().reason
+    assert names(flows) == (["a"] if reason else ["a", "c"])
+
+
+def test_another_try_goes_on_from_where_the_first_broke():
+    tries = []
+
+    def answer(name, _run):
+        tries.append(name)
+        return None if name == "b" and tries.count("b") < 2 else "ok"
+
+    flows = Flows(answer)
+    once = {**HTTP, "retry_policy": {"max_attempts": 1}}
+    flows.workflow(
+        {"a": HTTP, "b": once, "c": HTTP, "x": HTTP},
+        *("a -> b", "b -> c", "a -> x"),
+        retry_policy={"max_attempts": 2, "initial_interval": "1s"},
+    )
+    run = flows.begin()
+    flows.finish()
+    flows.now += 2 * SECOND
+    flows.finish()
+    assert flows.end(run).status is Status.SUCCESS
+    assert sorted(tries) == ["a", "b", "b", "c", "x"]
+
+
+def test_what_was_done_is_undone_latest_first():
+    flows = failing("c")
+    flows.workflow(
+        {
+            "a": HTTP,
+            "b": HTTP,
+            "c": HTTP,
+            "undo-a": {**HTTP, "compensates": "a"},
+            "undo-b": {**HTTP, "compensates": "b"},
+            "undo-c": {**HTTP, "compensates": "c"},
+        },
+        *("a -> b", "b -> c"),
+    )
+    assert flows.run().status is Status.FAILED
+    assert names(flows) == ["a", "b", "c", "undo-b", "undo-a"]
+    flows.answer = lambda _name, _run: "ok"
+    flows.sent.clear()
+    assert flows.run(run="exe_2").status is Status.SUCCESS
+    assert names(flows) == ["a", "b", "c"]
+
+
+def test_a_person_approves_or_does_not():
+    flows = Flows()
+    flows.workflow(
+        {"ask": {"type": "approval", "config": {"timeout": "1h"}}, "b": HTTP}, "ask -> b"
+    )
+    run = flows.begin()
+    flows.finish()
+    assert flows.refused(AnswerStep(run=run, node="b", is_approved=True)).code == "NOT_FOUND"
+    flows.ok(AnswerStep(run=run, node="ask", is_approved=True, note="looks good"))
+    assert isinstance(flows.do(AnswerStep(run=run, node="ask", is_approved=False)).result, Rejected)
+    flows.finish()
+    assert flows.end(run).status is Status.SUCCESS
+    flows.begin(run="exe_2")
+    flows.finish()
+    flows.ok(AnswerStep(run="exe_2", node="ask", is_approved=False, note="not today"))
+    flows.finish()
+    assert "alice did not approve: not today" in flows.end("exe_2").reason
+    flows.begin(run="exe_3")
+    flows.finish()
+    flows.now += 3601 * SECOND
+    flows.finish()
+    assert "nobody approved it within 1h" in flows.end("exe_3").reason
+
+
+def test_a_delay_waits_also_through_a_takeover():
+    flows = Flows()
+    flows.workflow(
+        {"wait": {"type": "delay", "config": {"duration": "10m"}}, "b": HTTP}, "wait -> b"
+    )
+    run = flows.begin()
+    flows.finish()
+    flows.take_over()
+    flows.finish()
+    assert not flows.sent
+    assert 0 < flows.due.wait_us(flows.now) <= 600 * SECOND
+    flows.now += 600 * SECOND
+    flows.finish()
+    assert flows.end(run).status is Status.SUCCESS
+
+
+def test_a_step_runs_another_job_or_workflow_with_inputs():
+    seen = {}
+
+    def answer(name, run):
+        seen[name] = run.change.body if run.change else ""
+        return "ok"
+
+    flows = Flows(answer)
+    flows.job(
+        name="load", webhook={"url": "http://h/load", "method": "POST", "body": "${{ inputs.day }}"}
+    )
+    flows.job(
+        **as_job(
+            {"name": "inner", "nodes": {"deep": http("${{ inputs.day }}")}, "inputs": {"day": ""}}
+        )
+    )
+    elsewhere = flows.job(name="elsewhere", webhook={"url": "http://h/elsewhere"})
+    flows.workflow(
+        {
+            "one": {
+                "type": "job",
+                "config": {"job": "load", "inputs": {"day": "${{ inputs.day }}"}},
+            },
+            "two": {
+                "type": "sub_workflow",
+                "config": {"workflow": "inner", "inputs": {"day": "Tue"}},
+            },
+            "none": {"type": "job", "config": {"job": "elsewhere"}},
+        },
+        *("one -> two", "two -> none"),
+        inputs={"day": "Mon"},
+    )
+    # Log entries of earlier releases could delete a job that a step runs.
+    deletion = Entry(
+        at=flows.now, actor="", request_id="", command=DeleteJob(id=elsewhere), level=3
+    )
+    apply(flows.state, flows.index, deletion)
+    end = flows.run()
+    assert seen == {"load": "Mon", "deep": "Tue"}
+    assert "none: there is no job default/elsewhere" in end.reason
+    assert end.execution.trigger is Trigger.MANUAL
+
+
+def test_a_job_that_forbids_overlap_is_waited_for():
+    flows = Flows()
+    flows.job(name="load", webhook={"url": "http://h/load"})
+    step = {"type": "job", "config": {"job": "load"}}
+    flows.workflow({"a": step, "b": step, "c": {**step, "each": "[1, 2, 3]"}})
+    assert flows.run().status is Status.SUCCESS
+    assert names(flows) == ["load"] * 5
+
+
+def test_a_workflow_that_runs_itself_comes_to_an_end():
+    flows = Flows()
+    again = {"type": "sub_workflow", "config": {"workflow": "nightly"}}
+    flows.workflow({"again": again}, concurrency="allow")
+    assert "too deep" in flows.run().reason
+
+
+def test_a_run_ends_by_the_version_that_it_began_with():
+    flows = Flows()
+    flows.workflow({"a": HTTP, "b": HTTP, "c": HTTP}, "a -> b", "b -> c")
+    run = flows.begin()
+    flows.step()
+    spec, _ = parse_job(as_job({"name": "nightly", "nodes": {"other": HTTP}}))
+    flows.ok(UpdateJob(id="job_nightly", spec=spec, enabled=True, next_us=None))
+    flows.finish()
+    assert flows.end(run).execution.job_version == 1
+    assert names(flows) == ["a", "b", "c"]
+    assert not flows.state.former
+
+
+@pytest.mark.parametrize("how", ["cancelled", "deleted", "late"])
+def test_the_end_of_a_run_is_that_of_its_steps(how):
+    flows = Flows()
+    flows.workflow({"a": {**HTTP, "each": "[1, 2]"}, "b": HTTP}, timeout="1h")
+    run = flows.begin()
+    command = flows.due.plan(flows.now, epoch=flows.state.epoch, policies=None)
+    flows.ok(command)
+    flows.ok(flows.due.plan(flows.now, epoch=flows.state.epoch, policies=None))
+    assert len(flows.state.executions) == 4
+    if how == "cancelled":
+        flows.ok(CancelExecution(id=run))
+    elif how == "deleted":
+        flows.ok(DeleteJob(id="job_nightly"))
+    else:
+        flows.now += 3601 * SECOND
+        flows.ok(EndLeases(attempts=(Lost(run, 1),), workers=()))
+    assert not flows.state.executions
+    assert not flows.state.flows
+    assert not flows.state.open_by_job
+
+
+def test_a_snapshot_has_all_of_a_run():
+    flows = Flows(lambda name, _run: "[1, 2, 3]" if name == "a" else "ok")
+    flows.workflow(
+        {"a": HTTP, "b": http("${{ item }}", each="steps.a.output", parallel=1), "c": HTTP},
+        "a -> b",
+        "b -> c",
+    )
+    flows.begin()
+    for _ in range(3):
+        flows.step()
+    again = decode_state(encode_state(flows.state, 3))
+    assert again.flows == flows.state.flows
+    assert again.executions == flows.state.executions
+    flows.view.replace_state(again)
+    flows.state = again
+    flows.take_over()
+    flows.finish()
+    assert flows.end("exe_1").status is Status.SUCCESS
+    assert names(flows).count("b") == 3
+
+
+def test_a_long_chain_and_a_wide_join_take_no_more_than_their_steps():
+    flows = Flows()
+    chain = [f"s{place}" for place in range(1_000)]
+    flows.workflow(dict.fromkeys(chain, HTTP), *(f"{a} -> {b}" for a, b in pairwise(chain)))
+    assert flows.run().status is Status.SUCCESS
+    assert names(flows) == chain
+
+
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        {
+            "a": {
+                "type": "http",
+                "config": {"url": "http://h", "headers": {"Authorization": "Bearer x"}},
+            }
+        },
+        {"a": {"type": "command", "config": {"run": "rm ${{ inputs.a }}"}}},
+        {"a": {"type": "heartbeat"}},
+        {"a": {"type": "report", "config": {"kind": "weekly"}}},
+        {"a b": HTTP},
+        {},
+    ],
+)
+def test_a_step_that_cannot_be_is_refused(nodes):
+    with pytest.raises(InvalidDocument):
+        parse_job(as_job({"name": "a", "nodes": nodes}))
+
+
+@st.composite
+def graphs(draw):
+    """A graph of up to nine steps, and which of them fail."""
+    count = draw(st.integers(1, 9))
+    joins = st.sampled_from(["all_success", "all_complete", "any_success", "any_complete"])
+    ways = st.sampled_from(["", "", ": failure", ": complete"])
+    nodes = {f"n{place}": {**HTTP, "condition": draw(joins)} for place in range(count)}
+    edges = [
+        f"n{a} -> n{b}{draw(ways)}"
+        for b in range(count)
+        for a in range(b)
+        if draw(st.integers(0, 2)) == 0
+    ]
+    return nodes, edges, draw(st.sets(st.sampled_from(sorted(nodes))))
+
+
+def expected(nodes, edges, broken):
+    """What becomes of each step, said in the plainest way."""
+    fates = {}
+    for name, node in nodes.items():  # edges lead to later ones only
+        before = []
+        for edge in edges:
+            ends, _, when = edge.partition(": ")
+            source, _, target = ends.partition(" -> ")
+            if target == name:
+                before.append((fates[source], when or "success"))
+        can_begin = {
+            "all_success": lambda taken, blocked, _ran: taken and not blocked,
+            "any_success": lambda taken, _blocked, _ran: taken,
+            "all_complete": lambda _taken, _blocked, ran: ran,
+            "any_complete": lambda _taken, _blocked, ran: ran,
+        }[node["condition"]]
+        taken = [fate for fate, when in before if (fate, when) in TAKEN]
+        blocked = [
+            fate
+            for fate, when in before
+            if fate == "blocked" or (fate, when) == ("failed", "success")
+        ]
+        ran = [fate for fate, _ in before if fate != "skipped"]
+        if not before or can_begin(taken, blocked, ran):
+            fates[name] = "failed" if name in broken else "success"
+        else:
+            # Who waits for ends alone is never kept from them by a failure.
+            fates[name] = "blocked" if blocked and "success" in node["condition"] else "skipped"
+    return fates
+
+
+TAKEN = {
+    *(("success", "success"), ("success", "complete")),
+    *(("failed", "failure"), ("failed", "complete")),
+}
+
+
+@settings(max_examples=200, deadline=None)
+@given(graphs(), st.lists(st.booleans(), max_size=30))
+def test_every_step_is_decided_once_whoever_leads(graph, takeovers):
+    nodes, edges, broken = graph
+    flows = failing(*broken)
+    flows.workflow(nodes, *edges)
+    flows.begin()
+    for is_next in takeovers:
+        if is_next:
+            flows.take_over()
+        flows.step()
+    flows.finish()
+    fates = expected(nodes, edges, broken)
+    ran = [name for name, fate in fates.items() if fate in ("success", "failed")]
+    assert sorted(names(flows)) == sorted(ran)
+    handled = {edge.split(" -> ")[0] for edge in edges if edge.endswith(": failure")}
+    fails = any(fate == "failed" and name not in handled for name, fate in fates.items())
+    assert flows.end("exe_1").status is (Status.FAILED if fails else Status.SUCCESS)
+
+
+@pytest.mark.parametrize(
+    ("expression", "output", "error"),
+    [
+        ("steps", '{"a":{"status":"success","error":""', ""),
+        ("duration('1s') - duration('3s')", '"-2s"', ""),
+        ("steps.a.output + 1", "", "uses a number that is too large"),
+    ],
+)
+def test_unusual_expression_values_affect_only_their_step(expression, output, error):
+    flows = Flows(lambda _name, _run: "9" * 400 if error else "1")
+    transform = {"type": "transform", "config": {"output": "${{ " + expression + " }}"}}
+    flows.workflow({"a": HTTP, "b": transform}, "a -> b")
+    assert flows.run().status is (Status.FAILED if error else Status.SUCCESS)
+    step = flows.settled["b"].settled
+    assert step.output.startswith(output)
+    assert error in step.error

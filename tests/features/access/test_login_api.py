@@ -1,0 +1,225 @@
+"""Login by an identity provider, and programs that show its tokens."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
+from urllib.parse import parse_qsl, urlsplit
+
+import httpx
+import pytest
+
+from app.auth.oidc_login import pkce_challenge
+from app.config.load import Config, load_config
+from app.features.access.login_api import is_allowed_return_url
+from tests.kit.access import ADMIN, bearer
+from tests.kit.door import Door, open_door
+from tests.kit.provider import Signer, agree, asked, provider
+
+# The provider's libraries warn each other, in threads of its own.
+pytestmark = pytest.mark.filterwarnings("ignore")
+HOME = "http://127.0.0.1:9/answer"
+VERIFIER = "what-only-the-asker-knows-and-nobody-else-does"
+Opened = tuple[Door, httpx.AsyncClient]
+
+
+@pytest.fixture(scope="module")
+def people() -> Iterator[str]:
+    with provider() as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def signer() -> Iterator[Signer]:
+    signer = Signer()
+    yield signer
+    signer.stop()
+
+
+def settings(data_dir: Path, people: str, signer: Signer) -> Config:
+    """A node that knows both."""
+    robots = {"name": "robots", "issuer": signer.url, "audiences": ["chronos"]}
+    oidc = {
+        "issuer": people,
+        "client_id": "chronos",
+        "client_secret": "a secret: 100 %",
+        "roles": {"operator": ["ops", "robots:sub-of-ci"]},
+        "issuers": [robots],
+    }
+    keys = [{"name": "root", "key": ADMIN}]
+    auth = {"type": "api_key", "keys": keys, "oidc": oidc}
+    told = {"console_url": "https://console.test/chronos"}
+    return load_config(
+        None, {"cluster": {"data_dir": str(data_dir)}, "auth": auth, "notifications": told}
+    )
+
+
+@pytest.fixture
+async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[Opened]:
+    async with open_door(tmp_path, settings(tmp_path, people, signer)) as opened:
+        yield opened
+
+
+async def come_back(client: httpx.AsyncClient, who: str, return_to: str = HOME) -> httpx.Response:
+    """Log in at the provider, and follow it back to the node."""
+    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), return_to)}")
+    assert begun.status_code == 303, begun.text
+    return await client.get(agree(begun.headers["location"], who))
+
+
+def said(answer: httpx.Response) -> dict[str, str]:
+    """What the asker is told, in the address to which the browser goes."""
+    address = answer.headers["location"]
+    assert address.startswith(f"{HOME}?"), answer.text
+    return dict(parse_qsl(urlsplit(address).query))
+
+
+async def session_of(client: httpx.AsyncClient, code: str, verifier: str = VERIFIER):
+    return await client.post("/auth/session", json={"code": code, "verifier": verifier})
+
+
+async def may(client: httpx.AsyncClient, shown: dict[str, str], permission: str) -> bool:
+    path = f"/api/v1/auth/can-i?permission={permission}"
+    return (await client.get(path, headers=shown)).json()["data"]["allowed"]
+
+
+async def test_a_person_gets_the_roles_of_their_groups(opened: Opened) -> None:
+    _, client = opened
+    shown = (await client.get("/auth/provider")).json()["data"]
+    assert shown["title"] == "localhost"
+    assert shown["login_url"] == "http://127.0.0.1/auth/login"
+    code = said(await come_back(client, "ann"))["code"]
+    session = (await session_of(client, code)).json()["data"]
+    assert session["user"] == "ann"
+    shown = bearer(session["token"])
+    assert await may(client, shown, "job:delete")
+    assert not await may(client, shown, "admin:users")
+
+
+async def test_a_code_is_good_once_and_for_who_asked(opened: Opened) -> None:
+    _, client = opened
+    code = said(await come_back(client, "bob"))["code"]
+    assert (await session_of(client, code, "guessed")).status_code == 400
+    assert (await session_of(client, code)).status_code == 200
+    assert (await session_of(client, code)).status_code == 400
+    assert (await session_of(client, "nonsense")).status_code == 400
+    assert (await client.post("/auth/session", json=[])).status_code == 400
+
+
+async def test_an_answer_of_the_provider_is_taken_once_and_in_the_same_browser(
+    opened: Opened,
+) -> None:
+    _, client = opened
+    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), HOME)}")
+    back = agree(begun.headers["location"], "ann")
+    cookies = dict(client.cookies)
+    client.cookies.clear()
+    elsewhere = await client.get(back)
+    assert "another browser" in elsewhere.text
+    client.cookies.update(cookies)
+    answer = await client.get(back)
+    assert "code" in said(answer)
+    assert "Max-Age=0" in answer.headers["set-cookie"]
+    assert said(await client.get(back)) == {"error": "untrusted"}, "the provider knows the code"
+
+
+async def test_who_has_no_browser_there_types_the_code(opened: Opened) -> None:
+    _, client = opened
+    page = await come_back(client, "ann", "")
+    assert "You are ann" in page.text
+    code = page.text.partition("<code>")[2].partition("</code>")[0]
+    assert (await session_of(client, f" {code}\n")).status_code == 200
+
+
+async def test_nobody_becomes_a_local_account_by_bearing_its_name(opened: Opened) -> None:
+    _, client = opened
+    assert said(await come_back(client, "eve")) == {"error": "taken"}, "root is a key's name"
+    code = said(await come_back(client, "bob"))["code"]
+    session = (await session_of(client, code)).json()["data"]["token"]
+    whoami = "/api/v1/auth/whoami"
+    assert (await client.get(whoami, headers=bearer(session))).status_code == 200
+    key = await client.post("/api/v1/keys", json={"name": "k"}, headers=bearer(session))
+    assert key.status_code == 403, "it would outlive the person, and serve the next of that name"
+    later = said(await come_back(client, "bob"))["code"]
+    for name in ("Bob", "bob"):
+        await client.post("/api/v1/users", json={"name": name}, headers=bearer(ADMIN))
+        path, new = f"/api/v1/users/{name}/-/password", {"password": "correct horse battery staple"}
+        refused = await client.put(path, json=new, headers=bearer(session))
+        assert refused.status_code in (401, 403, 404), "else it would be an account of one's own"
+        assert (await client.put(path, json=new, headers=bearer(ADMIN))).status_code == 200
+        assert said(await come_back(client, "bob")) == {"error": "taken"}
+    assert (await session_of(client, later)).status_code == 400
+    assert (await client.get(whoami, headers=bearer(session))).status_code == 401
+
+
+async def test_a_login_is_refused_for_a_reused_name_or_a_groups_overage(opened: Opened) -> None:
+    _, client = opened
+    assert "code" in said(await come_back(client, "ann"))
+    assert said(await come_back(client, "another-ann")) == {"error": "bound"}
+    assert "app roles" in (await come_back(client, "joiner", "")).text
+
+
+async def test_a_locked_person_stays_out(opened: Opened) -> None:
+    _, client = opened
+    for who, name in {"ann": "ann", "carl@example.org": "carl@example.org"}.items():
+        code = said(await come_back(client, who))["code"]
+        session = bearer((await session_of(client, code)).json()["data"]["token"])
+        assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 200
+        locked = {"name": name, "enabled": False}
+        made = await client.post("/api/v1/users", json=locked, headers=bearer(ADMIN))
+        assert made.status_code == 201, made.text
+        assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 401
+        assert said(await come_back(client, who)) == {"error": "locked"}
+
+
+async def test_programs_show_tokens_and_have_names_and_groups_of_their_own(
+    opened: Opened, signer: Signer
+) -> None:
+    _, client = opened
+
+    async def who(**claims: object) -> httpx.Response:
+        return await client.get("/api/v1/auth/whoami", headers=bearer(signer.token(**claims)))
+
+    ann = (await who(groups=["ops"])).json()["data"]
+    assert ann == {"name": "robots:ann", "permissions": {}}
+    assert await may(client, bearer(signer.token(sub="sub-of-ci")), "job:delete")
+    assert "has expired" in (await who(exp=1)).text
+    assert "intended for a different audience" in (await who(aud="other")).text
+    assert "gives no access" in (await who(nonce="n")).text
+    assert "does not trust" in (await who(iss="https://other.test")).text
+    assert (await who(exp=1)).status_code == 401
+
+
+async def test_without_the_provider_all_others_go_on(tmp_path: Path, signer: Signer) -> None:
+    with provider() as people:
+        config = settings(tmp_path, people, signer)
+        async with open_door(tmp_path, config) as (_, client):
+            code = said(await come_back(client, "ann"))["code"]
+            session = (await session_of(client, code)).json()["data"]["token"]
+    async with open_door(tmp_path, config) as (_, client):
+        for shown in (ADMIN, session):
+            assert (await client.get("/api/v1/jobs", headers=bearer(shown))).status_code == 200
+        query = asked(pkce_challenge(VERIFIER), HOME)
+        assert said(await client.get(f"/auth/login?{query}")) == {"error": "away"}
+
+
+def test_codes_go_only_where_the_settings_allow(
+    tmp_path: Path, people: str, signer: Signer
+) -> None:
+    config = settings(tmp_path, people, signer)
+    for address, allowed in {
+        "http://127.0.0.1:4711/": True,
+        "http://[::1]:4711/?a=b": True,
+        "https://console.test/chronos/sso": True,
+        "https://console.test/chronosque": False,
+        "https://console.test/chronos/../other": False,
+        "https://console.test/chronos/%2E%2e/other": False,
+        "http://console.test/chronos/": False,
+        "https://console.test.other.test/chronos/": False,
+        "https://console.test@other.test/chronos/": False,
+        "https://other.test\\@console.test/chronos/": False,
+        "http://127.0.0.1.other.test/": False,
+        "javascript:alert(1)": False,
+        "//console.test/chronos/": False,
+    }.items():
+        assert is_allowed_return_url(address, config) is allowed, address

@@ -1,0 +1,99 @@
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from app.auth.audit_events import DISTINCT_EVENTS_MAX, PERIOD_US, AccessAuditor, AccessEvent
+from engine.core.errors import NotReady
+from engine.state.messages import Accepted, Command
+from engine.state.messages.audit import Attempt, NoteAttempts
+
+
+class Clock:
+    now = 1_000_000
+
+    def now_us(self) -> int:
+        return self.now
+
+
+class Store:
+    def __init__(self) -> None:
+        self.noted: list[Attempt] = []
+        self.is_ready = True
+
+    async def propose(self, command: Command, *, actor: str, request_id: str = "") -> Accepted:
+        if not self.is_ready:
+            raise NotReady("no leader")
+        assert isinstance(command, NoteAttempts)
+        self.noted += command.attempts
+        return Accepted()
+
+    def taken(self) -> list[tuple[str, int]]:
+        found = [(one.action, one.times) for one in self.noted]
+        self.noted.clear()
+        return found
+
+
+def gathering(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
+    store, clock = Store(), Clock()
+    return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]  # what it uses of both
+
+
+async def test_equal_ones_are_counted_and_noted_once_an_hour() -> None:
+    attempts, store, clock = gathering()
+    refused = AccessEvent("delete_job", "eve", code="FORBIDDEN")
+    attempts.note(refused)
+    await attempts.flush()
+    assert store.taken() == [("delete_job", 1)]
+    for _ in range(1000):
+        attempts.note(refused)
+    await attempts.flush()
+    assert store.taken() == []
+    clock.now += PERIOD_US
+    await attempts.flush()
+    assert store.taken() == [("delete_job", 1000)]
+    clock.now += PERIOD_US
+    await attempts.flush()
+    assert not attempts._tallies, "what is over takes no room"
+
+
+async def test_a_flood_of_strangers_is_summed_and_hides_nobody_who_is_known() -> None:
+    attempts, store, _ = gathering()
+    for number in range(3 * DISTINCT_EVENTS_MAX):
+        attempts.note(AccessEvent("authenticate", address=f"::{number}", code="UNAUTHENTICATED"))
+    attempts.note(AccessEvent("delete_job", "eve", code="FORBIDDEN"))
+    await attempts.flush()
+    found = store.taken()
+    assert len(found) == DISTINCT_EVENTS_MAX + 2
+    assert ("authenticate", 2 * DISTINCT_EVENTS_MAX) in found
+    assert ("delete_job", 1) in found
+
+
+async def test_nothing_is_lost_while_there_is_no_leader_or_at_a_stop() -> None:
+    attempts, store, _ = gathering()
+    store.is_ready = False
+    attempts.use("secret/etl/api.value")
+    attempts.use("session")
+    await attempts.flush()
+    store.is_ready = True
+    attempts.use("secret/etl/api.value")
+    await attempts.flush(whole=True)
+    assert [(one.action, one.target, one.namespace) for one in store.noted] == [
+        ("use_secret", "secret/etl/api", "etl")
+    ] * 2
+
+
+async def test_older_nodes_are_proposed_nothing_that_they_do_not_know() -> None:
+    attempts, store, _ = gathering(level=2)
+    attempts.note(AccessEvent("call"))
+    await attempts.flush()
+    assert store.taken() == []
+
+
+@pytest.mark.parametrize("text", ["", "x" * 10_000])
+async def test_a_text_takes_bounded_room(text: str, tmp_path: Path) -> None:
+    attempts, store, _ = gathering()
+    attempts.note(AccessEvent("call", "eve", target=text))
+    await attempts.flush()
+    assert len(store.noted[0].target) <= 200

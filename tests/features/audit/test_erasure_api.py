@@ -1,0 +1,213 @@
+"""An erased name is in no table, export, depot, draft or replicated state."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from dataclasses import replace
+
+import duckdb
+import pytest
+from pycrdt import Doc, Text
+
+from app.features.backups.messages import StorageLocation
+from app.features.backups.storage import Storage
+from app.features.cold_storage.depot import Depot
+from app.features.collaboration.draft_file import DraftFile
+from app.features.collaboration.erasure import DraftEraser
+from app.node.current_jobs import CurrentJobs
+from engine.history.retention.policy import DAY_US, ClockStability
+from engine.history.storage.schema import AUDIT, STORED
+from engine.model.erasure import IDENTIFIERS
+from engine.proof.check import Checker, check
+from engine.state.snapshot import encode_state
+from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.door import open_door
+
+NAME = "zoe"
+JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/x"}}
+
+
+@pytest.fixture
+async def node(tmp_path):
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        door.history.set_jobs_source(CurrentJobs(door.store.view))
+
+        async def send(method, path, body=None, token=ADMIN, status=None):
+            url = f"/api/v1/{path}"
+            answer = await client.request(method, url, json=body, headers=bearer(token))
+            assert answer.status_code == status if status else answer.is_success, answer.text
+            return answer.json().get("data") if answer.content else None
+
+        yield door, client, send
+
+
+def workflow(*approvers):
+    nodes = {name: {"type": "approval", "config": {"approvers": approvers}} for name in "ab"}
+    return {"name": "release", "nodes": nodes}
+
+
+def mentions(db, sources):
+    rows = (db.execute(f"SELECT r::VARCHAR FROM {one} r").fetchall() for one in sources)
+    return [text for found in rows for (text,) in found if NAME in text]
+
+
+def add_row_to_every_table(db):
+    """Name the person in every text column, so that a new column is covered without a change."""
+    for table in STORED:
+        values = {"raft_index": "1", "raft_pos": "99", "recorded_at": "TIMESTAMP '2020-01-01'"}
+        for column in table.columns:
+            text = f"cancelled by {NAME}" if not column.name.endswith("_by") else NAME
+            if column.type == "VARCHAR":
+                values[column.name] = "'x'" if column.name in IDENTIFIERS else f"'{text}'"
+            elif column.type == "JSON" and column.name not in IDENTIFIERS:
+                values[column.name] = f"""'{{"data": {{"changed_by": "{NAME}"}}}}'"""
+        if table is not AUDIT:
+            names = ", ".join(f'"{name}"' for name in values)
+            db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")
+
+
+async def test_the_name_is_nowhere_afterwards(node, tmp_path):
+    door, client, send = node
+    history, view = door.history, door.store.view
+    await send("POST", "users", {"name": NAME, "roles": ["admin"], "email": f"{NAME}@example.com"})
+    await send("PUT", f"users/{NAME}/-/password", {"password": "some long words"})
+    login = await send("POST", "auth/login", {"user": NAME, "password": "some long words"})
+    token = login["token"]
+    job = (await send("POST", "jobs", JOB, token))["id"]
+    await send("POST", "comments", {"about": f"job/{job}", "text": "Mine."}, token)
+    await send("POST", "comments", {"about": f"job/{job}", "text": f"Thanks, @{NAME}."})
+    await send("POST", "queries", {"name": "q", "sql": "SELECT 1"}, token)
+    await send("POST", "pauses", {"scope": "all", "for": "1h"}, token)
+    await send("POST", "triggers", {"name": "t", "job": "backup"}, token)
+    await send("POST", "teams", {"name": "ops", "members": {NAME: "member"}})
+    await send("DELETE", "teams/ops")
+    flow = (await send("POST", "workflows", workflow(NAME), token))["id"]
+    await send("DELETE", f"users/{NAME}")
+    await send("POST", "audit/erase", {"person": NAME}, status=409)
+    await send("PUT", f"workflows/{flow}", workflow())
+
+    with history.cursor() as db:
+        add_row_to_every_table(db)
+    assert history.wait_for(door.store.index, 60)
+    door.export()
+    exporter = history._exporter
+    exporter._index = 0
+    exporter.run_once()
+    depot = Depot(
+        "old",
+        history,
+        leads=lambda: True,
+        clock=door.clock,
+        settled=ClockStability(tmp_path / "settled.json"),
+        ended=threading.Event(),
+    )
+    (tmp_path / "cold").mkdir()
+    depot.storage = Storage(StorageLocation(path=str(tmp_path / "cold")), tmp_path)
+    history.elsewhere.fetch = lambda _, name, path: depot.fetch(name, path)
+    await asyncio.to_thread(depot.move, door.clock.now_us() - 2 * DAY_US)
+    for name, text in (("hers", f"approvers:\n- {NAME}\n"), ("other", f"name: {NAME}y")):
+        doc = Doc({"text": Text(text)})
+        draft = DraftFile(tmp_path / "drafts" / f"{name}.yjs", name)
+        draft.append(doc.get_update())
+        draft.close()
+
+    def files():
+        return [f"read_parquet('{path}')" for path in tmp_path.rglob("*.parquet")]
+
+    with duckdb.connect() as db:
+        assert mentions(db, [one for one in files() if "/cold/" in one])
+
+    assert "backups" in (await send("POST", "audit/erase", {"person": NAME}))["remains"][0]
+    await asyncio.to_thread(depot.erase, view.erased())
+    for _ in range(2):  # a replaced file is deleted at the second look
+        depot._tidied_us = None
+        depot.delete_orphans()
+    exporter._jobs_took_us = 0
+    exporter.run_once()
+    DraftEraser(tmp_path / "drafts", view).look()
+
+    with history.cursor() as db:
+        tables = db.execute("SELECT table_name FROM duckdb_tables() WHERE database_name = 'h'")
+        names = [name for (name,) in tables.fetchall() if name != "audit_blocks"]
+        assert mentions(db, names) == []
+    with duckdb.connect() as db:
+        assert mentions(db, files()) == []
+    assert [path.name for path in (tmp_path / "drafts").iterdir()] == ["other.yjs"]
+    state = replace(door.replica._state, erased={}, requests={})
+    assert NAME.encode() not in b"".join(encode_state(state))
+    for form in ("csv", "jsonl", "ocsf", "proof"):
+        answer = await client.get(f"/api/v1/audit/export?format={form}", headers=bearer(ADMIN))
+        assert NAME not in answer.text
+    assert check(answer.content.splitlines(), Checker()).faults == []
+
+
+async def test_things_of_the_same_name_are_kept(node):
+    door, _, send = node
+    webhook = {"url": "http://127.0.0.1:9/backup", "method": "POST", "body": "sort by backup"}
+    job = await send("POST", "jobs", JOB | {"webhook": webhook, "tags": {"owner": "backup"}})
+    await send("POST", "keys", {"name": "backup", "roles": ["viewer"]})
+    await send("POST", "teams", {"name": "backup"})
+    await send("POST", "namespaces", {"name": "shop", "owner": "backup"})
+    assert door.history.wait_for(door.store.index, 60)
+    index, resources = door.store.index, door.store.view.resources("namespace")
+    before = door.history.content_hash(index)
+    await send("POST", "audit/erase", {"person": "backup"})
+    assert await send("GET", f"jobs/{job['id']}") == job
+    assert door.store.view.resources("namespace") == resources
+    assert door.history.content_hash(index) == before
+
+
+async def test_holds_and_other_peoples_grants_remain_auditable(node):
+    door, client, send = node
+    documents = [
+        {"kind": "user", "name": NAME, "title": "Her Full Name"},
+        {"kind": "user", "name": "bob", "roles": ["viewer"]},
+        {"kind": "key", "name": "her-ci", "owner": NAME},
+        {"kind": "team", "name": "ops", "members": {NAME: "member", "bob": "admin"}},
+    ]
+    await send("POST", "apply", {"documents": documents})
+    await send("POST", "holds", {"name": "case", "people": [NAME]})
+    for path in ("teams/ops", "keys/her-ci", f"users/{NAME}", "users/bob"):
+        await send("DELETE", path)
+    await send("POST", "audit/erase", {"person": NAME}, status=409)
+    await door.attempts.flush()
+    (refusal,) = (await send("GET", "audit?action=erase_person"))["records"]
+    assert (refusal["user_id"], refusal["error"]) == ("root", "CONFLICT")
+    await send("DELETE", "holds/case")
+
+    async def changes(words):
+        records = (await send("GET", f"audit?q={words}"))["records"]
+        return [tuple(change.values()) for record in records for change in record["changes"]]
+
+    erased = await send("POST", "audit/erase", {"person": NAME})
+    assert (erased["matched_records"], erased["matched_keys"]) == (7, ["key:her-ci"])
+    person = erased["person"]
+    holds = [("hold case", "people", [person], None), ("hold case", "people", None, [person])]
+    assert await changes("case") == holds
+    assert ("team ops", "members.bob", None, "admin") in await changes("members.bob")
+
+    other = (await send("POST", "audit/erase", {"person": "bob"}))["person"]
+    assert await changes("case") == holds
+    assert ("team ops", f"members.{other}", None, "admin") in await changes("members")
+    proof = await client.get("/api/v1/audit/export?format=proof", headers=bearer(ADMIN))
+    assert [word for word in (NAME, "bob", "her-ci", "Full Name") if word in proof.text] == []
+    assert check(proof.content.splitlines(), Checker()).faults == []
+    assert (await send("POST", "audit/erase", {"person": "nobody"}))["matched_records"] == 0
+
+
+async def test_an_erasure_of_an_earlier_release_is_unknown_until_it_is_accepted(node):
+    door, _, send = node
+    await send("POST", "users", {"name": NAME})
+    await send("DELETE", f"users/{NAME}")
+    await send("POST", "audit/erase", {"person": NAME})
+    with door.history.cursor() as db:  # before the hashes are stored: as that release wrote it
+        db.execute(
+            "UPDATE audit SET detail = json_object('value', detail->>'value') "
+            "WHERE action = 'erase_person'"
+        )
+    await door.audit_keeper.look()
+    assert (await send("GET", "audit/status"))["verified"] is None
+    body = {"reason": "reviewed", "accept_old_erasures": True}
+    assert (await send("POST", "audit/resolve", body))["verified"] is True
+    await send("POST", "audit/resolve", body, status=409)

@@ -1,0 +1,23 @@
+"""`chronosctl capacity` and `chronosctl scaler`, on a node whose job has not run yet."""
+
+from __future__ import annotations
+
+import json
+
+from tests.kit.fixtures.cli import Run
+from tests.kit.served import Served
+
+
+def test_it_says_how_many_workers_are_needed_and_for_what(run: Run, served: Served) -> None:
+    webhook = {"url": f"{served.url}/echo"}
+    job = {"name": "orders", "schedule": "@hourly", "webhook": webhook, "enabled": True}
+    assert run("job", "create", "-f", "-", stdin=json.dumps(job)).exit_code == 0
+    plan = run("capacity", "plan", "--runs-per-worker", "2").output
+    assert "24 runs of 1 job:" in plan
+    assert "default/orders" in plan
+    assert "a whole day is needed" in run("capacity", "backtest").output
+    scaler = {"name": "workers", "min_workers": 2, "price": 0.5}
+    assert run("scaler", "apply", "-f", "-", stdin=json.dumps(scaler)).exit_code == 0
+    assert "default/workers" in run("scaler", "status").output
+    assert json.loads(run("scaler", "status", "workers", "-o", "json").output)["workers"] == 2
+    assert "24.00, 2 workers at most" in run("capacity", "plan", "workers").output

@@ -1,0 +1,36 @@
+"""A copy becomes another region, and not a second one of the same name."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from app.features.backups.restore import Restored, _detach_from_regions
+from engine.federation.members import Member, Membership
+from engine.federation.register import Ballot, Register
+from engine.model.resource import REGION
+from engine.state.messages.regions import NoteRegister
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.door import Door
+
+
+def test_a_new_region_does_not_take_itself_for_the_one_that_was_copied(tmp_path: Path) -> None:
+    door = Door(tmp_path)
+    door.start()
+    try:
+        view, store = door.store.view, door.store
+        own = Draft(kind=REGION, namespace="", name="eu", body={"country": "DE"})
+        store.apply(ApplyResources(save=(own,)))
+        value = Membership(members=(Member(name="eu"), Member(name="us")))
+        ballot = Ballot(1, "eu")
+        agreed = Register(promised=ballot, accepted=ballot, value=value)
+        store.apply(NoteRegister(epoch=view.epoch, register=agreed))
+        assert view.whereabouts.region == "eu"
+        assert view.register == agreed
+
+        before = Restored(view.applied_index, view.now_us)
+        after = _detach_from_regions(door.replica, before)
+        assert after.entry == before.entry + 2 == view.applied_index
+        assert view.whereabouts.region == ""
+        assert view.register == Register()
+    finally:
+        door.stop()

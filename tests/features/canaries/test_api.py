@@ -1,0 +1,132 @@
+"""A new version on a share of a job's fires, from the request to the end by rule or by a person."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import httpx
+
+from app.features.canaries.controller import CanaryController
+from engine.model.runs.execution import AttemptOutcome
+from engine.state.messages import Accepted
+from engine.state.messages.executions import Fire, StartExecutions
+from tests.kit.door import Door
+
+JOB = {
+    "name": "report",
+    "schedule": "@every 1h",
+    "concurrency": "allow",
+    "retry_policy": {"max_attempts": 1},
+    "webhook": {"url": "http://127.0.0.1:9/old"},
+    "enabled": True,
+}
+URL = "/api/v1/jobs/default/report"
+NEW = {"changes": {"webhook": {"url": "http://127.0.0.1:9/new"}}, "steps": [50]}
+
+
+async def tried(client: httpx.AsyncClient, **more: Any) -> str:
+    created = await client.post("/api/v1/jobs", json=JOB)
+    assert created.status_code == 201, created.text
+    answer = await client.post(f"{URL}/canary", json=NEW | more)
+    assert answer.status_code == 201, answer.text
+    assert answer.json()["data"]["canary"] == {"version": 2, "before": 1, "percent": 50}
+    return str(created.json()["data"]["id"])
+
+
+def fire(door: Door, job_id: str, times: int, *, new_fails: bool = False) -> None:
+    view = door.store.view
+    for _ in range(times):
+        job, due = view.job(job_id), view.next_us(job_id)
+        assert job is not None
+        assert due is not None
+        claim = Fire(job_id, job.generation, due, due + 3_600_000_000)
+        begun = door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
+        assert isinstance(begun, Accepted)
+        (run,) = begun.value
+        execution = view.execution(run)
+        assert execution is not None
+        fails = new_fails and execution.job_version == 2
+        door.finish(run, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
+
+
+def keeper(door: Door) -> CanaryController:
+    return CanaryController("chronos-1", door.store, door.history, door.clock)
+
+
+async def test_both_versions_are_compared_and_a_person_promotes_the_new_one(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job_id = await tried(client)
+    fire(door, job_id, 8)
+    found = (await client.get(f"{URL}/canary")).json()["data"]
+    assert [found[side]["runs"] for side in ("before", "new")] == [3, 5]
+    assert found["new"]["success_rate"]["low"] < 0.6, "five runs tell little"
+    assert (await client.patch(URL, json={"timeout": "9s"})).status_code == 409
+    done = await client.post(f"{URL}/canary/promote", json={"reason": "looks good"})
+    assert done.status_code == 200, done.text
+    assert done.json()["data"]["canary"] is None
+    assert done.json()["data"]["webhook"]["url"].endswith("/new")
+    assert (await client.get(f"{URL}/canary")).status_code == 409
+
+
+async def test_a_version_that_fails_is_taken_back_with_a_reason(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job_id = await tried(client)
+    fire(door, job_id, 12, new_fails=True)
+    assert door.history.wait_for(door.store.view.applied_index, 60)
+    await keeper(door).look()
+    job = (await client.get(URL)).json()["data"]
+    assert (job["version"], job["canary"]) == (3, None)
+    assert job["webhook"]["url"].endswith("/old")
+    newest = (await client.get(f"{URL}/versions")).json()["data"]["versions"][0]
+    assert newest["comment"].startswith("rollback to version 1: 6 of its 6 ")
+
+
+async def test_the_share_rises_in_steps_until_the_version_is_promoted(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job_id = await tried(client, steps=[50, 60, 75], after_runs=4)
+    shares = []
+    for runs in (4, 4, 8):
+        fire(door, job_id, runs)
+        assert door.history.wait_for(door.store.view.applied_index, 60)
+        await keeper(door).look()
+        trial = (await client.get(URL)).json()["data"]["canary"]
+        shares.append(trial and trial["percent"])
+        if shares == [50, 60]:  # a person need not wait for the rule
+            raised = await client.post(f"{URL}/canary/next", json={"reason": "looks good"})
+            assert raised.json()["data"]["canary"]["percent"] == 75
+            assert (await client.post(f"{URL}/canary/next")).status_code == 409
+    assert shares == [50, 60, None]
+    assert (await client.get(URL)).json()["data"]["version"] == 2
+
+
+async def test_people_run_the_version_before_unless_they_name_the_new_one(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    await tried(client)
+    runs = [
+        (await client.post(f"{URL}/trigger", params=params)).json()["data"]
+        for params in ({}, {"version": 2}, {"version": 1})
+    ]
+    assert [one["job_version"] for one in runs] == [1, 2, 1]
+    door.begin(runs[1]["id"])
+    door.finish(runs[1]["id"])
+    assert (await client.post(f"/api/v1/executions/{runs[1]['id']}/replay")).status_code == 200
+    (again,) = (one for one in door.store.view.open_executions() if one.replay_of)
+    assert again.job_version == 2, "a replay keeps its version"
+    assert (await client.post(f"{URL}/trigger", params={"version": 7})).status_code == 409
+
+
+async def test_what_is_no_canary_is_refused_with_its_field(client: httpx.AsyncClient) -> None:
+    await client.post("/api/v1/jobs", json=JOB)
+    for body, field in (
+        ({"changes": {"schedule": "@daily"}}, "schedule"),
+        ({"changes": {"timeout": "9s"}, "steps": [100]}, "steps"),
+        ({"changes": {"timeout": "9s"}, "steps": [50, 5]}, "steps"),
+        ({}, "changes"),
+    ):
+        answer = await client.post(f"{URL}/canary", json=body)
+        assert answer.status_code in (400, 409)
+        assert answer.json()["error"]["details"][0]["field"] == field

@@ -1,0 +1,199 @@
+"""Faults of nodes: each acts where it should, and is over by itself soon after the last order."""
+
+from __future__ import annotations
+
+import signal
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from app.features.chaos import resource_load as burdens
+from app.features.chaos.fault_injector import NodeFaultInjector
+from app.features.chaos.faults import FAULT_HANDLERS, FaultHooks, FaultOrder
+from app.features.chaos.faults.disk import apply_disk_fault
+from app.features.chaos.resource_load import (
+    MemoryStatus,
+    MemoryStressor,
+    StressProcesses,
+    read_memory_status,
+)
+from app.writes.refused import Refused
+from engine.core.clock import SECOND_US
+from engine.core.errors import InvalidDocument
+from engine.core.expiring import FAULT_TTL_US, ExpiringValue
+from engine.core.skewed_clock import SkewedClock
+from engine.model.faults import FAULTS
+from engine.model.kinds import KINDS
+from engine.raft.pysync.links import LinkFault
+from tests.kit.clocks import SetClock
+
+PEERS = ("10.0.0.2:4000", "10.0.0.3:4000")
+
+
+class Node:
+    """The seams of one, with a clock that a test moves."""
+
+    def __init__(self) -> None:
+        self.machine = SetClock()
+        self.clock = SkewedClock(self.machine)
+        now = self.machine.monotonic_us
+        self.handed_over = 0
+        self.seams = FaultHooks(
+            links=ExpiringValue(now),
+            silence=ExpiringValue(now),
+            ahead_us=self.clock.ahead_us,
+            write_s=ExpiringValue(now),
+            burden=StressProcesses(),
+            hand_over=self._hand_over,
+        )
+        self.disturbed = NodeFaultInjector(self.seams, self.machine)
+
+    def _hand_over(self) -> None:
+        self.handed_over += 1
+
+    def order(self, fault: str, **how: Any) -> None:
+        given = {"delay_us": SECOND_US, "given_us": self.machine.now_us(), "peers": PEERS, **how}
+        self.disturbed.obey(FaultOrder(experiment="default/e", fault=fault, **given))
+
+    def state(self) -> dict[str, Any]:
+        """What is disturbed, of what lasts."""
+        seams = self.seams
+        return {
+            "links": seams.links.value,
+            "silence": seams.silence.value,
+            "clock": self.clock.now_us() - self.machine.now_us(),
+            "disk": seams.write_s.value,
+        }
+
+
+WELL = {"links": None, "silence": None, "clock": 0, "disk": None}
+LASTING = {
+    "partition": {"links": LinkFault(frozenset(PEERS))},
+    "latency": {"links": LinkFault(frozenset(PEERS), 1.0)},
+    "silence": {"links": LinkFault(frozenset(PEERS)), "silence": True},
+    "clock": {"clock": SECOND_US},
+    "disk-full": {"disk": float("inf")},
+    "disk-slow": {"disk": 1.0},
+}
+
+
+@pytest.mark.parametrize("fault", LASTING)
+def test_a_fault_lasts_as_long_as_it_is_ordered(fault: str) -> None:
+    node = Node()
+    for _ in range(10):
+        node.order(fault)
+        assert node.state() == WELL | LASTING[fault]
+        assert "default/e injects a fault into this node" in node.disturbed.alarms()[0]
+        node.machine.pass_(FAULT_TTL_US - 1)
+        assert node.state() == WELL | LASTING[fault]
+    node.machine.pass_(1)
+    assert node.state() == WELL
+    assert not node.disturbed.alarms()
+    node.order(fault)
+    node.order(fault, ends=True)
+    assert node.state() == WELL, "at once, where somebody says so"
+
+
+def test_an_order_that_took_long_lasts_less() -> None:
+    node = Node()
+    node.order("clock", given_us=node.machine.now_us() - FAULT_TTL_US + 1)
+    assert node.state()["clock"]
+    node.machine.pass_(1)
+    assert node.state() == WELL
+    node.order("clock", given_us=node.machine.now_us() - FAULT_TTL_US)
+    assert node.state() == WELL
+
+
+def test_another_fault_takes_the_place_of_the_one_before() -> None:
+    node = Node()
+    node.order("silence")
+    node.order("clock")
+    assert node.state() == WELL | LASTING["clock"]
+
+
+def test_each_fault_that_can_be_written_is_carried_out() -> None:
+    assert {name for name, kind in FAULTS.items() if kind.on_node} == FAULT_HANDLERS.keys()
+    with pytest.raises(Refused, match="does not know"):
+        Node().order("flood")
+    with pytest.raises(InvalidDocument, match="partition"):
+        KINDS["experiment"].read({"name": "e", "fault": "flood"})
+    with pytest.raises(InvalidDocument, match="1s at most"):
+        KINDS["experiment"].read({"name": "e", "fault": "latency"})
+
+
+def test_the_leader_hands_over_once() -> None:
+    node = Node()
+    node.order("leader")
+    node.order("leader", ends=True)
+    assert node.handed_over == 1
+
+
+def test_a_full_disk_refuses_and_a_slow_one_is_waited_for() -> None:
+    write_s: ExpiringValue[float] = ExpiringValue()
+    apply_disk_fault(write_s)
+    write_s.give(float("inf"), SECOND_US)
+    with pytest.raises(OSError, match="No space left"):
+        apply_disk_fault(write_s)
+    write_s.give(0.1, SECOND_US)
+    began = time.monotonic()
+    apply_disk_fault(write_s)
+    assert time.monotonic() - began >= 0.1
+    write_s.give(3600, SECOND_US // 10)
+    apply_disk_fault(write_s)
+    assert time.monotonic() - began < 60, "the fault is over before the write would be"
+
+
+@pytest.mark.parametrize("kind", ["cpu", "memory"])
+def test_what_uses_up_a_machine_ends_with_its_time_and_with_its_node(kind: str) -> None:
+    burden = StressProcesses()
+    try:
+        burden.give(kind, 1, 1, SECOND_US)
+        (process,) = burden._processes
+        burden.give(kind, 1, 1, SECOND_US)
+        assert burden._processes == [process], "it goes on"
+        assert process.wait(60) == -signal.SIGALRM, "nobody gave it more time"
+        burden.give(kind, 1, 1, 3600 * SECOND_US)
+        (process,) = burden._processes
+        assert process.stdin is not None
+        process.stdin.close()  # as the kernel does when a node is killed
+        assert process.wait(60) == 0
+    finally:
+        burden.give(kind, 1, 1, 0)
+
+
+def test_memory_is_left_to_others(tmp_path: Path) -> None:
+    proc, groups = tmp_path / "proc", tmp_path / "groups"
+    service = groups / "system.slice/chronos.service"
+    for folder in (proc / "self", service):
+        folder.mkdir(parents=True)
+    (proc / "meminfo").write_text("MemTotal: 4096 kB\nMemAvailable: 3072 kB\nSwapFree: 8 kB\n")
+    (proc / "self/cgroup").write_text("0::/system.slice/chronos.service\n")
+    assert read_memory_status(proc, groups) == (3072 << 10, 4096 << 10, 8 << 10)
+    (service / "memory.max").write_text("max\n")
+    (service.parent / "memory.max").write_text(f"{2048 << 10}\n")
+    (service.parent / "memory.current").write_text(f"{1536 << 10}\n")
+    assert read_memory_status(proc, groups) == (512 << 10, 2048 << 10, 8 << 10)
+
+
+def test_memory_is_taken_of_what_is_free_and_given_back(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(burdens, "CHUNK_BYTES", 10)
+    monkeypatch.setattr(burdens, "SWAPPED_BYTES", 0)
+    others, swap = 200, 50
+
+    def found() -> MemoryStatus:
+        return MemoryStatus(1000 - others - 10 * len(taken._held if taken else ()), 1000, swap)
+
+    taken: MemoryStressor | None = None
+    monkeypatch.setattr(burdens, "read_memory_status", found)
+    taken = MemoryStressor(50)
+    for _ in range(100):
+        taken.turn()
+    assert len(taken._held) == 32, "half of what may be taken"
+    others = 600
+    taken.turn()
+    assert found().free >= 150
+    swap, held = 40, len(taken._held)
+    taken.turn()
+    assert len(taken._held) == held // 2, "others are swapped out"

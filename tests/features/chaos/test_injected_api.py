@@ -1,0 +1,85 @@
+"""The label of injected faults in the history, and what leaves labelled runs out."""
+
+from types import SimpleNamespace
+
+import numpy as np
+
+from analytics.models.detectors.cadence import Cadence
+from analytics.models.runs import Runs
+from app.features.canaries.queries import canary_version_runs
+from engine.history.export.exporter import Exporter
+from engine.history.export.reader import SegmentReader
+from engine.history.queries.recent_failures import recent_failures
+from engine.state.messages.executions import CancelExecution, Fire, StartExecutions
+from engine.state.messages.jobs import CreateJobs
+from tests.kit.faults import EXPERIMENT, report
+from tests.kit.jobs import DAY, SECOND, new_job
+
+FAILURE = {"experiment": EXPERIMENT, "effect": "failure"}
+DELAY = {"experiment": EXPERIMENT, "effect": "delay"}
+
+
+def create(door, attempts):
+    due = door.store.now_us() - DAY
+    job = new_job("a", next_us=due, concurrency="forbid", retry_policy={"max_attempts": attempts})
+    door.store.apply(CreateJobs(jobs=(job,)))
+
+
+def fire(door, *attempts):
+    """Fire the job and report these attempts. Returns the id of the job's open run."""
+    view = door.store.view
+    due = view.next_us("job_a")
+    claim = Fire("job_a", view.job("job_a").generation, due, due + 60 * SECOND)
+    door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
+    key = view.open_executions()[0].id
+    for what in attempts:
+        door.begin(key)
+        door.store.apply(report(view, view.execution(key), what, door.store.now_us()))
+    return key
+
+
+def written(door):
+    assert door.history.wait_for(door.store.index, 60)
+
+
+async def test_runs_and_attempts_show_the_label(door, client):
+    async def labels(key):
+        written(door)
+        run = (await client.get(f"/api/v1/executions/{key}")).json()["data"]
+        return run["injected"], [attempt["injected"] for attempt in run["attempts_detail"]]
+
+    create(door, attempts=2)
+    assert await labels(fire(door, 503, 503)) == (None, [None, None])
+    assert await labels(fire(door, "fails", "fails")) == (FAILURE, [FAILURE, FAILURE])
+    assert await labels(fire(door, "fails", 200)) == (DELAY, [FAILURE, None])
+    assert await labels(fire(door, "slow")) == (DELAY, [DELAY])
+    hung = fire(door, "hangs")
+    assert await labels(hung) == (FAILURE, [])
+    fire(door)
+    door.store.apply(CancelExecution(id=hung))
+    assert await labels(hung) == (FAILURE, [FAILURE])
+    skipped = (await client.get("/api/v1/executions?status=skipped")).json()["data"]
+    assert [run["injected"] for run in skipped["executions"]] == [FAILURE]
+    recalled = recent_failures(door.history, 0, door.store.index)
+    assert [failure.experiment for failure in recalled] == ["", EXPERIMENT]
+
+
+async def test_models_and_objectives_leave_injected_faults_out(door):
+    create(door, attempts=1)
+    real = [fire(door, 200) for _ in range(40)]
+    for what in ("fails", "slow") * 5:
+        fire(door, what)
+    real += [fire(door, 200), fire(door, 500)]
+    written(door)
+    Exporter(door.history, clock=door.clock).run_once()
+    reader = SegmentReader(door.history.export_dir)
+    for table in (door.queries.job_runs("job_a", 100), reader.runs(["job_a"], 100)):
+        runs = Runs.of_table(table, "UTC")
+        assert runs.ids.tolist() == real
+        assert np.nanmax(Cadence().judge(runs.only(slice(1, None))).score) < 1
+    assert [failure.execution_id for failure in reader.failures(0)[0]] == real[-1:]
+    assert sum(hour.runs for hour in door.queries.week_profile("job_a")) == len(real)
+    canary = SimpleNamespace(begun_us=(0,), base=1, version=2)
+    assert len(canary_version_runs(door.history, "job_a", canary)) == len(real)
+    assert door.queries.tallies(0) == {"job_a": (len(real) + 5, 1)}
+    assert len(door.queries.runs_of_jobs(["job_a"], 100, with_injected=True)) == len(real) + 10

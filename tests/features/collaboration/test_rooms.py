@@ -1,0 +1,214 @@
+"""Rooms over real sockets: who may come in, who may write, and what nobody can break."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import random
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import httpx
+import pytest
+import uvicorn
+from pycrdt import Doc, Text, handle_sync_message
+from websockets.asyncio.client import ClientConnection, connect
+from websockets.exceptions import ConnectionClosed, InvalidStatus
+
+from app.api.connections import connection_limited_protocol
+from app.features.collaboration.draft_file import DraftFile
+from app.features.collaboration.room import FRAME_MAX, Member, Room
+from app.features.collaboration.wire import (
+    AWARENESS,
+    STATE,
+    UPDATE,
+    Reader,
+    State,
+    awareness,
+    decode_awareness,
+    sync,
+)
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.cluster import free_ports
+from tests.kit.door import open_door
+from tests.kit.editors import Editor
+
+JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
+ROOT = bearer(ADMIN)
+
+
+@pytest.fixture
+async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, str]]:
+    """The URL of a node that asks for keys, a client of it, and the room of a job."""
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        (port,) = free_ports(1)
+        config = uvicorn.Config(
+            door.app,
+            port=port,
+            log_config=None,
+            lifespan="off",
+            http=connection_limited_protocol(100),
+            ws="websockets-sansio",
+            ws_max_size=FRAME_MAX,
+        )
+        server = uvicorn.Server(config)
+        serving = asyncio.create_task(server.serve())
+        while not server.started:  # noqa: ASYNC110  # uvicorn has no event for it
+            await asyncio.sleep(0.01)
+        made = await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
+        yield f"http://127.0.0.1:{port}", client, f"job/{made.json()['data']['id']}"
+        server.should_exit = True
+        await serving
+
+
+async def _heard(one: Editor, text: str) -> bool:
+    for _ in range(100):
+        if text in one.text:
+            return True
+        await asyncio.sleep(0.02)
+    return False
+
+
+async def test_who_may_only_read_joins_and_changes_nothing(
+    served: tuple[str, httpx.AsyncClient, str],
+) -> None:
+    url, client, room = served
+    viewer = await give_key(client, "viewer", ["viewer"], "default")
+    writer, reader = Editor(url, room, **ROOT), Editor(url, room, **viewer)
+    for one in (writer, reader):
+        await asyncio.wait_for(one.synced.wait(), 30)
+    await reader.edit(0, 0, "mine")
+    await writer.edit(0, 0, "ours")
+    assert await _heard(reader, "ours")
+    assert "mine" not in writer.text
+    for one in (writer, reader):
+        await one.close()
+
+
+async def test_who_may_not_see_a_job_finds_no_room(
+    served: tuple[str, httpx.AsyncClient, str],
+) -> None:
+    url, client, room = served
+    stranger = await give_key(client, "stranger", ["developer"], "elsewhere")
+    rooms = f"{url.replace('http', 'ws')}/api/v1/rooms"
+    for headers, name, status in (
+        ({}, room, 401),
+        (stranger, room, 404),
+        (stranger, "job/job_nothing", 404),
+        (ROOT, "nothing/at/all", 400),
+        (ROOT, "new/secret/short", 400),
+    ):
+        with pytest.raises(InvalidStatus) as refused:
+            await connect(f"{rooms}/{name}", additional_headers=headers, proxy=None)
+        assert refused.value.response.status_code == status, name
+        assert json.loads(refused.value.response.body)["success"] is False
+    peers = f"{url.replace('http', 'ws')}/internal/rooms/{room}"
+    with pytest.raises(InvalidStatus) as refused:
+        await connect(peers, additional_headers={"X-Chronos-Peer": "guess"}, proxy=None)
+    assert refused.value.response.status_code == 403
+
+
+async def _states(socket: ClientConnection) -> list[State]:
+    async for frame in socket:
+        assert isinstance(frame, bytes)
+        if frame[0] == AWARENESS:
+            return decode_awareness(Reader(frame[1:]).bytes(), 10)
+    raise AssertionError
+
+
+async def test_nobody_looks_like_somebody_else(
+    served: tuple[str, httpx.AsyncClient, str],
+) -> None:
+    url, client, room = served
+    viewer = await give_key(client, "viewer", ["viewer"], "default")
+    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    async with (
+        connect(at, additional_headers=ROOT, proxy=None) as one,
+        connect(at, additional_headers=viewer, proxy=None) as other,
+    ):
+        said = json.dumps({"user": {"name": "the boss", "color": "#f00", "colorLight": "url(//x)"}})
+        await other.send(awareness([State(7, 1, said), State(8, 1, said)]))
+        (state,) = await asyncio.wait_for(_states(one), 30)
+        assert json.loads(state.text)["user"] == {"name": "key:viewer", "color": "#f00"}
+        await other.close()
+        (gone,) = await asyncio.wait_for(_states(one), 30)
+        assert (gone.client, gone.text) == (7, "null")
+
+
+async def _ended(socket: ClientConnection) -> int | None:
+    """The code with which the node closes a connection."""
+    async with asyncio.timeout(30):
+        with contextlib.suppress(ConnectionClosed):
+            async for _ in socket:
+                pass
+    return socket.close_code
+
+
+async def test_what_nobody_can_read_ends_only_its_own_connection(
+    served: tuple[str, httpx.AsyncClient, str],
+) -> None:
+    url, _, room = served
+    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    one = Editor(url, room, **ROOT)
+    await asyncio.wait_for(one.synced.wait(), 30)
+    await one.edit(0, 0, "still here")
+    chance = random.Random(1)
+    whole = b"\x00\x02" + bytes([10]) + one.doc.get_update()[:10]
+    frames = [b"\x00", b"\x00\x02\xff\xff\xff", b"\x01\x05\x01", b"\x00\x00\x02\xff\xff", whole]
+    frames += [b"\x00\x02\x08" + chance.randbytes(8) for _ in range(20)]
+    for frame in frames:
+        async with connect(at, additional_headers=ROOT, proxy=None) as socket:
+            await socket.send(frame)
+            assert await _ended(socket) == 1007, frame
+    late = Editor(url, room, **ROOT)
+    assert await _heard(late, "still here")
+    for editor in (one, late):
+        await editor.close()
+
+
+async def test_a_draft_has_an_end(served: tuple[str, httpx.AsyncClient, str]) -> None:
+    url, _, room = served
+    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    doc: Doc[Text] = Doc()
+    doc.get("text", type=Text).insert(0, "x" * (FRAME_MAX - 64 * 1024))
+    update = doc.get_update()
+    async with connect(at, additional_headers=ROOT, proxy=None) as socket:
+        await socket.send(sync(UPDATE, update))
+        await _ended(socket)
+    assert "no more than" in str(socket.close_reason)
+
+
+def test_what_a_cut_left_half_written_is_dropped(tmp_path: Path) -> None:
+    kept = DraftFile(tmp_path / "a.yjs", "job/1")
+    for edit in (b"one", b"two", b"three"):
+        kept.append(edit)
+    kept.close()
+    whole = (tmp_path / "a.yjs").read_bytes()
+    for cut in range(len(whole)):
+        (tmp_path / "a.yjs").write_bytes(whole[:cut])
+        found = DraftFile(tmp_path / "a.yjs", "job/1")
+        before = found.read()
+        assert before == [b"one", b"two", b"three"][: len(before)]
+        found.append(b"later")
+        found.close()
+        assert DraftFile(tmp_path / "a.yjs", "job/1").read() == [*before, b"later"]
+
+
+async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_path):
+    author = Doc()
+    text = author.get("text", type=Text)
+    text += "first "
+    first, state = author.get_update(), author.get_state()
+    text += "second"
+    room, document = Room(DraftFile(tmp_path / "a.yjs", "job/1")), Doc()
+    node, user = Member(None, may_write=True), Member("ann", may_write=True)
+    room.enter(node)
+    room.take(node, sync(UPDATE, author.get_update(state)))
+    room.enter(user)
+    room.take(user, sync(STATE, document.get_state()))
+    room.take(node, sync(UPDATE, first))
+    for _ in range(3):  # the room's state, the reply to the user's, and the change
+        handle_sync_message((await user.next())[1:], document)
+    assert str(document.get("text", type=Text)) == "first second"
+    room.close()

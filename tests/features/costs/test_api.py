@@ -1,0 +1,176 @@
+"""What runs cost, over REST."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import httpx
+import pytest
+
+from app.features.costs.budget_monitor import BudgetMonitor
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
+
+JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
+
+
+async def asked(client: httpx.AsyncClient, path: str, **params: str) -> dict:
+    answer = await client.get(f"/api/v1/cost/{path}", params=params)
+    assert answer.is_success, answer.text
+    return answer.json()["data"]
+
+
+async def saved(client: httpx.AsyncClient, path: str, body: dict) -> dict:
+    answer = await client.post(f"/api/v1/{path}", json=body)
+    assert answer.is_success, answer.text
+    return answer.json()["data"]
+
+
+async def test_runs_have_no_price_until_a_rate_covers_them(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job = await saved(client, "jobs", JOB)
+    for _ in range(3):
+        run = await saved(client, f"jobs/{job['id']}/trigger", {})
+        door.begin(run["id"])
+        door.finish(run["id"])
+    assert door.history.wait_for(door.store.index, 60)
+    found = await asked(client, "summary")
+    assert (found["total_cost"], found["unpriced_jobs"], found["unpriced_executions"]) == (0, 1, 3)
+
+    await saved(client, "rates", {"name": "all", "call": 0.25})
+    found = await asked(client, "summary")
+    assert (found["total_cost"], found["execution_count"], found["unpriced_jobs"]) == (0.75, 3, 0)
+    assert sum(day["cost"] for day in found["trend"]["days"]) == 0.75
+
+    await saved(client, "namespaces", {"name": "default", "labels": {}})
+    for group, name in (("job", "default/orders"), ("target", "127.0.0.1:9"), ("team", "(none)")):
+        (entry,) = (await asked(client, "chargeback", group_by=group))["entries"]
+        assert (entry["name"], entry["cost"], entry["percentage"]) == (name, 0.75, 100)
+
+    (reason,) = (await asked(client, "reasons"))["reasons"]
+    assert (reason["change"], reason["words"]) == (0.75, "ran 3 times, and not at all before")
+
+    await saved(client, "budgets", {"name": "tight", "amount": 0.5, "jobs": ["orders"]})
+    (budget,) = (await asked(client, "budgets"))["budgets"]
+    assert (budget["state"], budget["current_spend"], budget["percent_used"]) == (
+        "exceeded",
+        0.75,
+        150,
+    )
+    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).look()
+    assert (alert.title, alert.cause.startswith("$0.75 of $0.50 are spent")) == (
+        "The budget tight is exceeded",
+        True,
+    )
+    one = await asked(client, f"executions/{run['id']}")
+    assert (one["total_cost"], one["rate"], one["breakdown"]["invocations"]) == (0.25, "all", 0.25)
+
+    whole = await asked(client, f"jobs/{job['id']}/report")
+    assert (whole["total_cost"], whole["breakdown"]["invocations"]) == (0.75, 0.75)
+    assert (await asked(client, "alerts"))["alerts"] == []
+
+    seldom = {"jobs": [JOB | {"schedule": "@yearly", "enabled": True}]}
+    plan = await client.post(
+        "/api/v1/jobs/apply", json=seldom, params={"dry_run": True, "detail": True}
+    )
+    (change,) = plan.json()["data"]["jobs"]
+    assert change["cost"]["after"] <= 0.25
+    asked_for = {"document": {"schedule": "@yearly", "enabled": True}, "job": job["id"]}
+    plan = await client.post("/api/v1/assistant/plan", json=asked_for)
+    assert plan.json()["data"]["cost"] == change["cost"]
+    file = await client.get("/api/v1/cost/export")
+    header, row = file.text.splitlines()
+    assert (header.startswith("AvailabilityZone,BilledCost"), row.startswith(",0.75,")) == (
+        True,
+        True,
+    )
+    assert (await asked(client, "savings"))["savings"] == []
+
+
+@pytest.mark.parametrize("wrong", [{"period": "soon"}, {"period": "2026-13"}, {"timezone": "Mars"}])
+async def test_a_period_that_is_none_is_refused(client: httpx.AsyncClient, wrong: dict) -> None:
+    answer = await client.get("/api/v1/cost/summary", params=wrong)
+    assert answer.status_code == 400, answer.text
+
+
+async def test_a_rate_needs_a_price_and_pays_no_work_twice(client: httpx.AsyncClient) -> None:
+    for wrong in ({}, {"machine_hour": 1, "cpu_hour": 1}, {"call": -1}, {"service": "aws"}):
+        answer = await client.post("/api/v1/rates", json={"name": "wrong"} | wrong)
+        assert answer.status_code == 400, answer.text
+
+
+async def test_who_sees_some_runs_sees_what_these_cost(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        client.headers.update(bearer(ADMIN))
+        await saved(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
+        for namespace in ("shop", "mine"):
+            job = await saved(client, "jobs", JOB | {"namespace": namespace})
+            run = await saved(client, f"jobs/{job['id']}/trigger", {})
+            door.begin(run["id"])
+            door.finish(run["id"])
+        assert door.history.wait_for(door.store.index, 60)
+        whole = await asked(client, "chargeback", group_by="namespace")
+        assert {one["name"] for one in whole["entries"]} == {
+            *("shop", "mine", "machines without work: all")
+        }
+        client.headers.update(await give_key(client, "ann", ["viewer"], "mine"))
+        (entry,) = (await asked(client, "chargeback", group_by="namespace"))["entries"]
+        assert (entry["name"], entry["breakdown"]["invocations"]) == ("mine", 1)
+        assert (await client.get("/api/v1/cost/budgets")).status_code == 403
+
+
+async def test_a_rate_follows_a_bill(door: Door, client: httpx.AsyncClient) -> None:
+    await saved(
+        client, "rates", {"name": "cloud", "service": "aws/lambda", "egress": 1000, "discount": 10}
+    )
+    job = await saved(client, "jobs", JOB)
+    run = await saved(client, f"jobs/{job['id']}/trigger", {})
+    door.begin(run["id"])
+    door.finish(run["id"])
+    assert door.history.wait_for(door.store.index, 60)
+    computed = (await asked(client, "summary"))["total_cost"]
+    span = {"since": "2020-01-01T00:00:00Z", "until": "2100-01-01T00:00:00Z"}
+
+    async def beside(billed: float, rate: str = "cloud") -> dict:
+        return await asked(client, "calibration", rate=rate, billed=str(billed), **span)
+
+    found = await beside(computed * 1.5)
+    assert found["words"].endswith("50 % too little")
+    assert found["suggested_discount"] == pytest.approx(-35)
+    changed = await client.patch("/api/v1/rates/cloud", json={"discount": -35})
+    assert changed.is_success, changed.text
+    assert (await beside(computed * 1.5))["suggested_discount"] is None
+    assert (await beside(1e9))["suggested_discount"] is None, "it is about more than these runs"
+    await saved(client, "rates", {"name": "idle", "jobs": ["none"], "call": 1})
+    params = {"rate": "idle", "billed": "1", **span}
+    refused = await client.get("/api/v1/cost/calibration", params=params)
+    assert refused.status_code == 400
+
+
+async def test_a_budget_that_would_round_to_zero_is_rejected(client: httpx.AsyncClient) -> None:
+    response = await client.post("/api/v1/budgets", json={"name": "tiny", "amount": 1e-16})
+    assert response.status_code == 400
+    assert "at least 1e-15 dollars" in response.text
+
+
+async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    stored = Draft(kind="budget", namespace="", name="tiny", body={"amount": 1e-16, "jobs": ["x"]})
+    door.store.apply(ApplyResources(save=(stored,)))
+    await saved(client, "rates", {"name": "all", "call": 1})
+    await saved(client, "budgets", {"name": "tight", "amount": 0.5})
+    job = await saved(client, "jobs", JOB)
+    run = await saved(client, f"jobs/{job['id']}/trigger", {})
+    door.begin(run["id"])
+    door.finish(run["id"])
+    assert door.history.wait_for(door.store.index, 60)
+
+    (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).look()
+    assert alert.title == "The budget tight is exceeded"
+    budgets = (await asked(client, "budgets"))["budgets"]
+    assert {b["name"]: b["state"] for b in budgets} == {"tiny": "kept", "tight": "exceeded"}
+    assert (await client.get("/api/v1/budgets/tiny")).json()["data"]["amount"] == 1e-16
+    assert (await client.delete("/api/v1/budgets/tiny")).is_success

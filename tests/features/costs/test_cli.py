@@ -1,0 +1,46 @@
+"""`chronosctl cost`, from the first price to the bill."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run
+
+
+def test_costs_are_shown_explained_exported_and_follow_a_bill(
+    door: Door, run: Run, tmp_path: Path
+) -> None:
+    run(
+        "job",
+        "apply",
+        "-f",
+        "-",
+        stdin="{name: orders, schedule: '@yearly', webhook: {url: 'http://127.0.0.1:9'}}",
+    )
+    for _ in range(4):
+        begun = json.loads(run("job", "trigger", "default/orders", "-o", "json").output)
+        door.begin(begun["id"])
+        door.finish(begun["id"])
+    assert door.history.wait_for(door.store.index, 60)
+    assert "1 job without a price" in run("cost", "show").output
+
+    rate = "{kind: rate, name: cloud, service: aws/lambda, egress: 1000, discount: %s}"
+    run("apply", "-f", "-", stdin=rate % 0)
+    assert "for 4 runs, +$0.36" in run("cost", "show").output
+    assert "ran 4 times, and not at all before" in run("cost", "why").output
+    assert "default/orders" in run("cost", "by", "job").output
+    assert "egress" in run("cost", "run", begun["id"]).output
+    assert "Lambda" in run("cost", "prices").output
+    run("apply", "-f", "-", stdin="{kind: budget, name: tight, amount: 0.1}")
+    assert "exceeded" in run("cost", "budgets").output
+    assert run("cost", "savings").exit_code == 0
+
+    bill = tmp_path / "bill.csv"
+    run("cost", "export", "-o", str(bill))
+    assert "which fits" in run("cost", "calibrate", "cloud", str(bill)).output
+    run("apply", "-f", "-", stdin=rate % 50)
+    answer = run("cost", "calibrate", "cloud", str(bill), "--where", "ResourceName=*orders", "-y")
+    assert "100 % too little" in answer.output
+    assert json.loads(run("get", "rate", "cloud", "-o", "json").output)["discount"] == 0

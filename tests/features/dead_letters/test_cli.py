@@ -1,0 +1,40 @@
+"""`chronosctl dead-letter`: found, counted, sent again."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from engine.model.runs.execution import AttemptOutcome
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run
+
+JOB = {
+    "name": "a",
+    "schedule": "@yearly",
+    "retry_policy": {"max_attempts": 1},
+    "webhook": {"url": "https://one.test/a"},
+}
+
+
+def test_what_failed_is_sent_again(run: Run, door: Door, tmp_path: Path) -> None:
+    (tmp_path / "job.json").write_text(json.dumps(JOB))
+    made = run("job", "create", "-f", str(tmp_path / "job.json"))
+    assert made.exit_code == 0, made.output
+    assert run("job", "trigger", "default/a").exit_code == 0
+    [execution] = door.store.view.open_executions()
+    door.begin(execution.id)
+    door.finish(execution.id, AttemptOutcome.FAILED)
+    found = json.loads(run("dead-letter", "list", "--output", "json").output)
+    assert [one["execution_id"] for one in found] == [execution.id]
+    counted = run("dead-letter", "list", "--by-target").output
+    assert "one.test:443" in counted
+    looked = run("dead-letter", "redrive", "--target", "one.test:443", "--dry-run")
+    assert looked.output == "1 run, in 1s\n"
+    assert run("dead-letter", "redrive", execution.id, "--note", "fixed").exit_code == 0
+    redrives = json.loads(run("dead-letter", "redrives", "--output", "json").output)
+    assert [one["note"] for one in redrives] == ["fixed"]
+    cancelled = run("dead-letter", "cancel", redrives[0]["id"], "--output", "json")
+    assert json.loads(cancelled.output)["state"] == "cancelled"
+    refused = run("dead-letter", "redrive")
+    assert refused.exit_code == 1

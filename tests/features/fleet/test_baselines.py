@@ -1,0 +1,467 @@
+"""The last push of a baseline is enforced, and nothing else changes a member."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import shlex
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import closing
+from hashlib import sha256
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+from starlette.responses import JSONResponse
+from starlette.types import ASGIApp, Receive, Scope, Send
+from typer.testing import CliRunner, Result
+
+from app.cli.main import app
+from app.client.client import Client
+from app.client.errors import ApiError
+from app.features.fleet import enforcer as keeper
+from app.features.fleet import observer
+from app.features.fleet.enforcer import BaselineEnforcer
+from app.features.fleet.observer import FleetMonitor
+from engine.core.version import VERSION
+from tests.kit.access import ADMIN, guarded
+from tests.kit.cluster import PATIENCE_S, ROOT
+from tests.kit.fixtures.cli import server
+from tests.kit.served import Served
+
+Json = dict[str, Any]
+NUMBERS = count()
+
+
+class Member:
+    """A node, and `hook`, which can answer a request in its place."""
+
+    def __init__(self, folder: Path):
+        self.hook: Callable[[Scope], JSONResponse | None] = lambda _: None
+        self.served = Served(folder, seen=self._intercept)
+        self.url = self.served.url
+        self.client = Client(self.url)
+
+    def _intercept(self, node: ASGIApp) -> ASGIApp:
+        async def handle(scope: Scope, receive: Receive, send: Send) -> None:
+            await (self.hook(scope) or node)(scope, receive, send)
+
+        return handle
+
+    def permits(self, name: str) -> int | None:
+        found = self.served.door.store.view.resource(f"semaphore/default/{name}")
+        return found and found.body["permits"]
+
+    def set_permits(self, name: str, permits: int) -> None:
+        self.client.set_resource("semaphores", name, {"permits": permits})
+
+    def close(self) -> None:
+        self.client.close()
+        self.served.stop()
+
+
+class Fleet:
+    """The managing node. `name` is that of the test's baseline, and of its semaphore."""
+
+    def __init__(self, served: Served, client: Client):
+        self.served, self.door, self.client = served, served.door, client
+        self.name = f"house{next(NUMBERS)}"
+
+    def join(self, name: str, url: str, **fields: Any) -> None:
+        self.client.set_resource("connections", name, {"url": url})
+        self.client.set_resource("clusters", name, {"connection": name} | fields)
+
+    def semaphore(self, permits: int, suffix: str = "") -> Json:
+        return {"kind": "semaphore", "name": self.name + suffix, "permits": permits}
+
+    def edit(self, *documents: Json, **fields: Any) -> None:
+        fields |= {"documents": list(documents)} if documents else {}
+        self.client.set_resource("baselines", self.name, fields)
+
+    def push(self, *documents: Json, **fields: Any) -> None:
+        self.edit(*documents, **fields)
+        self.client.push_baseline(self.name)
+
+    def status(self) -> dict[str, Json]:
+        return {one["cluster"]: one for one in self.client.baseline_status(self.name)["clusters"]}
+
+    def states(self) -> dict[str, str]:
+        return {name: one["state"] for name, one in self.status().items()}
+
+    async def poll(self) -> dict[str, str]:
+        """Have a new leader poll every member once, and return the states of the baseline."""
+        door, known = self.door, self.door.services
+        done = set[str]()
+
+        class Watched(BaselineEnforcer):
+            async def keep(self, key: str, *rest: Any) -> None:
+                await super().keep(key, *rest)
+                done.add(key.rpartition("/")[2])
+
+        enforcer = Watched(known.view, door.gate, known.fleet, door.clock)
+        known.fleet.forget()
+        task = asyncio.create_task(
+            FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, enforcer).run()
+        )
+        names = {one.name for one in known.view.resources("cluster")}
+        try:
+            async with asyncio.timeout(PATIENCE_S):
+                while names - done - {n for n, one in known.fleet.known.items() if one.fault}:  # noqa: ASYNC110
+                    await asyncio.sleep(0.005)
+            observed = dict(known.fleet.known)
+        finally:
+            task.cancel()
+            await asyncio.gather(task, return_exceptions=True)
+        known.fleet.known.update(observed)
+        return self.states() if known.view.resource(f"baseline//{self.name}") else {}
+
+    def run(self, *words: str, stdin: str | None = None) -> Result:
+        env = {"CHRONOS_URL": self.served.url}
+        return CliRunner().invoke(app, words, input=stdin, env=env, catch_exceptions=False)
+
+    async def store(self, key: str, own: Json) -> None:
+        resource = self.door.store.view.resource(key)
+        assert resource is not None
+        await self.door.gate.resources.keep(resource, own, actor="old", request_id="", comment="")
+
+    async def push_as_first_release(self, *received: str) -> None:
+        """Store what release 0.1.0 stored for a push, and for the members that received it."""
+        documents = self.client.resource("baselines", self.name)["documents"]
+        digest = sha256(msgspec.json.encode(documents, order="sorted")).hexdigest()
+        await self.store(f"baseline//{self.name}", {"pushed": digest})
+        held = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
+        for name in received:
+            await self.store(f"cluster//{name}", {"brought": {self.name: held}})
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Served, Member, Member]]:
+    with (
+        server(tmp_path_factory.mktemp("control")) as control,
+        closing(Member(tmp_path_factory.mktemp("eu"))) as eu,
+        closing(Member(tmp_path_factory.mktemp("us"))) as us,
+    ):
+        yield control, eu, us
+
+
+@pytest.fixture
+def eu(nodes: tuple[Served, Member, Member]) -> Member:
+    return nodes[1]
+
+
+@pytest.fixture
+def us(nodes: tuple[Served, Member, Member]) -> Member:
+    return nodes[2]
+
+
+@pytest.fixture
+async def fleet(
+    nodes: tuple[Served, Member, Member], monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[Fleet]:
+    """A fleet whose only member is `eu`."""
+    control, *members = nodes
+    monkeypatch.setattr(keeper, "CHECK_INTERVAL_US", 0)
+    monkeypatch.setattr(observer, "CONFIG_POLL_S", PATIENCE_S)
+    with closing(Client(control.url)) as client:
+        fleet = Fleet(control, client)
+        fleet.join("eu", members[0].url, labels={"region": "eu"})
+        yield fleet
+        for plural in ("baselines", "clusters", "connections"):
+            for one in client.resources(plural):
+                client.delete_resource(plural, one["name"])
+    for member in members:
+        member.hook = lambda _: None
+
+
+def unavailable(_: Scope) -> JSONResponse:
+    return JSONResponse({"error": {"message": "no leader"}}, 503)
+
+
+def is_dry_run(scope: Scope) -> bool:
+    return b"dry_run" in scope["query_string"]
+
+
+async def test_edits_have_no_effect_until_they_are_pushed(
+    fleet: Fleet, eu: Member, us: Member
+) -> None:
+    fleet.join("us", us.url)
+    fleet.push(fleet.semaphore(2), clusters={"region": "eu"}, drift="report")
+    assert await fleet.poll() == {"eu": "synced"}
+    eu.set_permits(fleet.name, 7)
+    fleet.edit(clusters=None, drift="heal")
+    states = await fleet.poll()
+    assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
+    assert states == {"eu": "drifted", "us": "unpushed"}
+    assert not fleet.client.baseline_status(fleet.name)["is_pushed"]
+    fleet.push()
+    assert await fleet.poll() == {"eu": "synced", "us": "synced"}
+    assert (eu.permits(fleet.name), us.permits(fleet.name)) == (2, 2)
+
+
+async def test_the_pushed_version_is_enforced_after_an_edit(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2))
+    await fleet.poll()
+    fleet.edit(description="has no effect")
+    assert fleet.states() == {"eu": "synced"}
+    fleet.edit(fleet.semaphore(3))
+    eu.set_permits(fleet.name, 7)
+    assert await fleet.poll() == {"eu": "unpushed"}
+    assert eu.permits(fleet.name) == 2
+
+
+@pytest.mark.parametrize("change", ["joins", "is labelled", "gets another URL"])
+async def test_a_member_that_was_not_in_the_push_is_left_alone(
+    fleet: Fleet, us: Member, change: str
+) -> None:
+    if change == "is labelled":
+        fleet.join("us", us.url)
+    fleet.push(fleet.semaphore(2), clusters={"region": "eu"})
+    name = "eu" if change == "gets another URL" else "us"
+    fleet.join(name, us.url, labels={"region": "eu"})
+    states = await fleet.poll()
+    assert (us.permits(fleet.name), states[name]) == (None, "unpushed")
+    fleet.push()
+    assert (await fleet.poll())[name] == "synced"
+
+
+async def test_a_member_that_loses_its_label_is_left_alone(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2), clusters={"region": "eu"})
+    await fleet.poll()
+    fleet.join("eu", eu.url, labels={"region": "uk"})
+    eu.set_permits(fleet.name, 7)
+    await fleet.poll()
+    assert eu.permits(fleet.name) == 7
+    assert "labels no longer match" in fleet.status()["eu"]["why"]
+
+
+async def test_reported_drift_stays_until_the_next_push(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2), drift="report")
+    await fleet.poll()
+    eu.set_permits(fleet.name, 7)
+    await fleet.poll()
+    assert fleet.status()["eu"]["drifted"] == [f"semaphore/default/{fleet.name}"]
+    fleet.push()
+    assert await fleet.poll() == {"eu": "synced"}
+    assert eu.permits(fleet.name) == 2
+
+
+async def test_disabling_a_job_is_drift_if_its_document_enables_it(
+    fleet: Fleet, eu: Member
+) -> None:
+    job = {"kind": "job", "name": fleet.name, "schedule": "@daily", "webhook": {"url": eu.url}}
+    fleet.push(job | {"enabled": True}, job | {"name": "unstated"}, drift="report")
+    await fleet.poll()
+    eu.client.enable_job("default/unstated")
+    for name in (fleet.name, "unstated"):
+        eu.client.disable_job(f"default/{name}")
+    await fleet.poll()
+    assert fleet.status()["eu"]["drifted"] == [f"job/default/{fleet.name}"]
+
+
+@pytest.mark.parametrize("change", ["selector", "members", "identity"])
+def test_only_what_was_planned_is_pushed(fleet: Fleet, us: Member, change: str) -> None:
+    fleet.push(fleet.semaphore(2))
+    plan = fleet.client.baseline_plan(fleet.name)
+    if change == "selector":
+        fleet.edit(clusters={"region": "us"})
+    elif change == "members":
+        fleet.join("us", us.url)
+    else:
+        fleet.client.delete_resource("baselines", fleet.name)
+        fleet.push(fleet.semaphore(3))
+    plan_id = {} if change == "selector" else {"plan_id": plan["plan_id"]}
+    with pytest.raises(ApiError, match="plan again"):
+        fleet.client.push_baseline(fleet.name, plan["version"], **plan_id)
+
+
+def test_a_repeated_push_takes_effect_once(fleet: Fleet) -> None:
+    fleet.edit(fleet.semaphore(2))
+    for _ in range(2):
+        assert fleet.client.push_baseline(fleet.name, 1)["pushed_version"] == 1
+
+
+async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, eu: Member) -> None:
+    first = fleet.name
+    shared, other = fleet.semaphore(2), fleet.semaphore(2, "-other")
+    fleet.push(shared, other)
+    await fleet.poll()
+    fleet.name += "-second"
+    fleet.push(shared | {"permits": 3})
+    assert await fleet.poll() == {"eu": "failing"}
+    assert f"baseline {first}" in fleet.status()["eu"]["why"]
+    fleet.client.delete_resource("baselines", first)
+    second, fleet.name = fleet.name, first
+    fleet.push(fleet.semaphore(2, "-new"))
+    await fleet.poll()
+    assert (eu.permits(first), eu.permits(other["name"])) == (3, 2)
+    fleet.name = second
+    assert fleet.states() == {"eu": "synced"}
+
+
+async def test_a_baseline_deleted_during_a_check_is_not_applied(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2))
+
+    def delete(scope: Scope) -> None:
+        if is_dry_run(scope):
+            fleet.client.delete_resource("baselines", fleet.name)
+
+    eu.hook = delete
+    await fleet.poll()
+    assert eu.permits(fleet.name) is None
+
+
+async def test_removed_documents_are_deleted_once_nothing_uses_them(
+    fleet: Fleet, eu: Member
+) -> None:
+    name = fleet.name
+    connection = {"kind": "connection", "name": name, "url": eu.url}
+    job = {"kind": "job", "name": name, "schedule": "@daily"}
+    job |= {"webhook": {"connection": name, "url": "/run"}}
+    eu.client.save_resource("connections", connection)
+    fleet.push(connection, job, fleet.semaphore(2, "-used"), drift="report")
+    assert await fleet.poll() == {"eu": "synced"}
+    local = {"name": f"{name}-local", "schedule": "@daily", "webhook": {"url": eu.url}}
+    created = eu.client.create_job(local | {"semaphores": [f"{name}-used"]})
+    fleet.push(fleet.semaphore(2))
+    assert await fleet.poll() == {"eu": "failing"}
+    assert fleet.status()["eu"]["why"].startswith(f"semaphore/default/{name}-used was not deleted")
+    assert not eu.client.resources("connections")
+    eu.set_permits(name, 7)
+    eu.client.delete_job(created["id"])
+    assert await fleet.poll() == {"eu": "drifted"}
+    assert (eu.permits(name), eu.permits(f"{name}-used")) == (7, None)
+
+
+async def test_a_member_is_synced_only_if_that_was_observed(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2))
+    assert await fleet.poll() == {"eu": "synced"}
+    fleet.door.services.fleet.forget()
+    assert fleet.states() == {"eu": "unknown"}, "a new leader has observed nothing"
+    assert "not checked" in fleet.status()["eu"]["why"]
+    for hook, reason in (
+        (unavailable, "unreachable"),
+        (lambda scope: unavailable(scope) if is_dry_run(scope) else None, "no leader"),
+        (lambda scope: JSONResponse({"data": {}}) if is_dry_run(scope) else None, "not valid"),
+    ):
+        eu.hook = hook
+        assert await fleet.poll() == {"eu": "unknown"}
+        assert reason in fleet.status()["eu"]["why"]
+
+
+async def test_a_write_that_has_no_effect_is_noticed(fleet: Fleet, eu: Member) -> None:
+    fleet.push(fleet.semaphore(2))
+    created = JSONResponse({"data": {"documents": [{"result": "created"}]}})
+    eu.hook = lambda scope: created if scope["path"].endswith("/apply") else None
+    assert await fleet.poll() == {"eu": "drifted"}
+
+
+async def test_a_push_of_the_first_release_stays_in_force(
+    fleet: Fleet, eu: Member, us: Member
+) -> None:
+    fleet.join("us", us.url)
+    fleet.edit(fleet.semaphore(2), drift="report")
+    await fleet.push_as_first_release("eu")
+    eu.set_permits(fleet.name, 7)
+    expected = {"eu": "drifted", "us": "unpushed"}
+    assert await fleet.poll() == expected
+    fleet.edit(fleet.semaphore(3), drift="heal")
+    assert await fleet.poll() == expected
+    assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
+
+
+async def test_a_push_of_the_first_release_is_lost_if_its_documents_were_edited(
+    fleet: Fleet, eu: Member
+) -> None:
+    fleet.edit(fleet.semaphore(2))
+    await fleet.push_as_first_release("eu")
+    for permits in (3, 2):
+        fleet.edit(fleet.semaphore(permits))
+        await fleet.poll()
+        assert "push again" in fleet.status()["eu"]["why"]
+    assert eu.permits(fleet.name) is None
+
+
+def test_a_refused_plan_shows_every_reason_and_fails(fleet: Fleet, eu: Member, us: Member) -> None:
+    fleet.join("us", us.url)
+    us.hook = unavailable
+    rule = {"kind": "rule", "name": "a", "channels": ["first-missing"]}
+    fleet.edit(rule, rule | {"name": "b", "channels": ["second-missing"]})
+    for command in (["plan"], ["plan", "-o", "json"], ["push", "--yes"]):
+        result = fleet.run("baseline", *command, fleet.name)
+        assert result.exit_code == 1
+        assert "first-missing" in result.stdout
+        assert "second-missing" in result.stdout
+    assert re.search(r"eu +refused.*\nus +unknown", result.stdout)
+    assert set(fleet.states().values()) == {"unpushed"}
+    assert fleet.run("baseline", "push", fleet.name, "--yes", "--force").exit_code == 0
+    eu.hook = unavailable
+    assert fleet.run("baseline", "plan", fleet.name).exit_code == 0
+
+
+async def test_a_member_has_the_version_of_its_oldest_node(
+    fleet: Fleet, eu: Member, us: Member
+) -> None:
+    fleet.join("eu", eu.url, wave=1, proof="0s")
+    fleet.join("us", us.url, wave=2)
+    for versions, expected in ((["10.0", "9.0"], "eu\n"), (["10.0", "10.1"], "us\n")):
+        status = {"version": "10.0", "leader": "a", "nodes": [{"version": v} for v in versions]}
+        response = JSONResponse({"data": status})
+        eu.hook = lambda scope, r=response: r if scope["path"].endswith("/status") else None
+        await fleet.poll()
+        assert fleet.run("fleet", "next", "--version", "v10").stdout == expected
+    assert "not a version number" in fleet.run("fleet", "next", "--version", "latest").stderr
+
+
+async def test_a_new_leader_does_not_count_an_outage_as_proof(
+    fleet: Fleet, eu: Member, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(observer, "RECORD_UNHEALTHY_INTERVAL_US", 0)
+    door, known = fleet.door, fleet.door.services
+    leader = FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, None)
+    await fleet.poll()
+    await leader._note(known.view.resources("cluster"))
+    eu.hook = unavailable
+    await fleet.poll()
+    outage_us = door.clock.now_us()
+    await leader._note(known.view.resources("cluster"))
+    eu.hook = lambda _: None
+    await fleet.poll()
+    assert known.fleet.known["eu"].well_us >= outage_us
+
+
+async def test_the_guide_works_as_written(
+    fleet: Fleet, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    guide = (ROOT / "docs" / "how-to" / "look-after-a-fleet.md").read_text()
+    blocks = re.findall(r"^```(\w*)\n(.*?)^```", guide, re.DOTALL | re.MULTILINE)
+    fleet.client.delete_resource("clusters", "eu")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CHRONOS_API_KEY", ADMIN)
+    member, key, output = Served(tmp_path / "eu", guarded(str(tmp_path / "eu"))), "", {}
+    try:
+        for language, text in blocks:
+            if language == "yaml":
+                (tmp_path / "house-rules.yaml").write_text(text)
+                continue
+            for line in filter(None, text.splitlines()):
+                line = line.replace("https://chronos.eu.example.com", member.url)  # noqa: PLW2901
+                _, *words = shlex.split(line, comments=True)
+                result = fleet.run(*words, stdin=key if "--password" in words else "y\n")
+                assert result.exit_code == 0, f"{line}\n{result.output}"
+                key = key or result.stdout
+                output[" ".join(words[:2])] = result.stdout
+                await fleet.poll()
+        assert re.search(rf"eu +healthy .* {VERSION}", output["fleet status"])
+        assert output["fleet next"] == "eu\n"
+        assert re.search(r"eu +synced", output["baseline status"])
+        assert member.door.store.view.job("default/tidy").enabled
+
+        viewer = fleet.run("--url", member.url, "key", "create", "reader", "--role", "viewer")
+        fleet.run("connection", "set", "eu", "--password", stdin=viewer.stdout)
+        refused = fleet.run("baseline", "push", "house-rules", "--yes")
+        assert refused.exit_code == 1
+        assert re.search(r"refused .*403.*semaphore:update", refused.stdout)
+    finally:
+        member.stop()

@@ -1,0 +1,68 @@
+"""`chronosctl fleet` and `chronosctl baseline`, on a cluster that is its own fleet."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from app.features.fleet.health import ClusterHealth
+from app.features.fleet.states import ClusterState
+from engine.core.clock import SECOND_US
+from engine.core.version import VERSION
+from tests.kit.fixtures.cli import Run
+from tests.kit.served import Served
+
+LOOK = ClusterHealth(
+    version=VERSION,
+    nodes=3,
+    nodes_up=3,
+    jobs=40,
+    running=0,
+    failed=2,
+    success_rate=0.9,
+    failing=("default/a",),
+    troubles=(),
+    uptime_s=9.0,
+)
+HOUSE = """
+name: house
+documents: [{kind: semaphore, name: disk, permits: 2}]
+"""
+
+
+@pytest.fixture(autouse=True)
+def eu(run: Run, served: Served) -> None:
+    assert run("connection", "set", "eu", "--url", served.url).exit_code == 0
+    said = ("--connection", "eu", "--label", "region=eu", "--wave", "3")
+    assert run("fleet", "set", "eu", *said).output == "eu is part of the fleet\n"
+
+
+def test_a_pipeline_asks_who_is_next(run: Run, served: Served) -> None:
+    assert "region=eu" in run("fleet", "list").output
+    waits = run("fleet", "next")
+    assert waits.exit_code == 1
+    assert "it is new" in waits.output
+    states, now = served.door.services.fleet, served.door.clock.now_us()
+    states.known["eu"] = ClusterState(0, 0)
+    states.answered("eu", LOOK)
+    assert "3/3" in run("fleet", "status").output
+    assert run("fleet", "next", "--version", "99").output == "eu\n"
+    proving = run("fleet", "next")
+    assert proving.exit_code == 1
+    assert "must stay healthy for another 59m" in proving.output
+    states.known["eu"].well_us = now - 3600 * SECOND_US
+    done = run("fleet", "next")
+    assert (done.exit_code, done.output) == (0, "")
+    assert "done" in run("fleet", "order").output
+
+
+def test_a_baseline_is_planned_and_pushed(run: Run, tmp_path: Path) -> None:
+    file = tmp_path / "house.yaml"
+    file.write_text(HOUSE)
+    assert run("baseline", "apply", "-f", str(file)).exit_code == 0
+    assert "semaphore/default/disk" in run("baseline", "plan", "house").output
+    assert run("baseline", "push", "house", stdin="n\n").exit_code == 1
+    assert "unpushed" in run("baseline", "status", "house").output
+    assert "house pushed" in run("baseline", "push", "house", "--yes").output
+    assert "waiting" in run("baseline", "status", "house").output, "nobody looks after it here"

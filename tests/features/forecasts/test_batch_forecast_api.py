@@ -1,0 +1,74 @@
+"""Which jobs make a batch, and which night is meant."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+import httpx
+import pytest
+
+from app.features.forecasts.batch_api import current_or_next_window
+from engine.core.clock import from_datetime, rfc3339
+from engine.core.errors import InvalidDocument
+from tests.features.forecasts.test_api import JOB
+
+
+def at(text: str) -> int:
+    return from_datetime(datetime.fromisoformat(text))
+
+
+@pytest.mark.parametrize(
+    ("hours", "zone", "now", "since", "until"),
+    [
+        ("20:00-06:00", "UTC", "2027-01-10T12:00Z", "2027-01-10T20:00Z", "2027-01-11T06:00Z"),
+        ("20:00-06:00", "UTC", "2027-01-10T05:59Z", "2027-01-09T20:00Z", "2027-01-10T06:00Z"),
+        ("1:00-5:30", "UTC", "2027-01-10T05:30Z", "2027-01-11T01:00Z", "2027-01-11T05:30Z"),
+        (
+            *("22:00-06:00", "Europe/Berlin", "2027-03-27T23:00Z"),
+            *("2027-03-27T21:00Z", "2027-03-28T04:00Z"),  # this night has an hour less
+        ),
+    ],
+)
+def test_the_night_under_way_or_the_next(
+    hours: str, zone: str, now: str, since: str, until: str
+) -> None:
+    assert current_or_next_window(hours, zone, at(now)) == (at(since), at(until))
+
+
+@pytest.mark.parametrize("hours", ["", "20-6", "25:00-06:00", "20:00-20:00", "20:00-06:00:00"])
+def test_hours_that_are_none_are_refused(hours: str) -> None:
+    with pytest.raises(InvalidDocument):
+        current_or_next_window(hours, "UTC", 0)
+
+
+NIGHT = "hours=20:00-06:00&disabled=true"
+
+
+async def test_jobs_that_run_all_day_do_not_end_the_night_unless_named(
+    client: httpx.AsyncClient,
+) -> None:
+    for name, schedule in (("tick", "@every 10s"), ("nightly", "0 2 * * *")):
+        await client.post("/api/v1/jobs", json=JOB | {"name": name, "schedule": schedule})
+
+    async def asked(query: str) -> tuple[list[str], list[str]]:
+        data = (await client.get(f"/api/v1/forecasts/batch?{NIGHT}{query}")).json()
+        return tuple(
+            sorted(one["job_name"] for one in data["data"][part]) for part in ("unknown", "all_day")
+        )  # type: ignore[return-value]
+
+    assert await asked("") == (["nightly"], ["tick"])
+    assert await asked("&all_day=true") == (["nightly", "tick"], [])
+    assert await asked("&job=default/tick") == (["tick"], [])
+    await client.delete("/api/v1/jobs/default/nightly")
+    assert await asked("") == (["tick"], []), "all that there is runs all day long"
+
+
+async def test_hours_stand_alone_and_a_job_must_be_there(client: httpx.AsyncClient) -> None:
+    for query, status, field in (
+        (f"hours=20:00-06:00&since={rfc3339(0)}", 400, "hours"),
+        ("hours=20:00-06:00&timezone=Mars/Olympus", 400, "timezone"),
+        ("job=default/none", 404, "job"),
+    ):
+        answer = await client.get(f"/api/v1/forecasts/batch?{query}")
+        assert answer.status_code == status, answer.text
+        assert answer.json()["error"]["details"][0]["field"] == field

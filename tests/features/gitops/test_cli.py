@@ -1,0 +1,51 @@
+"""`chronosctl repository`: what a branch would change, and its promotion, by Git alone."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.kit.fixtures.cli import Run
+from tests.kit.git_server import TOKEN, USER, git_server
+from tests.kit.repositories import job
+
+pytestmark = pytest.mark.external
+
+THINGS = """
+kind: connection
+name: forge
+url: {url}
+username: {user}
+password: {token}
+---
+kind: repository
+name: production
+connection: forge
+url: /jobs.git
+"""
+
+
+def test_a_branch_is_planned_and_merged(run: Run, tmp_path: Path) -> None:
+    with git_server(tmp_path / "forge") as forge:
+        forge.git("config", "http.receivepack", "true")
+        forge.git("config", "receive.denyCurrentBranch", "ignore")
+        forge.commit({"a.yaml": job("a", enabled="true")})
+        forge.git("checkout", "--quiet", "-b", "staging")
+        forge.commit({"b.yaml": job("b", enabled="true")})
+        file = tmp_path / "things.yaml"
+        file.write_text(THINGS.format(url=forge.url, user=USER, token=TOKEN))
+        assert run("apply", "-f", str(file)).exit_code == 0
+        said = run("repository", "plan", "production")
+        assert (said.exit_code, said.stdout.splitlines()[0]) == (0, "1 created")
+        assert "job/default/b" in run("repository", "plan", "production", "--ref", "staging").stdout
+        promote = ("repository", "promote", "production", "--from", "staging")
+        refused = run(*promote)
+        assert refused.exit_code == 1
+        assert "names no forge" in refused.stderr
+        assert "merged as" in run(*promote, "--merge").stdout
+        assert forge.git("log", "-1", "--format=%s", "main") == "Merge staging into main"
+        forge.commit({"b.yaml": job("b", "every now and then")})
+        said = run("repository", "plan", "production", "--ref", "staging")
+        assert said.exit_code == 1
+        assert "refused: b.yaml: b.schedule" in said.stdout

@@ -1,0 +1,183 @@
+"""Jobs that run elsewhere over REST, and the addresses where they report."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from app.config.load import load_config
+from engine.core.clock import SECOND_US
+from tests.kit.access import give_key, guarded
+from tests.kit.door import Door, open_door
+
+KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
+
+
+async def watched(
+    client: httpx.AsyncClient, name: str = "backup", schedule: str = "0 3 * * *", **options: Any
+) -> Any:
+    made = await client.post(
+        "/api/v1/jobs",
+        json={
+            "name": name,
+            "schedule": schedule,
+            "dispatch": {"type": "heartbeat", "heartbeat": options},
+            "enabled": True,
+        },
+    )
+    assert made.status_code == 201, made.text
+    return made.json()["data"]
+
+
+async def runs(door: Door, client: httpx.AsyncClient, job: Any) -> list[Any]:
+    door.history.written_upto(door.store.index)
+    found = await client.get(f"/api/v1/jobs/{job['id']}/executions")
+    executions: list[Any] = found.json()["data"]["executions"]
+    return executions
+
+
+async def test_a_run_is_reported_by_its_address(door: Door, client: httpx.AsyncClient) -> None:
+    job = await watched(client)
+    assert job["dispatch"]["heartbeat"]["grace"] == "5m"
+    assert (await client.get(f"{job['ping']}/start?rid=a&create=1")).text == "OK"
+    (open_run,) = await runs(door, client, job)
+    assert open_run["status"] == "running"
+    ended = await client.post(f"{job['ping']}/3?rid=a", content=b"no space left\0")
+    assert (ended.status_code, ended.headers["ping-body-limit"]) == (200, "10000")
+    (run,) = await runs(door, client, job)
+    assert (run["status"], run["error"], run["response"]) == (
+        "failed",
+        "exit status 3",
+        "no space left",
+    )
+    assert run["duration"] > 0
+    assert (await client.head(job["ping"])).status_code == 200
+    assert [one["status"] for one in await runs(door, client, job)] == ["success", "failed"]
+
+
+async def test_an_address_of_another_service_is_kept(door: Door, client: httpx.AsyncClient) -> None:
+    job = await watched(client, key=KEY.upper())
+    assert job["ping"] == f"/ping/{KEY}"
+    for path in (f"/{KEY}", f"/ping/{KEY}/", f"/{KEY}/0", f"/ping/{KEY}/success"):
+        assert (await client.get(path)).text == "OK", path
+    assert len(await runs(door, client, job)) == 4
+    taken = {"name": "b", "schedule": "@daily", "dispatch": job["dispatch"]}
+    refused = await client.post("/api/v1/jobs", json=taken)
+    assert "is already used by default/backup" in refused.text
+    for path, status in ((f"/ping/{KEY}/256", 400), (f"/{KEY}/up", 400), (f"/{KEY[:-1]}9", 404)):
+        assert (await client.get(path)).status_code == status, path
+
+
+async def test_what_runs_elsewhere_cannot_be_run_here(client: httpx.AsyncClient) -> None:
+    job = await watched(client)
+    refused = await client.post(f"/api/v1/jobs/{job['id']}/trigger")
+    assert refused.status_code == 409
+    assert "runs elsewhere" in refused.json()["error"]["message"]
+
+
+@pytest.mark.parametrize(
+    ("options", "said"),
+    [
+        ({"grace": "soon"}, "'soon' is not a duration"),
+        ({"grace": ""}, "must be a duration"),
+        ({"longest": "400d"}, "must be a duration"),
+        ({"key": "abc"}, "is not a UUID"),
+        ({"period": "1h"}, "is not a known field"),
+    ],
+)
+async def test_faults_name_their_option(
+    client: httpx.AsyncClient, options: dict[str, str], said: str
+) -> None:
+    job = {"name": "a", "schedule": "@daily", "dispatch": {"type": "heartbeat"}}
+    job["dispatch"] |= {"heartbeat": options}  # type: ignore[operator]
+    refused = await client.post("/api/v1/jobs", json=job)
+    (problem,) = refused.json()["error"]["details"]
+    assert problem["field"] == f"dispatch.heartbeat.{next(iter(options))}"
+    assert said in problem["reason"]
+
+
+async def test_with_a_period_nobody_has_to_report_before_its_end(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    hour = 3600 * SECOND_US
+    for number in range(5):  # each has a phase of its own
+        before = door.store.now_us()
+        job = await watched(client, f"j{number}", schedule="@every 1h")
+        assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
+    for action in ("disable", "enable"):
+        assert (await client.post(f"/api/v1/jobs/{job['id']}/{action}")).status_code == 200
+    assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
+    later = (await client.patch(f"/api/v1/jobs/{job['id']}", json={"schedule": "@every 2h"})).json()
+    assert later["success"]
+    assert (door.store.view.next_us(job["id"]) or 0) >= before + 2 * hour
+
+
+async def test_a_burst_of_pings_is_few_entries(door: Door, client: httpx.AsyncClient) -> None:
+    jobs = [await watched(client, f"j{number}") for number in range(20)]
+    before = door.store.index
+    answers = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
+    assert {answer.text for answer in answers} == {"OK"}
+    assert door.store.index - before < 40
+    for job in jobs:
+        assert len(await runs(door, client, job)) == 10
+
+
+async def test_a_ping_needs_no_key(tmp_path: Path) -> None:
+    auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
+    config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
+    async with open_door(tmp_path, config) as (_, client):
+        assert (await client.get("/api/v1/jobs")).status_code == 401
+        assert (await client.get(f"/ping/{KEY}")).text == "not found"
+        client.headers["X-API-Key"] = "k" * 32
+        job = await watched(client)
+        del client.headers["X-API-Key"]
+        assert (await client.get(job["ping"])).text == "OK"
+
+
+async def test_runs_are_tallied_for_objectives(door: Door, client: httpx.AsyncClient) -> None:
+    document = {"name": "a", "schedule": "@every 1h", "dispatch": {"type": "heartbeat"}}
+    job = (await client.post("/api/v1/jobs", json=document | {"enabled": True})).json()["data"]
+    for signal in ("", "/fail", "/0", "/1"):
+        await client.get(job["ping"] + signal)
+    assert len(await runs(door, client, job)) == 4
+    assert door.queries.tallies(0) == {job["id"]: (4, 2)}
+    assert door.queries.tallies(door.clock.now_us()) == {}
+
+
+BY_NAME = "/api/v1/heartbeats/ops/backup/ping"
+
+
+async def test_the_first_ping_creates_the_job_once(door: Door, client: httpx.AsyncClient) -> None:
+    assert (await client.post(BY_NAME)).status_code == 404
+    assert (await client.post(f"{BY_NAME}?create=1&signal=up")).status_code == 400
+    assert (await client.post(f"{BY_NAME}?create=1&schedule=often")).status_code == 400
+    assert not door.store.view.jobs()
+    first = [client.post(f"{BY_NAME}?create=1&grace=10m") for _ in range(3)]
+    assert sorted(reply.status_code for reply in await asyncio.gather(*first)) == [200, 200, 201]
+    await client.post(f"{BY_NAME}?create=1&schedule=@daily&signal=3", content=b"no space")
+    job = (await client.get("/api/v1/jobs/ops/backup")).json()["data"]
+    assert (job["schedule"], job["enabled"], job["version"]) == ("@every 24h", True, 1)
+    assert job["dispatch"]["heartbeat"]["grace"] == "10m"
+    latest, *earlier = await runs(door, client, job)
+    assert (latest["error"], latest["response"], len(earlier)) == ("exit status 3", "no space", 3)
+
+
+async def test_a_ping_by_name_leaves_other_kinds_of_jobs_alone(client: httpx.AsyncClient) -> None:
+    job = {"name": "backup", "namespace": "ops", "schedule": "@daily"}
+    await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
+    refused = await client.post(f"{BY_NAME}?create=1")
+    assert (refused.status_code, "not a heartbeat job" in refused.text) == (409, True)
+
+
+async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+        viewer = await give_key(client, "viewer", ["viewer"], "ops")
+        stranger = await give_key(client, "stranger", ["operator"], "other")
+        operator = await give_key(client, "operator", ["operator"], "ops")
+        callers = ({}, viewer, stranger, operator, viewer, stranger)
+        answers = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
+        assert [reply.status_code for reply in answers] == [401, 403, 403, 201, 403, 403]

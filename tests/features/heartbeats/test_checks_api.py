@@ -1,0 +1,300 @@
+"""The management API of Healthchecks, asked as its documentation asks."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from app.config.load import load_config
+from engine.core.clock import SECOND_US
+from engine.core.ids import Instant
+from engine.state.messages.executions import Skip, StartExecutions
+from tests.kit.door import Door, open_door
+
+CHECKS = "/api/v3/checks/"
+BACKUPS = {"name": "Backups", "tags": "prod www", "timeout": 3600, "grace": 60}
+NOBODY = "803f680d-e89b-492b-82ef-2be7b774a92d"
+
+
+async def made(client: httpx.AsyncClient, **asked: Any) -> Any:
+    answer = await client.post(CHECKS, json=asked)
+    assert answer.status_code == 201, answer.text
+    return answer.json()
+
+
+async def read(client: httpx.AsyncClient, check: Any) -> Any:
+    return (await client.get(check["update_url"])).json()
+
+
+async def test_a_check_is_made_as_documented(client: httpx.AsyncClient) -> None:
+    check = await made(client, **BACKUPS)
+    code = check["uuid"]
+    url = f"http://127.0.0.1/api/v3/checks/{code}"
+    assert check == {
+        "name": "Backups",
+        "slug": "backups",
+        "tags": "prod www",
+        "desc": "",
+        "grace": 60,
+        "n_pings": 0,
+        "status": "new",
+        "started": False,
+        "last_ping": None,
+        "next_ping": None,
+        "manual_resume": True,
+        "methods": "",
+        "subject": "",
+        "subject_fail": "",
+        "start_kw": "",
+        "success_kw": "",
+        "failure_kw": "",
+        "filter_subject": False,
+        "filter_body": False,
+        "filter_http_body": False,
+        "filter_default_fail": False,
+        "uuid": code,
+        "ping_url": f"http://127.0.0.1/ping/{code}",
+        "update_url": url,
+        "pause_url": f"{url}/pause",
+        "resume_url": f"{url}/resume",
+        "channels": "",
+        "timeout": 3600,
+    }
+    for path in (url, f"{url}/"):
+        assert (await client.get(path)).json() == check
+    assert (await client.get(CHECKS[:-1])).json() == {"checks": [check]}
+
+
+async def test_its_job_is_one_like_others(client: httpx.AsyncClient) -> None:
+    await made(
+        client,
+        name="Database Backup",
+        slug="db",
+        desc="Runs ~/db-backup.sh\nat night",
+        tags="production db:main db:copy",
+        schedule="15 5 * * *",
+        tz="Europe/Riga",
+        channels="*",
+    )
+    job = (await client.get("/api/v1/jobs/default/db")).json()["data"]
+    assert job["enabled"]
+    assert (job["schedule"], job["timezone"]) == ("15 5 * * *", "Europe/Riga")
+    assert job["description"] == "Database Backup\nRuns ~/db-backup.sh\nat night"
+    assert job["tags"] == {"production": "", "db": "main", "db:copy": ""}
+    assert job["dispatch"]["heartbeat"] == {
+        "grace": "1h",
+        "longest": "1h",
+        "shortest": "",
+        "key": "",
+    }
+
+
+async def test_what_is_not_said_stays(client: httpx.AsyncClient) -> None:
+    check = await made(client, name="Backups", slug="db", desc="Nightly", schedule="15 5 * * *")
+    for change in (
+        {"grace": 120},
+        {"desc": "", "tags": "a:1 b"},
+        {"name": "db"},
+        {"desc": "Daily"},
+        {"slug": "database"},
+        {"tz": "Asia/Tokyo"},
+        {},
+    ):
+        answer = await client.post(check["update_url"], json=change)
+        assert answer.status_code == 200, answer.text
+        check |= change
+        assert answer.json() == check
+    answer = await client.post(check["update_url"], json={"timeout": 300})
+    assert answer.json()["timeout"] == 300
+    assert "schedule" not in answer.json()
+
+
+async def test_a_job_made_here_is_a_check_too(client: httpx.AsyncClient) -> None:
+    for namespace in ("default", "ops"):
+        job = {"name": "nightly", "namespace": namespace, "schedule": "@daily", "enabled": True}
+        options = {"key": NOBODY} if namespace == "default" else {}
+        job |= {"dispatch": {"type": "heartbeat", "heartbeat": options}}
+        job |= {"tags": {"team": "data"}}
+        assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
+        if namespace == "default":
+            (check,) = (await client.get(CHECKS)).json()["checks"]
+    assert (check["uuid"], check["name"], check["tags"]) == (NOBODY, "nightly", "team:data")
+    assert len((await client.get(CHECKS)).json()["checks"]) == 1
+
+
+async def test_checks_are_found_by_all_their_tags_and_by_slug(client: httpx.AsyncClient) -> None:
+    for name, tags in (("one", "foo bar"), ("two", "foo"), ("three", "env:prod")):
+        await made(client, name=name, tags=tags)
+
+    async def found(query: str) -> list[str]:
+        checks = (await client.get(f"{CHECKS}?{query}")).json()["checks"]
+        return sorted(check["slug"] for check in checks)
+
+    assert await found("tag=foo") == ["one", "two"]
+    assert await found("tag=foo&tag=bar") == ["one"]
+    assert await found("tag=env:prod") == ["three"]
+    assert await found("slug=two&whatever=1") == ["two"]
+    assert await found("slug=four") == []
+
+
+async def test_unique_changes_what_is_there(client: httpx.AsyncClient) -> None:
+    first = await made(client, name="Backups", unique=["name"])
+    asked = {"name": "Backups", "tags": "prod", "unique": ["name"]}
+    again = await client.post(CHECKS, json=asked)
+    assert (again.status_code, again.json()) == (200, first | {"tags": "prod"})
+    for field, value in (
+        ("slug", "backups"),
+        ("tags", "prod"),
+        ("timeout", 86400),
+        ("grace", 3600),
+    ):
+        same = await client.post(CHECKS, json={field: value, "unique": [field]})
+        assert same.status_code == 200, field
+    other = await made(client, name="Backups", unique=["name", "slug"])
+    assert other["slug"] == "backups-2"
+
+
+async def test_equal_names_get_slugs_of_their_own(client: httpx.AsyncClient) -> None:
+    checks = await asyncio.gather(*(made(client) for _ in range(4)))
+    assert sorted(check["slug"] for check in checks) == ["check", "check-2", "check-3", "check-4"]
+    taken = await client.post(CHECKS, json={"slug": "check"})
+    assert taken.status_code == 409
+    assert "taken" in taken.json()["error"]
+
+
+async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
+    check = await made(client, **BACKUPS)
+    await client.get(f"{check['ping_url']}/start")
+    begun = await read(client, check)
+    assert (begun["started"], begun["n_pings"], begun["status"]) == (True, 1, "new")
+    await client.post(check["ping_url"], content=b"42 files")
+    up = await read(client, check)
+    assert (up["started"], up["n_pings"], up["status"], up["last_duration"]) == (False, 2, "up", 0)
+    assert up["last_ping"].endswith("+00:00")
+    assert up["next_ping"] > up["last_ping"]
+    await client.get(f"{check['ping_url']}/1")
+    down = await read(client, check)
+    assert (down["status"], down["next_ping"], "last_duration" in down) == ("down", None, False)
+
+    pings = (await client.get(f"{check['update_url']}/pings/")).json()["pings"]
+    assert [(one["n"], one["type"]) for one in pings] == [(3, "fail"), (2, "success"), (1, "start")]
+    assert 0 < pings[1]["duration"] < 60
+    assert (await client.get(pings[1]["body_url"])).text == "42 files"
+    assert pings[0]["body_url"] is None
+    assert (await client.get(f"{check['update_url']}/pings/1/body")).status_code == 404
+
+    flips = (await client.get(f"{check['update_url']}/flips/")).json()["flips"]
+    assert [one["up"] for one in flips] == [0, 1]
+    for query, count in (("seconds=3600", 2), ("start=1592214380", 2), ("end=1592217980", 0)):
+        found = await client.get(f"{check['update_url']}/flips/?{query}")
+        assert len(found.json()["flips"]) == count, query
+    assert (await client.get(f"{check['update_url']}/flips/?start=-1")).status_code == 400
+
+
+async def test_a_check_that_nobody_pings_in_time_is_late_and_then_down(
+    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    check = await made(client, **BACKUPS)
+    await client.get(check["ping_url"])
+    (job,) = door.store.view.jobs()
+    due = door.store.view.next_us(job.id)
+    assert due is not None
+    monkeypatch.setattr(door.clock, "now_us", lambda: due + SECOND_US)
+    assert (await read(client, check))["status"] == "grace"
+    miss(door, job.id, due)
+    assert (await read(client, check))["status"] == "down"
+    flips = (await client.get(f"{check['update_url']}/flips/")).json()["flips"]
+    assert [one["up"] for one in flips] == [0, 1]
+    assert len((await client.get(f"{check['update_url']}/pings/")).json()["pings"]) == 1
+
+
+def miss(door: Door, job_id: str, due: Instant) -> None:
+    job = door.store.view.job(job_id)
+    assert job is not None
+    reason = "missed: no ping came within 1m"
+    skip = Skip(job_id, job.generation, due, due, 1, due + 3600 * SECOND_US, reason)
+    door.store.apply(StartExecutions(epoch=door.store.view.epoch, skips=(skip,)))
+
+
+async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) -> None:
+    check = await made(client, **BACKUPS)
+    assert (await client.post(check["resume_url"])).status_code == 409
+    paused = await client.post(check["pause_url"], content=b"")
+    assert paused.json() == check | {"status": "paused"}
+    await client.get(check["ping_url"])
+    assert (await read(client, check))["status"] == "paused"
+    resumed = await client.post(check["resume_url"], json={"api_key": "your-api-key"})
+    assert resumed.json()["status"] == "up"
+    gone = await client.delete(check["update_url"])
+    assert (gone.status_code, gone.json()["name"]) == (200, "Backups")
+    assert (await client.get(check["update_url"])).status_code == 404
+
+
+@pytest.mark.parametrize(
+    ("asked", "said"),
+    [
+        ({"timeout": 59}, "timeout: "),
+        ({"timeout": "3600"}, "timeout: "),
+        ({"name": None}, "name: "),
+        ({"slug": "Not A Slug"}, "slug: "),
+        ({"unique": ["status"]}, "unique"),
+        ({"unique": "name"}, "unique"),
+        ({"tz": "not-a-timezone", "schedule": "* * * * *"}, "timezone: "),
+        ({"schedule": "99 * * * *"}, "schedule: "),
+        ({"schedule": "*-*~1 12:00"}, "schedule: has 2 fields (five fields"),
+        ({"methods": "POST"}, "methods: 'POST' is not supported"),
+        ({"success_kw": "SUCCESS"}, "success_kw: 'SUCCESS' is not supported"),
+        ({"filter_subject": True}, "filter_subject: True is not supported"),
+        ({"channels": "Email to Alice"}, "alert rules decide who is notified"),
+    ],
+)
+async def test_what_is_wrong_is_said_in_one_line(
+    client: httpx.AsyncClient, asked: dict[str, Any], said: str
+) -> None:
+    refused = await client.post(CHECKS, json=asked)
+    assert refused.status_code == 400
+    assert said in refused.json()["error"]
+
+
+async def test_every_error_is_told_alike(client: httpx.AsyncClient) -> None:
+    for method, path, status in (
+        ("GET", f"{CHECKS}{NOBODY}", 404),
+        ("POST", f"{CHECKS}{NOBODY}/pause", 404),
+        ("GET", f"{CHECKS}not-an-uuid", 404),
+        ("GET", f"{CHECKS}{NOBODY}/pause", 405),
+        ("GET", "/api/v3/badges/", 404),
+    ):
+        answer = await client.request(method, path)
+        assert (answer.status_code, list(answer.json())) == (status, ["error"]), path
+    broken = await client.post(CHECKS, content=b"this is not json")
+    assert (broken.status_code, list(broken.json())) == (400, ["error"])
+    assert (await client.head(f"{CHECKS}{NOBODY}")).status_code == 404
+
+
+async def test_channels_are_listed(client: httpx.AsyncClient) -> None:
+    assert (await client.get("/api/v3/channels/")).json() == {"channels": []}
+    mail = {"name": "ops", "address": "smtp://mail.example.com?to=ops@example.com"}
+    assert (await client.post("/api/v1/channels", json=mail)).status_code == 201
+    (channel,) = (await client.get("/api/v3/channels")).json()["channels"]
+    assert (channel["name"], channel["kind"], len(channel["id"])) == ("ops", "email", 36)
+
+
+async def test_the_key_stands_in_the_header_or_in_the_body(tmp_path: Path) -> None:
+    auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
+    config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
+    async with open_door(tmp_path, config) as (door, client):
+        for asked in (BACKUPS, BACKUPS | {"api_key": "x" * 32}, [], {"api_key": ["k" * 32]}):
+            refused = await client.post(CHECKS, json=asked)
+            assert (refused.status_code, list(refused.json())) == (401, ["error"])
+        assert (await client.get(CHECKS)).status_code == 401
+        assert (await client.get("/api/v3/status/")).text == "OK"
+        check = await made(client, **BACKUPS, api_key="k" * 32)
+        found = await client.get(CHECKS, headers={"X-Api-Key": "k" * 32})
+        assert found.json() == {"checks": [check]}
+        assert door.store.view.jobs()[0].updated_by == "ops"
+        door.store.is_ready = False
+        assert (await client.get("/api/v3/status")).status_code == 503

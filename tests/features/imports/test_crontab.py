@@ -1,0 +1,491 @@
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from app.features.imports.importers.crontab.commands import CommandRunner
+from app.features.imports.importers.crontab.http_commands import parse_http_command
+from app.features.imports.importers.crontab.lines import split_percent
+from app.features.imports.importers.crontab.rows import (
+    IMPORTED,
+    KNOWN,
+    NOTED,
+    REFUSED,
+    Options,
+    Row,
+    line_of,
+    read_crontab,
+)
+from engine.core.errors import InvalidDocument
+from engine.model.jobs.document import parse_job
+
+DATA = Path(__file__).parents[2] / "data"
+TEMPLATE = "http://127.0.0.1:9/run?cmd={command}&user={user}&line={line}&name={name}"
+
+
+def read(text: str | bytes, **options: Any) -> list[Row]:
+    data = text.encode() if isinstance(text, str) else text
+    return read_crontab(data, Options(**{"url_template": TEMPLATE, **options}))
+
+
+def outcomes(rows: list[Row]) -> dict[str, int]:
+    counts = {IMPORTED: 0, REFUSED: 0, NOTED: 0}
+    for row in rows:
+        counts[row.outcome] += 1
+    return counts
+
+
+def command_of(row: Row) -> str:
+    assert row.document is not None
+    return parse_qs(urlsplit(row.document["webhook"]["url"]).query)["cmd"][0]
+
+
+def test_every_line_of_debians_packages_is_accounted_for() -> None:
+    data = (DATA / "crontab-debian").read_bytes()
+    rows = read(data, is_system=True)
+    written = [
+        number
+        for number, line in enumerate(data.decode().splitlines(), 1)
+        if line.strip() and not line.startswith("#")
+    ]
+    assert [row.number for row in rows] == written
+    assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
+    (reboot,) = [row for row in rows if row.text.startswith("@reboot")]
+    assert reboot.document["schedule"] == "@reboot"
+    assert "when Chronos starts" in reboot.notes[0]
+    for row in rows:
+        if row.document is not None:
+            parse_job(row.document)
+
+
+def test_a_command_reaches_the_url_byte_for_byte() -> None:
+    data = (DATA / "crontab-debian").read_bytes()
+    lines = data.decode().splitlines()
+    for row in read(data, is_system=True):
+        if row.document is None:
+            continue
+        written = lines[row.number - 1]
+        command = command_of(row)
+        assert written.replace(r"\%", "%").endswith(command)
+        assert row.document["tags"]["user"] in written
+
+
+def test_a_users_crontab_is_read_line_by_line() -> None:
+    rows = read((DATA / "crontab-user").read_bytes())
+    assert outcomes(rows) == {IMPORTED: 9, REFUSED: 9, NOTED: 4}
+    refused = {row.text.split("  ")[0]: row for row in rows if row.outcome == REFUSED}
+    for row in refused.values():
+        assert row.reason
+    reasons = " ".join(row.reason for row in refused.values())
+    for word in ("standard input", "61", "never fires", "@fortnightly", "25"):
+        assert word in reasons, word
+
+
+def test_an_escaped_percent_is_a_percent_and_is_said() -> None:
+    (row,) = read("30 8 * * 1 date '+\\%F'\n")
+    assert command_of(row) == "date '+%F'"
+    assert row.notes
+
+
+def test_an_unescaped_percent_is_refused_not_cut() -> None:
+    (row,) = read("0 8 * * 1 mail bob%Hello\n")
+    assert row.outcome == REFUSED
+    assert "standard input" in row.reason
+    assert split_percent("a%b%c") == ("a", "b\nc")
+
+
+def test_zones_follow_cron_tz_and_not_tz() -> None:
+    rows = read((DATA / "crontab-systemd-less").read_bytes(), timezone="Europe/Paris")
+    zones = [row.document["timezone"] for row in rows if row.document is not None]
+    assert zones == ["America/New_York"] * 2 + ["Asia/Tokyo"] + ["Europe/Paris"] * 2
+    (row,) = [row for row in read("TZ=Asia/Tokyo\n0 9 * * * x\n") if row.document is not None]
+    assert row.document is not None
+    assert row.document["timezone"] == "UTC"
+
+
+def test_what_only_some_crons_read_is_refused_with_its_reason() -> None:
+    rows = read((DATA / "crontab-systemd-less").read_bytes())
+    refused = {row.number: row.reason for row in rows if row.outcome == REFUSED}
+    assert sorted(refused) == [7, 10, 12, 13, 14, 15]
+    assert "Mars/Olympus" in refused[7]
+    assert "CRON_TZ" in refused[15]
+
+
+@pytest.mark.parametrize(
+    ("lines", "word"),
+    [
+        ("0 */5 * * * * /srv/six", "six fields"),
+        ("0 30 2 * * MON-FRI /srv/six", "six fields"),
+        ("1 0 * * * /bin/x\n2 0 * * * /bin/x\r", "carriage return"),
+        ("CRON_TZ=Europe/Warsaw # office\n0 1 * * * x", "CRON_TZ above"),
+        ("0 1 * * * K\udcf6ln", "is not UTF-8"),
+        ("0 1 * * * Köln Zo\udceb", "the byte 0xEB"),
+        ("0\u00a01 * * * /bin/x", "a no-break space in its schedule or user fields"),
+        ("0 1 * * *\u00a0/bin/x", "a no-break space"),
+        ("\u200b0 1 * * * /bin/x", "a zero width space"),
+        ("0 1 * * MON–FRI /bin/x", "an en dash"),
+        ("0 1 ∗ * * /bin/x", "an asterisk operator"),
+        ("\x1b[32m0 1 * * * /bin/x", "control character 0x1b"),
+        (f"0 1 * * * {'x' * 200_000}", "which no cron implementation accepts"),
+    ],
+)
+def test_what_cron_would_not_do_so_is_refused(lines: str, word: str) -> None:
+    row = read(f"{lines}\n".encode("utf-8", "surrogateescape"))[-1]
+    assert row.outcome == REFUSED
+    assert word in row.reason
+
+
+SYSTEM = "17 * * * * root cd / && run-parts /etc/cron.hourly\n0 1 * * * deploy /srv/run.sh\n"
+
+
+def test_a_systems_crontab_is_known_by_its_users() -> None:
+    rows = read(SYSTEM)
+    assert [(row.user, command_of(row)) for row in rows] == [
+        ("root", "cd / && run-parts /etc/cron.hourly"),
+        ("deploy", "/srv/run.sh"),
+    ]
+    assert read("# m h dom mon dow user command\n5 1 * * * x /bin/y\n")[0].user == "x"
+    assert read(SYSTEM, is_system=False)[0].user == ""
+
+
+def test_a_users_crontab_read_as_a_systems_is_refused_not_cut() -> None:
+    (row,) = read("0 1 * * * php /srv/x.php\n", is_system=True)
+    assert row.outcome == REFUSED
+    assert "'php' is a program" in row.reason
+    (row,) = read("0 1 * * * deploy /srv/run.sh\n")
+    assert "use --system" in row.notes[0]
+
+
+@pytest.mark.parametrize("setting", ["CRON_TZ=", 'CRON_TZ=""', "CRON_TZ=:Europe/Paris"])
+def test_an_empty_zone_is_the_machines_own(setting: str) -> None:
+    text = f"CRON_TZ=Asia/Tokyo\n{setting}\n0 1 * * * x\n"
+    document = read(text, timezone="Europe/Paris")[-1].document
+    assert document is not None
+    assert document["timezone"] == "Europe/Paris"
+
+
+def test_a_random_range_becomes_its_equal() -> None:
+    (row,) = read("15~45 ~ * * 1 x\n")
+    assert row.document is not None
+    assert row.document["schedule"] == "H(15-45) H * * 1"
+    assert row.notes
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
+def test_a_crontab_that_was_saved_elsewhere_says_the_same(encoding: str, end: str) -> None:
+    data = f"0 2 * * * /srv/backup.sh{end}5 2 * * * /srv/other.sh{end}".encode(encoding)
+    assert [command_of(row) for row in read(data)] == ["/srv/backup.sh", "/srv/other.sh"]
+
+
+def test_one_backslash_is_made_of_two_as_debian_does() -> None:
+    (row,) = read(r"0 2 * * * rm /tmp/\\*.log" + "\n")
+    assert command_of(row) == r"rm /tmp/\*.log"
+    assert split_percent(r"a\\%b") == ("a\\", "b")
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        ("wget -q -O - https://example.org/cron/S3CRETKEY", "example.org-1"),
+        ("curl -u bob:S3CRET/x https://bob:S3CRET@example.org/", "example.org-1"),
+        ("TOKEN=S3CRET/abc /srv/run.sh", "run.sh-1"),
+        ("mysqldump -pS3CRET/abc shop", "mysqldump-1"),
+    ],
+)
+def test_no_secret_becomes_a_name(command: str, name: str) -> None:
+    (row,) = read(f"0 1 * * * {command}\n")
+    assert row.job == f"default/{name}"
+
+
+def test_a_line_that_calls_a_url_becomes_that_call() -> None:
+    text = (
+        "*/5 * * * * curl -fsS -m 10 -u bob:pw -d a=1 https://e.org/run?x=1 >> /var/log/x 2>&1\n"
+        "0 1 * * * curl https://e.org/a | sh\n"
+    )
+    call, other = read(text, url_template="", is_direct=True)
+    assert call.document is not None
+    assert call.document["webhook"] == {
+        "url": "https://e.org/run?x=1",
+        "method": "POST",
+        "body": "a=1",
+        "headers": {"Content-Type": "application/x-www-form-urlencoded"},
+        "auth": {"type": "basic", "username": "bob", "password": "pw"},
+    }
+    assert call.document["timeout"] == "10s"
+    assert other.outcome == REFUSED
+    assert "not a single curl or wget request" in other.reason
+    assert command_of(read(text, is_direct=True)[1]) == "curl https://e.org/a | sh"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *("curl https://a/ ; rm x", "curl https://a/$(date)", "curl -d @f https://a", "php x.php"),
+        *("wget -O /tmp/x https://a", "curl -k https://a", "curl https://a/?x=1&y=2", "curl 'a"),
+        *("curl https://a https://b", "sleep 5 && curl https://a", "curl https://a/[1-9]"),
+        *("curl https://a > /srv/b.json", "curl https://a >> /srv/b.csv 2>&1", "wget https://a"),
+        *(
+            "curl -o /srv/b https://a",
+            "wget -N https://a",
+            "wget -qc https://a",
+            "curl -O https://a",
+        ),
+        *("curl -b jar.txt https://a", "curl -U proxy:secret https://a", "curl -nv https://a"),
+        *("curl -H Accept: https://a", "curl -H 'X-A: 1' -H 'x-a: 2' https://a"),
+    ],
+)
+def test_a_line_that_does_more_than_one_call_is_none(command: str) -> None:
+    assert parse_http_command(command) is None
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *("curl https://a/run2>/dev/null", "curl https://a/run2 >> /var/log/a 2>&1 || true"),
+        *("curl https://a/run2 2>/srv/a.log >&2", "curl -o /dev/null https://a/run2"),
+        *("wget -qO- https://a/run2", "wget -nv -O /dev/null -o /srv/a https://a/run2"),
+        "wget -q --delete-after https://a/run2",
+    ],
+)
+def test_an_answer_that_nobody_keeps_leaves_a_plain_call(command: str) -> None:
+    call = parse_http_command(command)
+    assert call is not None
+    assert call.webhook() == {
+        "url": "https://a/run2",
+        "method": "GET",
+        "headers": {},
+        "body": "",
+    }
+
+
+@pytest.mark.parametrize(
+    ("options", "headers"),
+    [
+        ("-H 'content-type: text/csv' -d a", {"content-type": "text/csv"}),
+        ("-d a -H 'content-type: text/csv'", {"content-type": "text/csv"}),
+        ("--json a", {"Content-Type": "application/json", "Accept": "application/json"}),
+        ("-A me -b a=1 -H 'user-agent: you'", {"user-agent": "you", "Cookie": "a=1"}),
+    ],
+)
+def test_a_header_is_sent_once_and_as_it_is_written_out(
+    options: str, headers: dict[str, str]
+) -> None:
+    call = parse_http_command(f"curl {options} https://a")
+    assert call is not None
+    assert call.headers == headers
+
+
+def test_an_empty_body_is_posted_too() -> None:
+    call = parse_http_command("curl -d '' https://a")
+    assert call is not None
+    assert call.webhook()["method"] == "POST"
+
+
+def test_no_secret_stands_in_a_description_and_the_line_is_known_all_the_same() -> None:
+    text = "0 1 * * * curl -u bob:S3CRET -H 'X-Token: S3CRET' https://e.org/?key=S3CRET\n"
+    (row,) = read(text, is_direct=True)
+    assert row.document is not None
+    assert "S3CRET" not in row.document["description"]
+    for description in (row.document["description"], f"crontab:7: {text.strip()}"):
+        assert read(text, present={"x": line_of(description)})[0].outcome == KNOWN
+
+
+def test_a_missing_last_line_break_is_noted() -> None:
+    (row,) = read("0 1 * * * x")
+    assert row.outcome == IMPORTED
+    assert "line break" in row.notes[0]
+
+
+def test_a_job_behaves_as_cron_did() -> None:
+    (row,) = read("0 1 * * * /bin/x\n")
+    assert row.document is not None
+    assert row.document["concurrency"] == "allow"
+    assert row.document["missed_run_policy"] == "ignore"
+    assert row.document["retry_policy"] == {"max_attempts": 1}
+    assert row.document["enabled"] is False
+    assert row.document["name"] == "x-1"
+
+
+def test_a_crontab_that_moved_by_a_line_is_known_again() -> None:
+    first = "0 1 * * * /bin/x\n0 1 * * * /bin/x\n5 1 * * * /bin/x\n"
+    made = {row.document["name"]: row.document for row in read(first) if row.document}
+    present = {name: line_of(document["description"]) for name, document in made.items()}
+    rows = read("# what runs here\n0  1 * * * /bin/x\n7 1 * * * /bin/x\n" + first, present=present)
+    assert [row.outcome for row in rows] == [KNOWN, IMPORTED, KNOWN, IMPORTED, KNOWN]
+    assert [row.job.partition("/")[2] for row in rows] == ["x-1", "x-3-2", "x-2", "x-5", "x-3"]
+
+
+def test_a_long_line_is_known_again_by_its_beginning() -> None:
+    text = f"0 1 * * * /bin/x {'ä' * 900}\n"
+    template = "http://127.0.0.1:9/run/{name}"
+    (row,) = read(text, url_template=template)
+    assert row.document is not None
+    (again,) = read(text, present={"x-1": line_of(row.document["description"])})
+    assert again.outcome == KNOWN
+
+
+@pytest.mark.parametrize(
+    ("template", "word"),
+    [
+        ("http://h/{comand}", "{comand}"),
+        ("h/{command}", "not an HTTP URL"),
+        ("http://h/run", "no placeholder"),
+    ],
+)
+def test_a_template_is_checked_before_any_line(template: str, word: str) -> None:
+    with pytest.raises(InvalidDocument, match=word.replace("{", r"\{")):
+        read("0 1 * * * x\n", url_template=template)
+
+
+@pytest.mark.parametrize(
+    "data", [b"", b"\n\n# only comments\n", b"\xff\xfe0 1 * * * x\n", b"\x00" * 100, b"=" * 50]
+)
+def test_no_bytes_make_the_reader_fail(data: bytes) -> None:
+    for row in read(data):
+        assert row.outcome != IMPORTED
+
+
+@pytest.mark.parametrize(
+    ("command", "sign"),
+    [
+        ("/srv/a\u00a0--full", "a no-break space"),
+        ("echo “hi”", "a left double quotation mark"),
+        ("/srv/a –full", "an en dash"),
+    ],
+)
+def test_a_sign_that_looks_like_another_is_noted(command: str, sign: str) -> None:
+    (row,) = read(f"0 1 * * * {command}\n")
+    assert command_of(row) == command
+    assert row.notes == (f"has {sign}, which the shell treats as an ordinary letter",)
+
+
+def test_a_line_that_means_to_go_on_below_is_noted_as_cron_knows_none() -> None:
+    row, rest = read("0 1 * * * /srv/a \\\n  --full\n")
+    assert row.notes == ("ends in a backslash, but cron does not support line continuation",)
+    assert rest.outcome == REFUSED
+
+
+def test_a_comment_may_be_in_any_encoding_and_the_rest_is_read_in_the_one_that_is_named() -> None:
+    data = "# für Köln\n0 1 * * * echo Köln\n".encode("cp1252")
+    (row,) = read(data)
+    assert row.outcome == REFUSED
+    (row,) = read(data, encoding="cp1252")
+    assert command_of(row) == "echo Köln"
+
+
+@pytest.mark.parametrize(
+    ("call", "timeout"),
+    [
+        ("curl -m 2.5 https://a", "2s500ms"),
+        ("curl -m.5 https://a", "500ms"),
+        ("curl -m 0 https://a", ""),
+        ("wget -qO- -T 30 https://a", "30s"),
+        ("wget -qO- --timeout=2m https://a", "2m"),
+    ],
+)
+def test_a_call_takes_no_longer_than_its_line_allows(call: str, timeout: str) -> None:
+    found = parse_http_command(call)
+    assert found is not None
+    assert found.timeout == timeout
+
+
+@settings(derandomize=True, max_examples=150, deadline=None)
+@given(st.text(st.sampled_from("*/5 0@daily#=%~\\\r\n\t'é“\u00a0\ufeff-TZ"), max_size=60))
+def test_every_line_of_any_text_is_accounted_for(text: str) -> None:
+    for data in (text.encode(), text.encode("cp1252", "replace")):
+        for row in read(data, is_direct=True):
+            assert row.outcome == IMPORTED or row.reason, row
+
+
+HERE = {"url_template": "", "commands": CommandRunner()}
+
+
+def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
+    """What the jobs of these lines run."""
+    rows = read(text, **{**HERE, **options})
+    return [row.document["dispatch"]["command"] for row in rows if row.document is not None]
+
+
+def test_lines_run_as_they_stand_with_what_is_set_above_them() -> None:
+    data = (DATA / "crontab-debian").read_bytes()
+    rows = read(data, is_system=True, **HERE)
+    assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
+    found = commands(data, is_system=True)
+    lines = data.decode().replace(r"\%", "%").splitlines()
+    for row in rows:
+        if row.document is not None:
+            parse_job(row.document)
+            command = row.document["dispatch"]["command"]
+            assert lines[row.number - 1].endswith(command["run"])
+            assert command["user"] in ("root", "www-data", "logcheck")
+    assert found[0]["shell"] == "/bin/sh"
+    assert found[0]["env"] == {
+        "PATH": "/usr/local/sbin:/usr/local/bin:/sbin:/bin:/usr/sbin:/usr/bin"
+    }
+    assert found[-1]["env"] == {"PATH": "/usr/lib/sysstat:/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"}
+
+
+def test_a_users_lines_have_their_shell_zone_and_input() -> None:
+    found = commands((DATA / "crontab-user").read_bytes())
+    assert {one["shell"] for one in found} == {"/bin/bash"}
+    assert found[0]["env"] == {"BACKUP_DIR": "/srv/backup", "TZ": "Europe/Berlin"}
+    assert not any("user" in one for one in found)
+    (mail,) = [one for one in found if one["run"].startswith("mail")]
+    assert mail["run"] == 'mail -s "Monday" bob@example.org'
+    assert mail["input"] == "Good morning Bob,\n\nthe week begins.\n"
+
+
+def test_commands_go_to_the_worker_of_a_host_as_a_user() -> None:
+    there = CommandRunner(labels={"host": "db1"}, user="postgres")
+    (command,) = commands("0 3 * * * vacuumdb --all\n", commands=there)
+    assert command == {"run": "vacuumdb --all", "labels": {"host": "db1"}, "user": "postgres"}
+
+
+def test_lines_go_over_ssh_as_whom_its_connection_logs_in() -> None:
+    text = "SHELL=/bin/bash\n0 3 * * * ann vacuumdb --all\n5 3 * * * root reboot\n"
+    over = CommandRunner(connection="default/db1", user="ann")
+    _, vacuum, reboot = read(text, is_system=True, url_template="", commands=over)
+    assert vacuum.document is not None
+    parse_job(vacuum.document)
+    options = {"connection": "default/db1", "run": "vacuumdb --all", "shell": "/bin/bash"}
+    assert vacuum.document["dispatch"] == {"type": "ssh", "ssh": options}
+    assert reboot.reason == "must run as root, but the connection default/db1 logs in as ann"
+
+
+def test_a_secret_in_the_environment_of_a_crontab_is_kept_apart() -> None:
+    text = "PGPASSWORD=hunter2\n0 3 * * * pg_dump\n5 3 * * * mysqldump --password=hunter2\n"
+    setting, dump, named = read(text, **HERE)
+    assert "chronosctl secret set pgpassword" in setting.hint
+    assert dump.document is not None
+    assert "hunter2" not in str(dump.document)
+    assert dump.document["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}
+    assert "which is visible to everyone who can read the job" in " ".join(named.notes)
+
+
+def test_one_call_is_made_by_the_node_where_that_is_wished() -> None:
+    call, line = read("1 * * * * curl https://e.org/a\n2 * * * * date\n", is_direct=True, **HERE)
+    assert call.document is not None
+    assert line.document is not None
+    assert call.document["webhook"]["url"] == "https://e.org/a"
+    assert "dispatch" not in call.document
+    assert line.document["dispatch"]["type"] == "command"
+
+
+def test_a_url_and_commands_exclude_each_other() -> None:
+    with pytest.raises(InvalidDocument, match="keep one of them"):
+        read("", commands=CommandRunner())
+
+
+def test_a_changed_line_names_the_job_that_it_may_have_been() -> None:
+    old, new = "0 2 * * * /srv/backup.sh", "0 3 * * * /srv/backup.sh"
+    (row,) = read(f"{new}\n", present={"nightly": old})
+    assert row.notes == (
+        f"default/nightly was imported from {old!r}; if this line replaces that one, use the Import jobs page",
+    )
+    assert [row.notes for row in read(f"{old}\n{new}\n", present={"nightly": old})] == [(), ()]

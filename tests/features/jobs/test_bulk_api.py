@@ -1,0 +1,169 @@
+"""One thing done to many jobs, looked at before and taken back after."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import httpx
+import pytest
+
+from tests.features.jobs.test_api import create
+
+
+async def bulk(client: httpx.AsyncClient, dry_run: bool = False, **request: Any) -> Any:
+    params = {"dry_run": "true"} if dry_run else {}
+    answer = await client.post("/api/v1/bulk", json=request, params=params)
+    assert answer.status_code == 200, answer.text
+    return answer.json()["data"]
+
+
+async def fields(client: httpx.AsyncClient, ref: str) -> Any:
+    return (await client.get(f"/api/v1/jobs/{ref}")).json()["data"]
+
+
+async def test_many_jobs_are_changed_and_taken_back_together(client: httpx.AsyncClient) -> None:
+    ids = [
+        (await create(client, name=f"job-{number}", tags={"team": "web", "tier": "1"}))["id"]
+        for number in range(3)
+    ]
+    change = {"timezone": "Asia/Tokyo", "tags": {"team": "data", "tier": None}}
+    plan = await bulk(client, dry_run=True, do="change", jobs=[*ids, "job_gone"], change=change)
+    assert [one["field"] for one in plan["changed"][0]["differences"]] == ["timezone", "tags"]
+    assert [one["reason"] for one in plan["skipped"]] == ["there is no such job"]
+    assert (await fields(client, ids[0]))["timezone"] != "Asia/Tokyo"
+
+    done = await bulk(client, do="change", jobs=ids, change=change, note="to Tokyo")
+    assert len(done["changed"]) == 3
+    changed = await fields(client, ids[0])
+    assert (changed["timezone"], changed["tags"]) == ("Asia/Tokyo", {"team": "data"})
+    await client.put(f"/api/v1/jobs/{ids[2]}", json={**changed, "name": "job-2", "timeout": "9s"})
+
+    (batch,) = (await client.get("/api/v1/bulk")).json()["data"]["batches"]
+    assert (batch["note"], batch["changed"], batch["undoable"]) == ("to Tokyo", 3, 2)
+    undone = await bulk(client, **done["undo"])
+    assert (len(undone["changed"]), len(undone["skipped"])) == (2, 1)
+    assert (await fields(client, ids[0]))["tags"] == {"team": "web", "tier": "1"}
+
+
+async def test_a_repeated_request_tells_what_it_did(client: httpx.AsyncClient) -> None:
+    job = (await create(client))["id"]
+    request = {"do": "change", "jobs": [job], "change": {"timeout": "9s"}}
+    first, again = [
+        (await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": "once"}))
+        for _ in range(2)
+    ]
+    assert len(again.json()["data"]["changed"]) == 1
+    assert again.json()["data"]["undo"] == first.json()["data"]["undo"]
+    assert (await fields(client, job))["version"] == 2
+    other = await bulk(client, **request)
+    assert [one["reason"] for one in other["skipped"]] == ["is already in that state"]
+
+
+async def test_a_pause_and_a_switch_say_how_to_take_them_back(client: httpx.AsyncClient) -> None:
+    job = (await create(client))["id"]
+    for request, field in (
+        ({"do": "pause", "pause": {"note": "upgrade"}}, "paused"),
+        ({"do": "enable"}, "enabled"),
+    ):
+        before = (await fields(client, job))[field]
+        done = await bulk(client, jobs=[job], **request)
+        assert (await fields(client, job))[field] != before
+        await bulk(client, **done["undo"])
+        assert (await fields(client, job))[field] == before
+    assert (await bulk(client, do="run", jobs=[job]))["undo"] is None
+
+
+@pytest.mark.parametrize(
+    "request_",
+    [
+        {"do": "paint"},
+        {"do": "run"},
+        {"do": "change", "jobs": ["a"]},
+        {"what": 1},
+        {"do": "pause", "jobs": ["a"], "pause": "2h"},
+        {"do": "pause", "jobs": ["a"], "pause": {"for": "soon"}},
+        {"do": "pause", "jobs": ["a"], "pause": {"scope": "all"}},
+    ],
+)
+async def test_half_a_request_is_refused(client: httpx.AsyncClient, request_: Any) -> None:
+    for params in ({}, {"dry_run": "true"}):
+        answer = await client.post("/api/v1/bulk", json=request_, params=params)
+        assert answer.status_code == 400
+
+
+async def test_a_dry_run_takes_nothing_back(client: httpx.AsyncClient) -> None:
+    job = (await create(client))["id"]
+    for request in (
+        {"do": "change", "change": {"timeout": "9s"}},
+        {"do": "pause", "pause": {"for": "2h"}},
+    ):
+        undo = (await bulk(client, jobs=[job], **request))["undo"]
+        before = await fields(client, job)
+        plan = await bulk(client, dry_run=True, **undo)
+        assert [one["job_id"] for one in plan["changed"]] == [job]
+        if request["do"] == "change":
+            (row,) = plan["changed"][0]["differences"]
+            assert (row["field"], row["before"]) == ("timeout", "9s")
+        assert await fields(client, job) == before
+
+
+async def test_a_job_that_is_so_already_gets_no_version(client: httpx.AsyncClient) -> None:
+    token = {"url": "https://api.example.org/run", "auth": {"type": "bearer", "token": "old"}}
+    job = (await create(client, timeout="9s", webhook=token))["id"]
+    done = await bulk(client, do="change", jobs=[job], change={"timeout": "9s"})
+    assert [one["reason"] for one in done["skipped"]] == ["is already in that state"]
+    assert (await fields(client, job))["version"] == 1
+    secret = {"webhook": {"auth": {"token": "new"}}}
+    done = await bulk(client, do="change", jobs=[job], change=secret)
+    assert [one["version"] for one in done["changed"]] == [2]
+
+
+async def test_a_repeated_request_gets_the_first_answer(client: httpx.AsyncClient) -> None:
+    job = (await create(client))["id"]
+
+    async def send(key: str, **request: Any) -> httpx.Response:
+        return await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": key})
+
+    undo: dict[str, Any] = {}
+    for request in (
+        {"do": "change", "jobs": [job], "change": {"timeout": "9s"}},
+        undo,
+        {"do": "enable", "jobs": [job]},
+        {"do": "disable", "jobs": [job]},
+        {"do": "pause", "jobs": [job], "pause": {"for": "2h"}},
+        {"do": "run", "jobs": [job]},
+        {"do": "delete", "jobs": ["default/nightly"]},
+    ):
+        key = f"{request['do']}-once"
+        first = (await send(key, **request)).json()
+        assert len(first["data"]["changed"]) == 1, first
+        assert (await send(key, **request)).json() == first
+        other = await send(key, do="run", jobs=["job_other"])
+        assert (other.status_code, other.json()["error"]["code"]) == (422, "IDEMPOTENCY_MISMATCH")
+        undo.update(first["data"]["undo"] or {})
+
+
+async def test_a_repeated_request_leaves_alone_what_it_left_alone(
+    client: httpx.AsyncClient,
+) -> None:
+    changed, same = [
+        (await create(client, f"job-{timeout}", timeout=timeout))["id"] for timeout in ("8s", "9s")
+    ]
+    request = {"do": "change", "jobs": [changed, same, "default/later"]}
+    request["change"] = {"timeout": "9s"}
+
+    async def send() -> tuple[list[str], list[str]]:
+        answer = await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": "1"})
+        done = answer.json()["data"]
+        return [one["job_id"] for one in done["changed"]], [
+            one["reason"] for one in done["skipped"]
+        ]
+
+    first = await send()
+    assert first == ([changed], ["there is no such job", "is already in that state"])
+    assert await send() == first
+    await create(client, "later")
+    await client.patch(f"/api/v1/jobs/{same}", json={"timeout": "7s"})
+    left = "was skipped when this request was first sent"
+    assert await send() == ([changed], [left, left])
+    assert (await fields(client, same))["timeout"] == "7s"

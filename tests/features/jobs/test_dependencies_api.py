@@ -1,0 +1,84 @@
+"""Jobs that wait for others, over REST."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import httpx
+import pytest
+
+from engine.state.messages.executions import Fire, StartExecutions
+from tests.features.quotas.test_api import job, made
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
+
+Pair = tuple[Door, httpx.AsyncClient]
+
+
+@pytest.fixture
+async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
+    async with open_door(tmp_path) as opened:
+        yield opened
+
+
+async def waits(client: httpx.AsyncClient, name: str) -> list[str]:
+    found = (await client.get(f"/api/v1/jobs/default%2F{name}")).json()["data"]["dependencies"]
+    return list(found["depends_on"]) if found else []
+
+
+async def test_a_run_says_what_it_waits_for_and_each_job_whom_it_concerns(pair: Pair) -> None:
+    door, client = pair
+    report = job("report", dependencies=["extract"], enabled=True)
+    ids = (await made(client, "jobs/batch", {"jobs": [report, job("extract", enabled=True)]}))[
+        "ids"
+    ]
+    extract = (await client.get(f"/api/v1/jobs/{ids[1]}")).json()["data"]
+    assert extract["waited_for_by"] == ["default/report"]
+    view = door.store.view
+    fires = tuple(Fire(one, 1, view.next_us(one) or 0, None) for one in ids)
+    (run,) = door.store.apply(StartExecutions(epoch=view.epoch, fires=fires)).value
+    (waiting,) = view.open_executions(ids[0])
+    shown = (await client.get(f"/api/v1/executions/{waiting.id}")).json()["data"]
+    at = extract["next_run"]
+    assert (shown["status"], shown["reason"]) == ("pending", f"waits for default/extract of {at}")
+    why = (await client.get(f"/api/v1/jobs/{ids[0]}/why", params={"at": at})).json()["data"]
+    assert f"at most for default/extract of {at}" in why["words"]
+    door.finish(run)
+    door.begin(waiting.id)
+    assert view.open_executions(ids[0])[0].started_us
+
+
+async def test_a_set_is_written_whatever_its_order_and_never_in_a_circle(pair: Pair) -> None:
+    _, client = pair
+    chain = [job("a", dependencies="b"), job("b", dependencies="c"), job("c")]
+    await made(client, "jobs/apply", {"jobs": chain})
+    circle = [job("c", dependencies="d"), job("d", dependencies=["a"])]
+    refused = await client.post("/api/v1/jobs/apply", json={"jobs": circle})
+    assert (refused.status_code, "wait for each other for ever" in refused.text) == (400, True)
+    assert (await client.get("/api/v1/jobs/default%2Fd")).status_code == 404
+    turned = [job("a"), job("b", dependencies="a"), job("c", dependencies="b")]
+    await made(client, "jobs/apply", {"jobs": turned})
+    assert [await waits(client, name) for name in "abc"] == [[], ["a"], ["b"]]
+
+
+async def test_jobs_that_wait_for_each_other_are_deleted_together(pair: Pair) -> None:
+    _, client = pair
+    await made(client, "jobs/apply", {"jobs": [job("a"), job("b", dependencies="a")]})
+    refused = await client.delete("/api/v1/jobs/default%2Fa")
+    assert (refused.status_code, "default/b waits for a" in refused.text) == (409, True)
+    done = await made(client, "bulk", {"do": "delete", "jobs": ["default/a", "default/b"]})
+    assert (len(done["changed"]), done["skipped"]) == (2, [])
+
+
+async def test_whoever_waits_for_jobs_of_others_may_see_their_runs(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+        root = bearer(ADMIN)
+        await made(client, "jobs", job("close", namespace="theirs"), headers=root)
+        key = await give_key(client, "dev", ["developer"], "mine")
+        wanted = job("report", namespace="mine", dependencies=["theirs/close"])
+        refused = await client.post("/api/v1/jobs", json=wanted, headers=key)
+        assert (refused.status_code, "execution:read" in refused.text) == (403, True)
+        await made(client, "jobs", wanted, headers=root)
+        seen = (await client.get("/api/v1/jobs/mine%2Freport", headers=key)).json()["data"]
+        assert seen["dependencies"]["depends_on"] == ["theirs/close"]

@@ -1,0 +1,92 @@
+"""A job cannot be deleted or renamed while a workflow step or a trigger refers to it."""
+
+from __future__ import annotations
+
+import pytest
+import yaml
+
+from app.features.resources import cli as kinds
+from engine.state.origin import Region
+from engine.state.replicas import ReplicationUpdate
+from engine.state.snapshot import decode_state, encode_state
+from tests.features.quotas.test_api import job, made
+from tests.kit.door import open_door
+from tests.kit.flows import Flows
+
+WARNINGS = "X-Chronos-Warnings"
+
+
+@pytest.fixture
+async def node(tmp_path):
+    async with open_door(tmp_path) as opened:
+        yield opened
+
+
+def steps(*names):
+    return {f"s{n}": {"type": "job", "config": {"job": name}} for n, name in enumerate(names)}
+
+
+def workflow(name, *jobs):
+    return {"kind": "workflow", "name": name, "nodes": steps(*jobs)}
+
+
+@pytest.mark.parametrize(
+    ("plural", "referrer"),
+    [("workflows", {"nodes": steps("load")}), ("triggers", {"job": "load"})],
+)
+async def test_a_referenced_job_can_be_neither_deleted_nor_renamed(node, plural, referrer):
+    _, client = node
+    path = f"/api/v1/jobs/{(await made(client, 'jobs', job('load')))['id']}"
+    await made(client, plural, {"name": "user", **referrer})
+    for response in (await client.delete(path), await client.put(path, json=job("other"))):
+        assert response.status_code == 409
+        assert f"the {plural[:-1]} default/user starts load" in response.text
+    assert (await client.delete(f"/api/v1/{plural}/default/user")).is_success
+    assert (await client.delete(path)).is_success
+
+
+async def test_a_step_whose_job_does_not_exist_is_saved_with_a_warning(node):
+    _, client = node
+    path, warning = "/api/v1/workflows/default/w", "a step runs default/typo, which does not exist"
+    created = await client.post("/api/v1/workflows", json=workflow("w", "typo"))
+    assert (created.status_code, warning in created.headers[WARNINGS]) == (201, True)
+    assert WARNINGS not in (await client.put(path, json=workflow("w", "w"))).headers
+    edited = await client.put(path, json=workflow("w", "typo"))
+    assert (edited.status_code, warning in edited.headers[WARNINGS]) == (200, True)
+
+
+async def test_documents_are_applied_and_deleted_in_any_order(node):
+    door, client = node
+    trigger = {"kind": "trigger", "name": "t", "job": "outer"}
+    documents = [trigger, workflow("outer", "inner"), workflow("inner", "load"), job("load")]
+    await made(client, "apply", {"documents": documents})
+    await client.delete("/api/v1/triggers/t")
+    names = ["default/load", "default/inner", "default/outer"]
+    await made(client, "bulk", {"do": "delete", "jobs": names})
+    assert not door.store.view.jobs()
+
+
+def test_a_file_of_several_requests_sends_referenced_jobs_first(tmp_path, monkeypatch):
+    monkeypatch.setattr(kinds, "BATCH_SIZE", 1)
+    file = tmp_path / "all.yaml"
+    documents = [workflow("w", "b"), job("b", dependencies=["a"]), job("a")]
+    file.write_text(yaml.safe_dump_all(documents))
+    assert [batch[0]["name"] for batch in kinds._batches([file])] == ["a", "b", "w"]
+
+
+async def test_changes_from_another_region_are_accepted_in_any_order(node):
+    door, client = node
+    region = Region.of("west", ReplicationUpdate())
+    await made(client, "jobs", job("load"))
+    await made(client, "workflows", workflow("w", "load"))
+    await door.gate.jobs.delete("default/load", actor=region, request_id="req_1")
+    edited = workflow("w", "load") | {"description": "a broken reference does not block edits"}
+    assert (await client.put("/api/v1/workflows/default/w", json=edited)).is_success
+
+
+def test_the_index_of_steps_is_rebuilt_from_a_snapshot():
+    flows = Flows()
+    flows.job(name="load", webhook={"url": "http://h/load"})
+    flows.workflow(steps("load"))
+    restored = decode_state(encode_state(flows.state))
+    assert restored.run_by == flows.state.run_by == {"default/load": {"job_nightly"}}

@@ -1,0 +1,136 @@
+"""Channels, rules and incidents over REST."""
+
+from __future__ import annotations
+
+import httpx
+from msgspec import structs
+
+from app.features.notifications.acknowledgement_links import acknowledgement_path
+from engine.model.incident import AffectedJob, NotificationReason
+from engine.state.messages.cluster import RegisterNode
+from engine.state.messages.incidents import RecordIncidents
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
+from tests.kit.incidents import incident
+
+ADDRESS = "https://hooks.slack.com/services/T0/B0/s3cret"
+
+
+async def test_a_channel_shows_where_it_leads_and_not_its_address(
+    client: httpx.AsyncClient,
+) -> None:
+    made = await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
+    assert made.status_code == 201, made.text
+    shown = made.json()["data"]
+    assert (shown["address"], shown["where"]) == ("***", "https://hooks.slack.com")
+    again = await client.put("/api/v1/channels/ops", json=shown | {"description": "chat"})
+    assert again.json()["data"]["where"] == "https://hooks.slack.com"
+    bad = await client.post("/api/v1/channels", json={"name": "b", "address": "ops@example.com"})
+    assert "is not a valid address" in bad.json()["error"]["message"]
+
+
+async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> None:
+    rule = {"name": "r", "channels": ["ops"], "done_by": "3:00", "jobs": ["backup"]}
+    missing = await client.post("/api/v1/rules", json=rule)
+    assert missing.status_code == 409
+    await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
+    made = await client.post("/api/v1/rules", json=rule)
+    assert made.status_code == 201, made.text
+    channel = (await client.get("/api/v1/channels/ops")).json()["data"]
+    assert channel["used_by"] == ["rule/default/r"]
+    assert (await client.delete("/api/v1/channels/ops")).status_code == 409
+    for wrong in (
+        {"done_by": "25:00"},
+        {"quiet": "22:00"},
+        {"longer_than": "soon"},
+        {"timezone": "Mars"},
+        {"escalate_after": "5m"},
+        {"on": ["rain"]},
+        {"remind_every": "0s"},
+        {"on": ["forecast"]},
+    ):
+        answer = await client.post("/api/v1/rules", json={"name": "w"} | wrong)
+        assert answer.status_code == 400, wrong
+
+
+async def test_who_was_told_and_who_answered(door: Door, client: httpx.AsyncClient) -> None:
+    key = "channel/default/ops"
+    told = incident()
+    message = told.message(key, NotificationReason.OPENED, 2_000_000)
+    told = structs.replace(told, messages=(message,))
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
+    listed = (await client.get("/api/v1/incidents?state=open")).json()["data"]
+    assert [one["title"] for one in listed["incidents"]] == ["a failed"]
+    assert listed["incidents"][0]["messages"][0]["state"] == "waiting"
+    answered = await client.post("/api/v1/incidents/inc_1/acknowledge?note=on+it")
+    assert answered.json()["data"]["state"] == "acknowledged"
+    assert answered.json()["data"]["note"] == "on it"
+    over = await client.post("/api/v1/incidents/inc_1/resolve")
+    assert over.json()["data"]["state"] == "resolved"
+    assert (await client.get("/api/v1/incidents/none")).status_code == 404
+
+
+async def test_a_channel_is_tried(client: httpx.AsyncClient) -> None:
+    assert (await client.post("/api/v1/channels/ops/-/test")).status_code == 404
+    address = "http://127.0.0.1:9/hook"
+    await client.post("/api/v1/channels", json={"name": "ops", "address": address})
+    refused = await client.post("/api/v1/channels/ops/-/test")
+    assert refused.status_code == 409
+    assert "could not be delivered" in refused.json()["error"]["message"]
+
+
+async def test_whoever_got_a_message_answers_by_its_link(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
+    told = incident(title="<a> failed")
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
+    path = acknowledgement_path(door.keyring, told, "channel/default/ops")
+    asked = await client.get(path)
+    assert "&lt;a&gt; failed" in asked.text
+    assert "<button>" in asked.text
+    state = (await client.get("/api/v1/incidents/inc_1")).json()["data"]["state"]
+    assert state == "open", "a mail program that looks at links answers nothing"
+    assert "Nobody else will be paged" in (await client.post(path)).text
+    answered = (await client.get("/api/v1/incidents/inc_1")).json()["data"]
+    assert (answered["state"], answered["by"]) == ("acknowledged", "default/ops")
+    assert "default/ops, since" in (await client.post(path)).text
+    assert (await client.get(path[:-4] + "AAAA")).status_code == 404
+
+
+async def test_a_rota_names_channels_and_a_rule_names_it(client: httpx.AsyncClient) -> None:
+    rota = {"name": "week", "channels": ["ops"], "since": "2026-12-21 09:00"}
+    assert (await client.post("/api/v1/rotas", json=rota)).status_code == 409
+    await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
+    assert (await client.post("/api/v1/rotas", json=rota)).status_code == 201
+    made = await client.post("/api/v1/rules", json={"name": "r", "channels": ["@week"]})
+    assert made.status_code == 201, made.text
+    assert (await client.delete("/api/v1/rotas/week")).status_code == 409
+    for wrong in ({"since": "soon"}, {"turn": "1m"}, {"instead": {"x": "ops"}}, {"channels": []}):
+        answer = await client.post("/api/v1/rotas", json=rota | {"name": "w"} | wrong)
+        assert answer.status_code == 400, wrong
+
+
+async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
+    rule = {"name": "r", "remind_every": "4h"}
+    old = {"node": "old", "raft_address": "old:1", "http_address": "", "version": ""}
+    for level, status in ((3, 409), (4, 201)):
+        door.store.apply(RegisterNode(**old, level=level))
+        assert (await client.post("/api/v1/rules", json=rule)).status_code == status
+
+
+async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_path):
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        job = {"name": "a", "namespace": "red", "schedule": "@daily"}
+        job["webhook"] = {"url": "http://127.0.0.1:9/"}
+        created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
+        affected = {
+            created.json()["data"]["id"]: AffectedJob(fire_us=1, joined_us=1),
+            "job_deleted": AffectedJob(fire_us=1, joined_us=1, recovered_us=2),
+        }
+        shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, namespace="red")
+        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
+        red, blue = [await give_key(client, team, ["operator"], team) for team in ("red", "blue")]
+        assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
+        answered = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
+        assert answered.json()["data"]["recovered"] == ["job_deleted"]

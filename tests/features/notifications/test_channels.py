@@ -1,0 +1,220 @@
+"""Each kind of channel against what receives its messages."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import json
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any
+
+import pytest
+
+from app.features.notifications.channels.chats import PAYLOAD_BUILDERS, payload_builder_for
+from app.features.notifications.sending import Note, Undelivered, backend_for
+from engine.model.incident import NotificationReason
+from tests.kit.mailbox import mailbox
+from tests.kit.push import Subscription, claims
+from tests.kit.services import SERVICES, peer
+
+DOCUMENT = {
+    "id": "inc_1",
+    "kind": "failed",
+    "cause": "HTTP 500",
+    "jobs": ["default/a"],
+    "jobs_total": 1,
+    "opened_at": "2026-12-21T08:00:00Z",
+    "resolved_at": None,
+}
+NOTE = Note(
+    "msg_1",
+    "inc_1",
+    NotificationReason.OPENED,
+    "größe <a> failed",
+    "HTTP 500\nJobs: a",
+    "",
+    DOCUMENT,
+)
+OVER = NOTE._replace(
+    news=NotificationReason.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
+)
+
+
+def test_a_mail_reaches_all_and_an_incident_is_one_thread() -> None:
+    with mailbox() as box:
+        address = f"smtp://127.0.0.1:{box.port}?to=a@example.com,b@example.com"
+        backend_for(address)(address, NOTE)
+        backend_for(address)(address, OVER._replace(id="msg_2"))
+        secret = address.replace("//", "//me:secret@")
+        with pytest.raises(Undelivered, match="no encryption"):
+            backend_for(secret)(secret, NOTE)
+    (people, first), (_, second) = box.mails
+    assert people == ["a@example.com", "b@example.com"]
+    assert first["Message-ID"] == "<msg_1@127.0.0.1>"
+    assert first["References"] == second["References"]
+    assert first.get_payload(decode=True).decode().splitlines() == ["HTTP 500", "Jobs: a"]
+
+
+@contextmanager
+def receiver(status: int = 200) -> Iterator[tuple[str, list[Any]]]:
+    """A web server that keeps what it is sent, and its host."""
+    got: list[Any] = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            got.append((self.path, dict(self.headers), body))
+            self.send_response(status)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    server = HTTPServer(("127.0.0.1", 0), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    try:
+        yield f"127.0.0.1:{server.server_address[1]}", got
+    finally:
+        server.shutdown()
+        server.server_close()
+
+
+def test_a_webhook_is_signed_as_the_standard_has_it() -> None:
+    secret = base64.b64encode(b"0123456789abcdef01234567").decode()
+    with receiver() as (host, got):
+        address = f"http://{host}/hook#whsec_{secret}"
+        backend_for(address)(address, NOTE)
+    ((path, headers, body),) = got
+    assert path == "/hook"
+    assert json.loads(body) == DOCUMENT
+    signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
+    digest = hmac.new(base64.b64decode(secret), signed, hashlib.sha256).digest()
+    assert headers["webhook-signature"] == f"v1,{base64.b64encode(digest).decode()}"
+    assert headers["webhook-id"] == "msg_1"
+
+
+TEXT_RUN = {"type": "TextRun", "text": str}
+STRUCTURED_TEXT = {
+    "slack": {
+        "blocks": [
+            {"type": "header", "text": {"type": "plain_text", "text": str}},
+            {
+                "type": "rich_text",
+                "elements": [
+                    {"type": "rich_text_section", "elements": [{"type": "text", "text": str}]}
+                ],
+            },
+        ]
+    },
+    "teams": {
+        "attachments": [
+            {
+                "contentType": "application/vnd.microsoft.card.adaptive",
+                "content": {
+                    "$schema": str,
+                    "type": "AdaptiveCard",
+                    "version": "1.4",
+                    "body": [
+                        {"type": "RichTextBlock", "inlines": [run]}
+                        for run in (TEXT_RUN | {"size": str, "weight": str}, TEXT_RUN, TEXT_RUN)
+                    ],
+                },
+            }
+        ]
+    },
+    "telegram": {"entities": []},
+}
+"""Where channels differ from the job templates for the same services, which send markup."""
+
+
+@pytest.mark.parametrize(
+    ("service", "path"),
+    [
+        ("slack", "/services/T0/B0/x"),
+        ("discord", "/api/webhooks/1/a"),
+        ("teams", "/workflows/a/triggers/manual/paths/invoke?api-version=1&sig=x"),
+        ("telegram", "/bot1:a/sendMessage?chat_id=-100123"),
+    ],
+)
+def test_a_service_takes_its_message(service: str, path: str) -> None:
+    """What it takes is written after its documentation."""
+    with peer() as stand_in:
+        wanted = SERVICES[f"notification/{service}-message"]
+        stand_in.expect(replace(wanted, body=wanted.body | STRUCTURED_TEXT.get(service, {})))
+        address = f"{service}+{stand_in.url}{path}"
+        backend_for(address)(address, NOTE)
+        assert (stand_in.calls, stand_in.faults) == (1, [])
+    host = wanted.host.replace("\\", "")
+    assert payload_builder_for(f"https://{host}/") is PAYLOAD_BUILDERS[service]
+
+
+def test_pagerduty_and_alertmanager_know_an_incident_by_its_id() -> None:
+    with receiver(202) as (host, got):
+        for note in (NOTE, OVER):
+            for address in (f"pagerduty+http://key@{host}", f"alertmanager+http://{host}"):
+                backend_for(address)(address, note)
+    events = [json.loads(body) for path, _, body in got if path == "/v2/enqueue"]
+    assert [one["event_action"] for one in events] == ["trigger", "resolve"]
+    assert {one["dedup_key"] for one in events} == {"inc_1"}
+    assert {one["routing_key"] for one in events} == {"key"}
+    alerts = [json.loads(body)[0] for path, _, body in got if path == "/api/v2/alerts"]
+    assert alerts[0]["labels"] == alerts[1]["labels"]
+    assert alerts[0]["endsAt"] > "2027"
+    assert alerts[1]["endsAt"] == "2026-12-21T08:10:00Z"
+
+
+def test_a_refusal_is_told_with_its_reason() -> None:
+    with receiver(403) as (host, _), pytest.raises(Undelivered, match="HTTP 403"):
+        backend_for("http://x")(f"http://{host}/", NOTE)
+    with pytest.raises(Undelivered) as caught:
+        backend_for("smtp://x")("smtp://mail.example.com", NOTE)
+    assert caught.value.is_final
+
+
+def test_a_phone_reads_what_the_push_service_cannot() -> None:
+    phone = Subscription()
+    with receiver(201) as (host, got):
+        address = phone.address(f"http://{host}/push/1")
+        many = DOCUMENT | {"cause": "größe " * 1000, "jobs_total": 200}
+        backend_for(address)(address, NOTE._replace(answer="/answer/x", document=many))
+        backend_for(address)(address, OVER)
+    (path, headers, body), (_, later, end) = got
+    assert path == "/push/1"
+    assert len(body) < 4096
+    message = phone.read(body)
+    assert (message["id"], message["title"], message["answer"]) == (
+        "inc_1",
+        "größe <a> failed",
+        "/answer/x",
+    )
+    assert phone.read(end)["is_over"]
+    assert headers["Topic"] == later["Topic"], "the newer takes the place of the older"
+    assert (headers["Urgency"], headers["Content-Encoding"]) == ("high", "aes128gcm")
+    assert int(headers["TTL"]) > 0
+    sender = claims(headers)
+    assert (sender["aud"], sender["sub"]) == (f"http://{host}", "https://chronos.example.org")
+    assert 0 < sender["exp"] - time.time() < 86_400
+
+
+@pytest.mark.parametrize(("status", "is_final"), [(410, True), (404, True), (429, False)])
+def test_a_phone_that_unsubscribed_is_not_tried_again(status: int, is_final: bool) -> None:
+    with receiver(status) as (host, _):
+        address = Subscription().address(f"http://{host}/push/1")
+        with pytest.raises(Undelivered) as caught:
+            backend_for(address)(address, NOTE)
+    assert caught.value.is_final is is_final
+
+
+def test_an_address_that_no_phone_gave_is_refused_for_good() -> None:
+    for rest in ("", "#p256dh=AAAA&auth=AAAA&key=AAAA&from=x"):
+        address = f"webpush+https://127.0.0.1:9/push{rest}"
+        with pytest.raises(Undelivered, match="/phone") as caught:
+            backend_for(address)(address, NOTE)
+        assert caught.value.is_final

@@ -1,0 +1,37 @@
+"""Which part of a run's response a notification shows."""
+
+import json
+
+import pytest
+
+from app.features.notifications.excerpts import output_tail, recorded_output
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.executions import RecordExecutions, TriggerJob
+from engine.state.messages.jobs import CreateJobs
+from tests.kit.door import open_door
+from tests.kit.jobs import new_job
+
+
+@pytest.mark.parametrize(
+    ("lines", "first", "last"), [(100, "…", "line 99"), (1000, "line 0", "line 19… (truncated)")]
+)
+async def test_a_truncated_response_is_shown_from_its_beginning(tmp_path, lines, first, last):
+    body = "".join(f"line {number}\n" for number in range(lines))
+    result = AttemptResult(
+        execution_id="exe_1",
+        attempt=1,
+        outcome=AttemptOutcome.FAILED,
+        started_us=1,
+        finished_us=2,
+        status_code=500,
+        response=body[:4096],
+        trace=json.dumps([["response", 1, {"status": 500, "http": "1.1", "bytes": len(body)}]]),
+    )
+    async with open_door(tmp_path) as (door, _):
+        door.store.apply(CreateJobs(jobs=(new_job("a"),)))
+        door.store.apply(TriggerJob(job_id="job_a", execution_id="exe_1"))
+        door.begin("exe_1")
+        door.store.apply(RecordExecutions(results=(result,)))
+        assert door.history.wait_for(door.store.index, 60)
+        shown = output_tail(recorded_output(door.history, door.store.view, "exe_1")).split("\n")
+    assert (shown[0], shown[-1]) == (first, last)

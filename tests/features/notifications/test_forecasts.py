@@ -1,0 +1,143 @@
+"""A batch that will probably be late is reported in time, once, and no longer than it lasts."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import duckdb
+import pytest
+from msgspec import structs
+
+from app.features.forecasts.batches import JOBS_MAX, active_batches, forecast_alert
+from app.features.forecasts.forecast_worker import foresee
+from app.features.forecasts.forecaster import Forecaster
+from app.features.notifications.alerts import Alert
+from app.features.notifications.planning import GROUP_WAIT_US
+from app.features.notifications.rules import rules_of
+from engine.history.export.segments import segment_path
+from engine.model.jobs.dependencies import Dependencies
+from engine.model.runs.execution import Status
+from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
+from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, Story
+from tests.kit.jobs import DAY, SECOND
+
+NIGHT = 20 * DAY
+_RUNS = """
+COPY (
+    SELECT 'job_' || job AS job_id, 'exe_' || job || day AS id, 'schedule' AS trigger,
+        make_timestamp(day * 86400000000 + 7200000000) AS scheduled_time,
+        60000.0 * minutes + day AS duration_ms, 5.0 AS lateness_ms, 'success' AS status,
+        1 AS attempts, 1 AS job_version
+    FROM range(20) days(day), (VALUES ('load', 60), ('mail', 5)) jobs(job, minutes)
+) TO '{path}'
+"""
+
+
+class Nights(Story):
+    """Two jobs at two o'clock, which took an hour and five minutes so far."""
+
+    def __init__(self, folder: Path):
+        super().__init__("load", "mail", schedule="0 2 * * *")
+        self.folder = folder
+        path = segment_path(folder, "executions", "1970-01-20", 1, 1)
+        path.parent.mkdir(parents=True)
+        duckdb.sql(_RUNS.format(path=path))
+        self.define("rule", "default", enabled=False)
+        self.define("rule", "night", on=["forecast"], done_by="06:00")
+
+    def begin(self, at: int) -> None:
+        self.log.now = at
+        self.log.ok(TriggerJob(job_id="job_load", execution_id="exe_x"))
+        self.log.ok(StartExecutions(epoch=self.log.state.epoch, begins=(Begin("exe_x", 1),)))
+
+    def look(self, at: int) -> list[tuple[str, str]]:
+        """What is said of what the forecasts say."""
+        self.log.now = at
+        batches, found = active_batches(self.view, rules_of(self.view), at)
+        for one in batches:
+            ends = foresee(self.folder, one.batch)
+            found += [alert for end in ends if (alert := forecast_alert(self.view, one, end))]
+        self.foreseen = found
+        return self.round() + self.round(GROUP_WAIT_US)
+
+
+@pytest.fixture
+def nights(tmp_path: Path) -> Nights:
+    return Nights(tmp_path)
+
+
+def test_a_run_that_takes_too_long_makes_the_batch_late_until_it_has_ended(nights: Nights) -> None:
+    assert nights.look(NIGHT + HOUR) == [], "it has not begun"
+    nights.begin(NIGHT + 2 * HOUR + SECOND)
+    assert nights.look(NIGHT + 2 * HOUR + HOUR // 2) == []
+    assert nights.look(NIGHT + 5 * HOUR + HOUR // 2) == OPENED
+    one = nights.incident
+    assert one.title == "The batch of night will probably not be done by 06:00"
+    assert one.cause == (
+        "it is expected to end at 06:30, between 06:30 and 06:30 (UTC); 100% chance of being "
+        "late; load makes it late"
+    )
+    assert one.jobs == ("job_load",)
+    nights.foreseen = None  # another node leads, and has not looked
+    assert nights.round(HOUR // 2) == []
+    assert nights.look(NIGHT + 7 * HOUR) == [], "it is late, and still the same"
+    assert "expected to end at 08:00" in nights.incident.cause
+    nights.log.state.executions.clear()
+    assert nights.look(NIGHT + 8 * HOUR) == RESOLVED
+    assert len(nights.view.incidents()) == 1
+
+
+def test_a_run_that_waits_for_a_slow_one_ends_behind_it(nights: Nights) -> None:
+    state = nights.log.state
+    mail = state.jobs["job_mail"]
+    given = Dependencies(depends_on=("default/load",))
+    state.jobs["job_mail"] = structs.replace(
+        mail, spec=structs.replace(mail.spec, dependencies=given)
+    )
+    nights.begin(NIGHT + 2 * HOUR + SECOND)
+    state.executions["exe_m"] = structs.replace(
+        state.executions["exe_x"],
+        id="exe_m",
+        job_id="job_mail",
+        status=Status.PENDING,
+        after=("job_load",),
+    )
+    assert nights.look(NIGHT + 5 * HOUR + HOUR // 2) == OPENED
+    assert "expected to end at 06:35" in nights.incident.cause
+    assert "mail makes it late" in nights.incident.cause
+
+
+def test_a_forecast_that_changes_its_mind_is_one_incident_a_day(nights: Nights) -> None:
+    nights.begin(NIGHT + 2 * HOUR + SECOND)
+    [one], _ = active_batches(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
+
+    def said(late: float, at: int) -> list[tuple[str, str]]:
+        end = SimpleNamespace(late=late, p10=at, p50=at, p90=at, last="job_load")
+        now = one._replace(batch=structs.replace(one.batch, now_us=at))
+        alert: Alert | None = forecast_alert(nights.view, now, end)  # type: ignore[arg-type]
+        nights.log.now, nights.foreseen = at, [alert] if alert else []
+        return nights.round() + nights.round(GROUP_WAIT_US)
+
+    assert said(0.4, NIGHT + 3 * HOUR) == []
+    assert said(0.6, NIGHT + 3 * HOUR + HOUR // 2) == OPENED
+    assert said(0.4, NIGHT + 4 * HOUR) == [], "as good as before is not good again"
+    assert said(0.1, NIGHT + 4 * HOUR + HOUR // 2) == RESOLVED
+    assert said(0.9, NIGHT + 5 * HOUR) == OPENED
+    assert len(nights.view.incidents()) == 1
+
+
+async def test_the_leader_has_it_foreseen_in_a_process_beside_it(nights: Nights) -> None:
+    nights.begin(NIGHT + 2 * HOUR + SECOND)
+    store: Any = SimpleNamespace(view=nights.view)
+    clock: Any = SimpleNamespace(now_us=lambda: NIGHT + 5 * HOUR + HOUR // 2)
+    [alert] = await Forecaster(store, clock, export_dir=nights.folder).look()
+    assert alert.key == "forecast:rule/default/night:1970-01-21"
+
+
+def test_a_rule_about_too_many_jobs_says_so(nights: Nights, monkeypatch: Any) -> None:
+    assert JOBS_MAX > 2
+    monkeypatch.setattr("app.features.forecasts.batches.JOBS_MAX", 1)
+    assert nights.look(NIGHT + 3 * HOUR) == OPENED
+    assert "2 jobs" in nights.incident.cause

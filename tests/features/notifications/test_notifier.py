@@ -1,0 +1,130 @@
+"""A restart of the notifier repeats no message and loses no failure."""
+
+import asyncio
+from functools import partial
+from types import SimpleNamespace
+
+from app.features.notifications import notifier as module
+from app.features.notifications import planning
+from app.features.notifications.notifier import Notifier
+from engine.core.supervisor import spawn
+from engine.core.version import LEVEL
+from engine.history.queries.recent_failures import recent_failures
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.cluster import ClaimLeadership
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
+from tests.features.notifications.test_planning import Story
+from tests.kit.door import open_door
+from tests.kit.jobs import SECOND
+
+
+async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_path, monkeypatch):
+    monkeypatch.setattr(module, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
+    sent, errors = [], [RecursionError()]
+
+    def level():
+        if sent and errors:
+            raise errors.pop()
+        return LEVEL
+
+    async with open_door(tmp_path) as (door, client):
+        await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
+        store = door.store
+        store.apply(ClaimLeadership(node="chronos-1", nonce="notifier"))
+        notifier = Notifier(
+            "chronos-1",
+            store,
+            door.services.clock,
+            epoch=lambda: store.view.epoch,
+            level=level,
+            alarms=lambda: ["the disk is slow"],
+            send=lambda _incident, message: sent.append(message.id),
+        )
+
+        def is_recorded():
+            incidents = store.view.incidents()
+            return any(message.delivered_us for found in incidents for message in found.messages)
+
+        task = spawn("notifier", notifier.run)
+        async with asyncio.timeout(60):
+            while not is_recorded():  # noqa: ASYNC110
+                await asyncio.sleep(0.01)
+        task.cancel()
+        await asyncio.wait([task])
+    assert (len(sent), errors) == (1, [])
+
+
+async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr(module, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(planning, "GROUP_WAIT_US", 0)
+    async with open_door(tmp_path) as (door, client):
+        await client.post("/api/v1/channels", json={"name": "ops", "address": "http://127.0.0.1/"})
+        store, clock = door.store, door.services.clock
+        store.apply(ClaimLeadership(node="chronos-1", nonce="before"))
+        for name, is_enabled in (("tried-by-hand", False), ("backup", True)):
+            job = {"name": name, "schedule": "@daily", "enabled": is_enabled}
+            await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1/"}})
+            run, now = f"exe_{name}", clock.now_us()
+            store.apply(TriggerJob(job_id=store.view.job(f"default/{name}").id, execution_id=run))
+            store.apply(StartExecutions(epoch=store.view.epoch, begins=(Begin(run, 1),)))
+            result = AttemptResult(
+                execution_id=run,
+                attempt=1,
+                outcome=AttemptOutcome.FAILED,
+                started_us=now,
+                finished_us=now,
+                status_code=404,
+                error="HTTP 404",
+                retry_after_us=None,
+            )
+            store.apply(RecordExecutions(results=(result,)))
+
+        # Like the notifier of a node that starts from a snapshot, it receives only later entries.
+        sent = []
+        notifier = Notifier(
+            "chronos-1",
+            store,
+            clock,
+            epoch=lambda: store.view.epoch,
+            level=lambda: LEVEL,
+            alarms=list,
+            send=lambda incident, _message: sent.append(incident),
+            past_failures=partial(recent_failures, door.history),
+        )
+        door.replica.subscribe(notifier.take)
+        store.apply(ClaimLeadership(node="chronos-1", nonce="after"))
+        task = spawn("notifier", notifier.run)
+        async with asyncio.timeout(60):
+            while not sent:  # noqa: ASYNC110
+                await asyncio.sleep(0.01)
+        task.cancel()
+        await asyncio.wait([task])
+        incidents = [(found.title, found.cause) for found in store.view.incidents()]
+    assert incidents == [("backup failed", "HTTP 404")]
+    assert sent[0].execution_id == "exe_backup"
+
+
+async def test_a_failure_that_is_applied_just_after_a_recovery_was_noted_is_reported():
+    story = Story("a")
+    log = story.log
+
+    async def propose(command, **_options):
+        return log.do(command).result
+
+    notifier = Notifier(
+        "n1",
+        SimpleNamespace(view=story.view, propose=propose),
+        SimpleNamespace(now_us=lambda: log.now + lead_us),
+        epoch=lambda: log.state.epoch,
+        level=lambda: LEVEL,
+        alarms=list,
+        send=lambda *_: None,
+    )
+    story.heard = notifier
+    pool = SimpleNamespace(submit=lambda *_: None)
+    # The clock is ahead of the entries, as it is while they wait to be committed.
+    for code, lead_us in ((500, 0), (500, 5 * SECOND), (200, 5 * SECOND), (500, 5 * SECOND)):  # noqa: B007
+        story.run("a", code)
+        await notifier._round(pool)
+        assert story.incident.is_open == (code == 500)

@@ -1,0 +1,25 @@
+"""The web app for phones is there for everybody; what it shows is not."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from app.config.load import load_config
+from tests.kit.door import open_door
+
+
+async def test_anybody_may_open_the_page_and_nobody_sees_incidents_without_a_key(
+    tmp_path: Path,
+) -> None:
+    keys = [{"name": "ops", "key": "k" * 16}]
+    given = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
+    async with open_door(tmp_path, load_config(None, given)) as (_, client):
+        page = await client.get("/phone")
+        assert page.status_code == 200
+        assert "default-src 'none'" in page.headers["content-security-policy"]
+        named = set(re.findall(r'(?:src|href)="([^"]+)"', page.text))
+        assert len(named) == 4
+        for path in (*named, "phone/worker.js"):
+            assert (await client.get(f"/{path}")).status_code == 200, path
+        assert (await client.get("/api/v1/incidents")).status_code == 401

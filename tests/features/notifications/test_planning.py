@@ -1,0 +1,400 @@
+"""One cause, one incident, one message: what the leader makes of failed runs and all else."""
+
+from __future__ import annotations
+
+import threading
+from typing import Any
+
+import pytest
+
+from app.features.notifications.alerts import Alert, AlertCollector, ongoing_alerts
+from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
+from app.features.notifications.rules import rules_of
+from engine.federation.members import Member, Membership
+from engine.federation.register import Register
+from engine.model.circuit import Circuit
+from engine.model.incident import Incident
+from engine.model.jobs.canary import CanaryRule
+from engine.model.kinds import KINDS
+from engine.model.pause import Pause
+from engine.model.pause_document import parse_scope
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Trigger
+from engine.state.messages.canaries import EndCanary
+from engine.state.messages.cluster import ClaimLeadership, RegisterNode
+from engine.state.messages.executions import (
+    Begin,
+    RecordExecutions,
+    Skip,
+    StartExecutions,
+    TriggerJob,
+)
+from engine.state.messages.incidents import AnswerIncident, RecordIncidents
+from engine.state.messages.jobs import UpdateJob
+from engine.state.messages.pauses import PauseJobs
+from engine.state.messages.pings import Ping, RecordPings, Signal
+from engine.state.messages.regions import NoteRegister
+from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
+from engine.state.view import View
+from tests.kit.jobs import DAY, SECOND, Log, new_job, spec
+
+HOUR = 3600 * SECOND
+
+
+class Story:
+    """A log with jobs, and a notifier's rounds over it."""
+
+    def __init__(self, *jobs: str, **fields: Any):
+        self.log = Log()
+        self.log.now = 20 * DAY
+        self.log.ok(ClaimLeadership(node="n1", nonce="n"))
+        once = {"retry_policy": {"max_attempts": 1}} | fields
+        self.log.with_jobs(*(new_job(name, next_us=30 * DAY, **once) for name in jobs))
+        self.view = View(self.log.state, threading.Lock())
+        self.heard, self.number = AlertCollector(self.view), 0
+        self.alarms: list[str] = []
+        self.tallies: dict[str, tuple[int, int]] = {}
+        self.foreseen: list[Alert] | None = []
+        self.spent: list[Alert] | None = []
+        self.define("channel", "ops")
+
+    def define(self, kind: str, name: str, place: str = "default", **document: Any) -> None:
+        if kind == "channel":
+            document |= {"address": "https://chat.example/hook"}
+        written = KINDS[kind].read({"name": name, **document})
+        draft = Draft(kind=kind, namespace=place, name=name, body=written.body)
+        self.log.ok(ApplyResources(save=(draft,)))
+
+    def run(self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL) -> None:
+        log, key = self.log, f"exe_{self.log.index}"
+        log.now += SECOND
+        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=key, trigger=trigger))
+        execution = log.state.executions[key]
+        if not execution.attempt_started_us:
+            begin = Begin(key, execution.attempt)
+            log.ok(StartExecutions(epoch=log.state.epoch, begins=(begin,)))
+        outcome = AttemptOutcome.SUCCESS if code == 200 else AttemptOutcome.FAILED
+        result = AttemptResult(
+            execution_id=key,
+            attempt=1,
+            outcome=outcome,
+            started_us=log.now,
+            finished_us=log.now,
+            status_code=code,
+            error="" if code == 200 else f"HTTP {code}",
+        )
+        self.heard.take(log.do(RecordExecutions(results=(result,))))
+
+    def round(self, later: int = 0) -> list[tuple[str, str]]:
+        """Time goes by, and the notifier looks; what it says: each channel and its news."""
+        self.log.now += later
+        now, rules = self.log.now, rules_of(self.view)
+        self.number, alerts = self.heard.after(self.number, now)
+        said = self.foreseen, self.spent
+        alerts += ongoing_alerts(self.view, rules, lambda: self.alarms, self.tallies, now, *said)
+        before = {m.id for one in self.view.incidents() for m in one.messages}
+        incidents = tuple(plan(self.view, rules, alerts, now))
+        self.log.ok(RecordIncidents(epoch=self.log.state.epoch, incidents=incidents))
+        new = [m for one in self.view.incidents() for m in one.messages if m.id not in before]
+        return [(one.channel.rpartition("/")[2], one.news.value) for one in new]
+
+    @property
+    def incident(self) -> Incident:
+        return self.view.incidents()[-1]
+
+
+OPENED, RESOLVED = [("ops", "opened")], [("ops", "resolved")]
+
+
+def test_a_failure_is_reported_once_and_so_is_its_end() -> None:
+    story = Story("a")
+    story.run("a", 500)
+    assert story.round() == []  # it gathers
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert (story.incident.title, story.incident.cause) == ("a failed", "HTTP 500")
+    for _ in range(3):
+        story.run("a", 500)
+        assert story.round(HOUR) == []
+    story.run("a")
+    assert story.round() == RESOLVED
+    assert story.round(HOUR) == []
+
+
+def test_channels_that_no_rule_names_hear_of_their_own_namespace() -> None:
+    story = Story("a", namespace="red")
+    story.define("channel", "red", "red")
+    story.define("channel", "blue", "blue")
+    story.run("a", 500)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == [("ops", "opened"), ("red", "opened")]
+
+
+def test_a_short_failure_is_reported_too() -> None:
+    story = Story("a")
+    story.run("a", 500)
+    story.run("a")
+    assert story.round() == []
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert story.round() == RESOLVED
+
+
+def test_a_target_that_is_down_is_one_incident() -> None:
+    names = [f"j{number}" for number in range(200)]
+    story = Story(*names)
+    for name in names:
+        story.run(name, 503)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert len(story.view.incidents()) == 1
+    assert (story.incident.title, story.incident.jobs_total) == (
+        "127.0.0.1:9 is not responding",
+        200,
+    )
+    for name in names[1:]:
+        story.run(name)
+    assert story.round(10 * SECOND) == []
+    story.run(names[0])
+    assert story.round() == RESOLVED
+
+
+def test_many_failing_jobs_of_a_target_are_one_incident_and_few_are_not() -> None:
+    story = Story(*"abcdefgh")
+    for name in "ab":
+        story.run(name, 500)
+    story.round()
+    assert len(story.view.incidents()) == 2
+    for name in "cdefgh":
+        story.run(name, 500)
+    story.round()
+    assert len(story.view.incidents()) == 3
+    assert story.incident.title == "Jobs that call 127.0.0.1:9 fail"
+
+
+def test_what_comes_and_goes_is_reported_twice_at_most_in_ten_minutes() -> None:
+    story = Story("a")
+    said = []
+    for _ in range(20):
+        story.run("a", 500)
+        said += story.round(3 * SECOND)
+        said += story.round(3 * SECOND)
+        story.run("a")
+        said += story.round(3 * SECOND)
+    assert said == [*OPENED, *RESOLVED, *OPENED]
+    assert story.round(RECURRENCE_WINDOW_US) == RESOLVED
+
+
+def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
+    story = Story("a", "b")
+    story.run("a", 500)
+    story.round()
+    story.round(GROUP_WAIT_US)
+    story.run("a")
+    story.round()
+    story.run("b", 500)  # nobody has looked yet
+    story.number = 0  # another leader has heard it all, and reads what was made of it
+    assert story.round() == []
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert [one.title for one in story.view.incidents()] == ["a failed", "b failed"]
+
+
+def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
+    story = Story("a")
+    story.define("channel", "boss")
+    story.define(
+        "rule", "default", channels=["ops"], escalate_after="15m", escalate_to=["boss"], after=2
+    )
+    story.run("a", 500)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == []  # one failure is none, by this rule
+    story.run("a", 500)
+    assert story.round() == OPENED
+    assert story.round(10 * 60 * SECOND) == []
+    assert story.round(5 * 60 * SECOND) == [("boss", "escalated")]
+    story.run("a")
+    assert story.round() == [*RESOLVED, ("boss", "resolved")]
+    story.log.now += HOUR
+    story.run("a", 500)
+    story.run("a", 500)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    story.log.ok(AnswerIncident(id=story.incident.id, note="on it"))
+    assert (story.incident.by, story.incident.state) == ("alice", "acknowledged")
+    assert story.round(HOUR) == []
+
+
+@pytest.mark.parametrize(
+    ("rule", "is_told"),
+    [
+        ({"jobs": ["a"]}, True),
+        ({"jobs": ["default/*"]}, True),
+        ({"jobs": ["etl/*"]}, False),
+        ({"tags": ["team:data"]}, True),
+        ({"tags": ["team:web"]}, False),
+        ({"on": ["missed"]}, False),
+        ({"enabled": False}, False),
+        ({"quiet": "22:00-07:00"}, False),
+        ({"quiet": "22:00-07:00", "timezone": "Asia/Tokyo"}, True),
+    ],
+)
+def test_a_rule_is_about_what_it_says(rule: dict[str, Any], is_told: bool) -> None:
+    story = Story("a", tags={"team": "data"})
+    story.define("rule", "default", **rule)
+    story.run("a", 500)
+    story.round()
+    assert (story.round(GROUP_WAIT_US) == OPENED) is is_told
+
+
+def assign_to_another_region(story: Story) -> None:
+    story.define("region", "eu", place="")
+    story.define("placement", "all", place="", regions=["us"])
+    members = Membership(members=(Member(name="eu"), Member(name="us")))
+    story.log.ok(NoteRegister(epoch=story.view.epoch, register=Register(value=members)))
+    story.view.changed(jobs=False, resources=True)
+
+
+def test_a_deadline_is_left_to_the_region_that_runs_the_job() -> None:
+    story = Story("backup", schedule="0 2 * * *")
+    story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
+    assign_to_another_region(story)
+    story.log.now += DAY + 4 * HOUR
+    story.round()
+    assert story.round(GROUP_WAIT_US) == []
+
+
+def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
+    story = Story("backup")
+    story.run("backup", 500)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assign_to_another_region(story)
+    assert story.round() == []
+    story.log.now = due = 30 * DAY
+    skip = Skip(story.view.jobs()[0].id, 1, due, due, 1, due + DAY, "handled in region us")
+    story.log.ok(StartExecutions(epoch=story.view.epoch, skips=(skip,)))
+    assert story.round() == RESOLVED
+
+
+def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
+    story = Story("backup", "other", schedule="0 2 * * *")
+    story.define("rule", "default", enabled=False)
+    story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
+    story.log.now += HOUR
+    assert story.round() == []
+    story.run("backup")
+    story.log.now += 3 * HOUR
+    story.round()
+    assert story.round(GROUP_WAIT_US) == []
+    story.log.now += DAY  # it did not run on this one
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert story.incident.title == "backup was not done by 03:00"
+    story.run("backup")
+    assert story.round() == RESOLVED
+
+
+def test_a_run_that_takes_too_long_and_an_alarm_last_while_they_do() -> None:
+    story = Story("a")
+    story.define("rule", "slow", longer_than="30m")
+    story.alarms = ["the disk of n1 has not completed a flush for 7 s"]
+    story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
+    story.log.ok(StartExecutions(epoch=story.log.state.epoch, begins=(Begin("exe_x", 1),)))
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    story.alarms = ["the disk of n1 has not completed a flush for 9 s"]
+    assert story.round() == []
+    assert story.incident.title == "the disk of n1 has not completed a flush for 7 s"
+    story.alarms = []
+    assert story.round() == RESOLVED
+    story.round(HOUR)
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert story.incident.title == "a has run for more than 30m"
+
+
+def test_a_version_that_a_rule_rolled_back_is_reported_and_a_persons_rollback_is_not() -> None:
+    story = Story("a", "b", concurrency="allow")
+    for name, node in (("b", "n1"), ("a", "alice")):  # who writes the log
+        known = {"raft_address": node, "http_address": "", "version": "1"}
+        story.log.ok(RegisterNode(node=node, **known))
+        changed = spec(name, concurrency="allow", webhook={"url": "http://127.0.0.1:9/new"})
+        tried = {"id": f"job_{name}", "enabled": True, "next_us": None}
+        story.log.ok(UpdateJob(spec=changed, canary=CanaryRule(steps=(50,)), **tried))
+        back = EndCanary(job_id=f"job_{name}", version=2, is_promoted=False, reason="it fails")
+        story.heard.take(story.log.do(back))
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert (story.incident.title, story.incident.cause) == (
+        "a is back on version 1",
+        "version 2 was rolled back: it fails",
+    )
+    story.run("a")
+    assert story.round() == RESOLVED
+
+
+def test_who_is_on_call_is_told_and_then_the_next() -> None:
+    story = Story("a")
+    for name in ("ann", "bob"):
+        story.define("channel", name)
+    story.define("rota", "week", channels=["ann", "bob"], since="1970-01-01 00:00", turn="1d")
+    story.define("rule", "default", channels=["@week"])
+    story.run("a", 500)
+    story.round()
+    assert story.round(GROUP_WAIT_US) == [("ann", "opened")]
+    assert story.round(HOUR) == []
+    assert story.round(DAY) == [("bob", "opened")]
+
+
+def test_an_objective_is_missed_when_its_room_is_used_up() -> None:
+    story = Story("a")
+    story.define("rule", "slo", objective=99.0, jobs=["a"])
+    story.tallies = {"job_a": (1_000, 10)}
+    assert story.round() == []
+    story.tallies = {"job_a": (1_000, 11)}
+    story.round()
+    assert story.round(GROUP_WAIT_US) == [("ops", "opened")]
+    assert story.incident.cause == "11 of 1,000 runs failed in 30 days, and the objective allows 10"
+    story.tallies = {"job_a": (1_100, 11)}
+    assert story.round(HOUR) == [("ops", "resolved")]
+
+
+def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() -> None:
+    story = Story("a", "b")
+    log, epoch = story.log, story.log.state.epoch
+    why = "10 of 10 calls failed, the last with no answer"
+    circuit = Circuit(target="127.0.0.1:9", is_open=True, reason=why)
+    log.ok(RecordTargets(epoch=epoch, opened=(circuit,)))
+    for name in "ab":
+        log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{name}"))
+        log.ok(StartExecutions(epoch=epoch, begins=(Begin(f"exe_{name}", 1),)))
+        one = PutOff(f"exe_{name}", 1, log.now, "127.0.0.1:9", "", log.now + HOUR)
+        log.ok(PutOffAttempts(epoch=epoch, attempts=(one,)))
+    story.round()
+    assert story.round(GROUP_WAIT_US) == OPENED
+    assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 is not responding", why)
+    assert story.incident.jobs_total == 2
+    log.ok(RecordTargets(epoch=epoch, closed=("127.0.0.1:9",)))
+    assert story.round(SECOND) == []
+    for run, expected in (("exe_b", []), ("exe_a", RESOLVED)):
+        log.ok(StartExecutions(epoch=epoch, begins=(Begin(run, 1),)))
+        success, at = AttemptOutcome.SUCCESS, log.now
+        result = AttemptResult(
+            execution_id=run, attempt=1, outcome=success, started_us=at, finished_us=at
+        )
+        log.ok(RecordExecutions(results=(result,)))
+        assert story.round(SECOND) == expected
+
+
+def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
+    story = Story("a", webhook=None, dispatch={"type": "heartbeat"})
+    log = story.log
+    until = log.now + HOUR
+    scope = parse_scope("all")
+    log.ok(
+        PauseJobs(
+            pause=Pause(id="pau_1", scope=scope, from_us=log.now, until_us=until, note="", by="ann")
+        )
+    )
+    for at, expected in ((log.now, []), (until, OPENED)):
+        log.now = at
+        ping = Ping(job_id="job_a", execution_id=f"exe_{at}", signal=Signal.FAIL, at_us=at)
+        story.heard.take(log.do(RecordPings(pings=(ping,))))
+        assert story.round() + story.round(GROUP_WAIT_US) == expected

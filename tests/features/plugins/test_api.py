@@ -1,0 +1,316 @@
+"""Plugins over REST, and what a node makes of what they say."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import threading
+from typing import Any
+
+import httpx
+import pytest
+from msgspec import structs
+
+from app.features.plugins.compiler import compile_into
+from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
+from engine.dispatch.dispatcher import Request, Unsendable
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from tests.kit.door import Door
+from tests.kit.modules import answering, module, plugin
+from tests.kit.steps import SENDERS, create_nightly, start_nightly
+
+PATH = "/api/v1/plugins"
+JOB = {
+    "name": "orders",
+    "schedule": "0 6 * * *",
+    "webhook": {
+        "url": "http://127.0.0.1:9/a",
+        "method": "POST",
+        "headers": {"X-A": "1", "X-B": "2"},
+    },
+}
+
+
+@pytest.fixture
+def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
+    """Gives a plugin that always answers the same, and its name."""
+    door, client = pair
+
+    async def make(answer: Any, hook: str = "validate", **fields: Any) -> str:
+        if isinstance(answer, bytes):
+            data = answer
+        else:
+            data = answering(answer if isinstance(answer, str) else json.dumps(answer), hook)
+        door.plugins.files.keep(data)
+        compile_into(door.plugins.files, data)  # the process that does it takes a second to begin
+        sent = await client.post(f"{PATH}/-/modules", content=data)
+        assert sent.status_code == 200, sent.text
+        name = f"p{door.store.index}"
+        document = {"name": name, "module": sent.json()["data"]["module"], **fields}
+        kept = await client.post(PATH, json=document)
+        assert kept.status_code == 201, kept.text
+        return name
+
+    return make
+
+
+async def begun(door: Door, client: httpx.AsyncClient) -> Request:
+    """An attempt of a new job."""
+    job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
+    run = (await client.post(f"/api/v1/jobs/{job['id']}/trigger")).json()["data"]
+    door.begin(run["id"])
+    execution, stored = door.store.view.execution(run["id"]), door.store.view.job(job["id"])
+    assert execution is not None
+    assert stored is not None
+    return Request(execution=execution, job=stored)
+
+
+def prepared(door: Door, request: Request) -> Request | Unsendable:
+    found: list[Request | Unsendable] = []
+    done = threading.Event()
+    assert door.plugins.prepares(request)
+    door.plugins.prepare(request, lambda ready: (found.append(ready), done.set()))
+    assert done.wait(60)
+    return found[0]
+
+
+def judged(door: Door, request: Request, status: int, body: str) -> AttemptResult:
+    result = AttemptResult(
+        execution_id=request.execution.id,
+        attempt=1,
+        outcome=AttemptOutcome.SUCCESS,
+        started_us=0,
+        finished_us=9,
+        status_code=status,
+        response=body,
+    )
+    found: list[AttemptResult] = []
+    done = threading.Event()
+    door.plugins.judge(request, result, lambda said: (found.append(said), done.set()))
+    assert done.wait(60)
+    return found[0]
+
+
+async def test_a_document_passes_if_no_plugin_finds_fault(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    _, client = pair
+    wrong = {"field": "timeout", "reason": "is longer than we allow", "hint": "1m"}
+    name = await made({"problems": [wrong]}, jobs=["orders"])
+    refused = await client.post("/api/v1/jobs", json=JOB)
+    assert refused.status_code == 400
+    assert refused.json()["error"]["details"] == [wrong]
+    assert (await client.post("/api/v1/jobs", json=JOB | {"name": "others"})).is_success
+    assert (await client.patch(f"{PATH}/{name}", json={"enabled": False})).is_success
+    assert (await client.post("/api/v1/jobs", json=JOB)).is_success
+    assert (await client.patch(f"{PATH}/{name}", json={"enabled": True})).is_success
+    again = await client.patch("/api/v1/jobs/default/orders", json={"timeout": "2m"})
+    assert again.status_code == 400
+
+
+async def test_a_plugin_that_breaks_does_what_its_declaration_says(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    _, client = pair
+    name = await made(plugin("unreachable"))
+    assert (await client.post("/api/v1/jobs", json=JOB)).is_success
+    assert (await client.patch(f"{PATH}/{name}", json={"on_error": "fail"})).is_success
+    refused = await client.post("/api/v1/jobs", json=JOB | {"name": "second"})
+    assert refused.status_code == 400
+    assert f"the plugin {name} failed: it gave up" in refused.text
+    found = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert (found["state"], found["calls"]["validate"]["faults"]) == ("on", 2)
+
+
+async def test_a_request_is_changed_as_a_job_may_say_it(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    door, client = pair
+    headers = {"x-a": None, "X-C": "3"}
+    await made({"request": {"headers": headers, "body": "new"}, "count": {"n": 2}}, "request")
+    request = await begun(door, client)
+    ready = prepared(door, request)
+    assert isinstance(ready, Request)
+    webhook = ready.job.spec.webhook
+    assert (webhook.headers, webhook.body) == ({"X-B": "2", "X-C": "3"}, "new")
+    assert request.job.spec.webhook.body == ""
+    metrics = (await client.get("/metrics")).text
+    assert 'chronos_plugin_own_total{name="n",plugin=' in metrics
+
+
+async def test_an_answer_that_is_none_is_a_fault(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    door, client = pair
+    request = await begun(door, client)
+    for answer, reason in (
+        ({"request": {"method": "FETCH"}}, "the request that it returned is invalid"),
+        ({"request": {"timeout_of": 3}}, "is not a known field"),
+        ({"requests": {}}, "unknown field `requests`"),
+        ("no JSON", "its response cannot be parsed"),
+        ({"count": {"Not a name": 1}}, "is not a valid metric name"),
+    ):
+        name = await made(answer, "request", on_error="fail")
+        ready = prepared(door, request)
+        assert isinstance(ready, Unsendable)
+        assert reason in str(ready)
+        await client.delete(f"{PATH}/{name}")
+
+
+async def test_a_run_is_refused_for_good(pair: tuple[Door, httpx.AsyncClient], made: Any) -> None:
+    door, client = pair
+    name = await made({"refuse": "the shop is closed"}, "before")
+    ready = prepared(door, await begun(door, client))
+    assert isinstance(ready, Unsendable)
+    assert (str(ready), ready.is_final) == (f"the plugin {name}: the shop is closed", True)
+
+
+async def test_an_answer_counts_as_a_plugin_says(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    door, client = pair
+    name = await made({"answer": {"error": "no stock", "retry": False}}, "answer")
+    request = await begun(door, client)
+    assert door.plugins.judges(request)
+    result = judged(door, request, 200, "{}")
+    assert (result.outcome, result.error) == (
+        AttemptOutcome.FAILED,
+        f"no stock (reported by the plugin {name})",
+    )
+    assert result.retry_after_us is None
+    await client.patch(f"{PATH}/{name}", json={"enabled": False})
+    name = await made({"answer": {"status": 503, "body": "later"}}, "answer")
+    result = judged(door, request, 200, "{}")
+    assert (result.outcome, result.error, result.response) == (
+        AttemptOutcome.FAILED,
+        f"HTTP 503 (reported by the plugin {name})",
+        "later",
+    )
+
+
+async def test_what_is_no_plugin_is_refused_in_words(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    door, client = pair
+    keeping = asyncio.create_task(door.modules.run())
+    for data, reason in {
+        b"": "is empty",
+        b"#!/bin/sh": "is not a WebAssembly module",
+        module('(memory (export "memory") 1)'): "exports none of the hooks",
+        b"\0asm" + bytes(8 << 20): "is larger than 8388608 bytes",
+    }.items():
+        refused = await client.post(f"{PATH}/-/modules", content=data)
+        assert refused.status_code == 400, refused.text
+        assert reason in refused.text
+    lost = await client.post(PATH, json={"name": "lost", "module": "0" * 64})
+    assert "was not found on any reachable node" in lost.text
+    keeping.cancel()
+    await asyncio.gather(keeping, return_exceptions=True)  # its process has ended then
+
+
+async def test_a_node_without_the_library_does_what_the_declaration_says(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    door, client = pair
+    await made({"problems": []}, "validate", on_error="fail")
+    door.plugins.lacking = "wasmtime is not installed here"
+    refused = await client.post("/api/v1/jobs", json=JOB)
+    assert "wasmtime is not installed here" in refused.text
+    found = (await client.get(f"{PATH}/-/status")).json()["data"]
+    assert found["lacking"] == door.plugins.lacking
+    door.plugins.lacking = ""
+    request = await begun(door, client)
+    digest = found["plugins"][0]["module"]
+    door.plugins.files.forget(digest)
+    door.plugins._hooks.clear()
+    assert not door.plugins.prepares(request), "it is known to have no such hook"
+
+
+async def test_a_new_version_is_called_though_the_last_one_rests(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    _, client = pair
+    name = await made(plugin("unreachable"), on_error="fail")
+    for _ in range(CONSECUTIVE_ERRORS_MAX):
+        assert (
+            "it executed an unreachable instruction"
+            in (await client.post("/api/v1/jobs", json=JOB)).text
+        )
+    assert "left alone" in (await client.post("/api/v1/jobs", json=JOB)).text
+    await client.patch(f"{PATH}/{name}", json={"description": "another try"})
+    assert (
+        "it executed an unreachable instruction"
+        in (await client.post("/api/v1/jobs", json=JOB)).text
+    )
+
+
+async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
+    door, client = pair
+    answer = {"request": {"body": "new"}}
+    await made(answer, "request", on_error="fail")
+    files, data = door.plugins.files, answering(json.dumps(answer), "request")
+    (digest,) = (one.spec.module for one in door.plugins.book.plugins)
+    files.forget(digest)
+    request = await begun(door, client)
+    found: list[Request | Unsendable] = []
+    done = threading.Event()
+    door.plugins.prepare(request, lambda ready: (found.append(ready), done.set()))
+    assert not found
+    compile_into(files, data)
+    door.plugins.warm()
+    assert done.wait(60)
+    assert isinstance(found[0], Request)
+    assert found[0].job.spec.webhook.body == "new"
+
+
+@pytest.mark.parametrize("selector", [{"tags": ["team:etl"]}, {"jobs": ["nightly"]}])
+async def test_a_plugin_that_selects_a_workflow_reaches_every_step(pair, made, selector):
+    door, client = pair
+    await create_nightly(client)
+    await made({"request": {"body": "signed", "method": "POST"}}, "request", **selector)
+    _, requests = await start_nightly(door, client)
+    bodies = [prepared(door, request).job.spec.webhook.body for request in requests]
+    assert bodies == ["signed"] * len(SENDERS)
+    assert not door.plugins.prepares(await begun(door, client))
+
+
+async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_all_steps(pair, made):
+    door, client = pair
+    await create_nightly(client)
+    name = await made({"refuse": "frozen"}, "before", tags=["team:etl"], on_error="fail")
+    _, requests = await start_nightly(door, client)
+    for request in requests:
+        refusal = prepared(door, request)
+        assert (str(refusal), refusal.is_final) == (f"the plugin {name}: frozen", True)
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert status["calls"]["before"]["calls"] == 1
+
+
+def retry_of(request):
+    return Request(execution=structs.replace(request.execution, attempt=2), job=request.job)
+
+
+async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
+    door, client = pair
+    request = await begun(door, client)
+    name = await made("no JSON", "before", on_error="fail")
+    for attempt in (request, retry_of(request)):
+        assert str(prepared(door, attempt)).startswith(f"the plugin {name} failed")
+
+
+async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
+    door, client = pair
+    await made({"refuse": "frozen"}, "before")
+    assert isinstance(prepared(door, retry_of(await begun(door, client))), Unsendable)
+
+
+async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made):
+    door, client = pair
+    await made({}, "before")
+    request = await begun(door, client)
+    for attempt in (request, retry_of(request)):
+        assert isinstance(prepared(door, attempt), Request)
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert status["calls"]["before"]["calls"] == 1

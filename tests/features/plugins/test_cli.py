@@ -1,0 +1,55 @@
+"""`chronosctl plugin`: a module is tried, sent to the nodes, switched and listed."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from app.features.plugins.compiler import compile_into
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run
+from tests.kit.modules import answering, plugin
+
+
+def test_an_author_hears_what_a_module_says_and_what_is_wrong(run: Run, tmp_path: Path) -> None:
+    file = tmp_path / "own.wasm"
+    file.write_bytes(answering('{"problems":[]}'))
+    found = run("plugin", "check", str(file))
+    assert found.exit_code == 0
+    assert "validate: works" in found.output
+    file.write_bytes(plugin("unreachable", hook="before"))
+    found = run("plugin", "check", str(file), "-o", "json")
+    assert found.exit_code == 1
+    (call,) = json.loads(found.output)["calls"]
+    assert call["fault"].startswith("it executed an unreachable instruction")
+    assert call["given"]["request"]["method"] == "POST"
+    file.write_bytes(b"<html>")
+    found = run("plugin", "check", str(file))
+    assert "it is not a WebAssembly module" in found.output
+    missing = run("plugin", "check", str(tmp_path / "none.wasm"))
+    assert (missing.exit_code, "cannot be read" in missing.stderr) == (2, True)
+
+
+def test_a_plugin_is_added_changed_and_switched(run: Run, door: Door, tmp_path: Path) -> None:
+    file = tmp_path / "own.wasm"
+    file.write_bytes(answering("{}", "request"))
+    door.plugins.files.keep(file.read_bytes())
+    compile_into(door.plugins.files, file.read_bytes())
+    added = run("plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2")
+    assert added.output == "own is at version 1, and called for: request\n"
+    assert run("plugin", "set", "own", "--on-error", "fail").exit_code == 0
+    assert run("plugin", "disable", "own").output == "own is off\n"
+    (line,) = run("plugin", "list").output.splitlines()[1:2]
+    assert line.split()[:3] == ["own", "off", "request"]
+    spec = json.loads(run("plugin", "show", "own", "-o", "json").output)
+    assert (spec["settings"], spec["tags"]) == ({"limit": "2"}, ["team:data"])
+    assert (spec["on_error"], spec["enabled"]) == ("fail", False)
+
+
+def test_each_language_has_an_example(run: Run, tmp_path: Path) -> None:
+    for language in ("rust", "go", "c", "assemblyscript"):
+        made = run("plugin", "new", str(tmp_path / language), "--language", language)
+        assert made.exit_code == 0
+        assert [*(tmp_path / language).iterdir()]
+    again = run("plugin", "new", str(tmp_path / "c"))
+    assert "is there already" in again.stderr

@@ -1,0 +1,70 @@
+"""The process that runs plugins: it may end, and a module may have to be compiled anew."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from app.features.plugins.compiler import compile_into
+from app.features.plugins.files import ModuleFiles
+from app.features.plugins.process import PluginProcess
+from app.features.plugins.protocol import CallLimits, PluginCall, PluginCallResult
+from tests.kit.modules import answering, plugin
+
+
+@pytest.fixture
+def files(tmp_path: Path) -> ModuleFiles:
+    return ModuleFiles(tmp_path / "plugins")
+
+
+@pytest.fixture
+def lane(files: ModuleFiles) -> Iterator[PluginProcess]:
+    lane = PluginProcess(files.folder, "test")
+    yield lane
+    lane.stop()
+
+
+def kept(files: ModuleFiles, data: bytes) -> str:
+    files.keep(data)
+    return compile_into(files, data).digest
+
+
+def call(lane: PluginProcess, digest: str) -> PluginCallResult:
+    found: list[PluginCallResult] = []
+    done = threading.Event()
+
+    def take(answer: PluginCallResult) -> None:
+        found.append(answer)
+        done.set()
+
+    lane.ask(PluginCall(digest=digest, hook="validate", given=b"{}", terms=CallLimits()), take)
+    assert done.wait(120)
+    return found[0]
+
+
+def test_a_process_that_ended_is_followed_by_another(
+    lane: PluginProcess, files: ModuleFiles
+) -> None:
+    digest = kept(files, answering("{}"))
+    assert call(lane, digest).answer == b"{}"
+    assert lane._process is not None
+    lane._process.kill()
+    lane._process.wait()
+    assert call(lane, digest).answer == b"{}"
+
+
+def test_damaged_machine_code_is_told_from_a_fault_of_the_plugin(
+    lane: PluginProcess, files: ModuleFiles
+) -> None:
+    damaged, broken = kept(files, answering("{}")), kept(files, plugin("unreachable"))
+    files.compiled(damaged).write_bytes(b"no machine code")
+    found = call(lane, damaged)
+    assert (found.is_stale, "has to be recompiled" in found.fault) == (True, True)
+    assert not call(lane, broken).is_stale
+    files.forget(damaged)
+    assert files.waiting() == [damaged]
+    files.path(damaged).write_bytes(b"no module")
+    assert files.read(damaged) is None, "another node has it as it was"

@@ -1,0 +1,54 @@
+"""What rules and Prometheus hear of regions."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import httpx
+
+from app.features.regions.health import region_alarms
+from engine.federation.members import Member
+from tests.features.jobs.test_api import document
+from tests.kit.door import Door
+from tests.kit.lost_region import lose_region
+
+
+async def test_a_lost_region_is_an_alarm_and_its_jobs_count_elsewhere(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    assert [*region_alarms(door.store.view, None)] == []
+    documents = [
+        {"kind": "region", "name": "eu"},
+        {"kind": "placement", "name": "all", "mode": "failover", "regions": ["us", "eu"]},
+    ]
+    await client.post("/api/v1/apply", json={"documents": documents})
+    await client.post("/api/v1/jobs", json=document(enabled=True))
+    lose_region(door)
+    (alarm,) = region_alarms(door.store.view, None)
+    assert "the region us is away" in alarm
+    metrics = (await client.get("/metrics")).text
+    assert 'chronos_region_up{region="us"} 0.0' in metrics
+    assert 'chronos_region_jobs{region="eu"} 1.0' in metrics
+
+
+async def test_a_silent_region_is_down_although_no_majority_can_agree_on_that(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    lose_region(door, (Member(name="eu"), Member(name="us")))
+    door.services.regions._turns.peer = SimpleNamespace(name="eu", silence_us=lambda _: 75_000_000)
+    metrics = (await client.get("/metrics")).text
+    assert 'chronos_region_up{region="us"} 0.0' in metrics
+    assert 'chronos_region_up{region="eu"} 1.0' in metrics
+
+
+def test_regions_without_a_majority_say_what_does_not_run(door: Door) -> None:
+    lose_region(door, (Member(name="eu"), Member(name="us")))
+
+    def alarms(silence_us: int, *, holds: bool) -> list[str]:
+        peer: Any = SimpleNamespace(name="eu", holds=holds, silence_us=lambda _: silence_us)
+        return [*region_alarms(door.store.view, peer)]
+
+    assert alarms(10_000_000, holds=False) == [], "it has only begun"
+    assert "no region can take over" in alarms(20_000_000, holds=True)[0]
+    assert "no shared job runs in this region" in alarms(20_000_000, holds=False)[0]

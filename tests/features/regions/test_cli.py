@@ -1,0 +1,32 @@
+"""`chronosctl region` and `chronosctl placement`, on a cluster whose other region is away."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from tests.kit.fixtures.cli import Run
+from tests.kit.lost_region import lose_region
+from tests.kit.served import Served
+
+
+@pytest.fixture(autouse=True)
+def regions(run: Run, served: Served) -> None:
+    assert run("region", "set", "eu", "--country", "DE", "--latitude", "50.1").exit_code == 1
+    said = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
+    assert "eu saved" in run("region", "set", "eu", *said).output
+    assert run("placement", "set", "all", "--mode", "failover", "--region", "us").exit_code == 0
+    lose_region(served.door)
+
+
+def test_it_says_who_took_over_and_where_a_job_runs_and_why(run: Run, served: Served) -> None:
+    webhook = {"url": f"{served.url}/echo"}
+    document = {"name": "orders", "schedule": "@daily", "webhook": webhook, "enabled": True}
+    assert run("job", "create", "-f", "-", stdin=json.dumps(document)).exit_code == 0
+    assert "1 job runs nowhere" in run("region", "status").output
+    assert "only us may run it" in run("region", "jobs", "--in", "-", "-q", "ORD").output
+    assert run("placement", "set", "all", "--region", "us", "--region", "eu").exit_code == 0
+    assert "eu=1" in run("region", "status").output
+    assert "us is away" in run("region", "jobs", "--of", "us").output
+    assert run("region", "jobs", "default/orders", "--in", "us").output == "(none)\n"

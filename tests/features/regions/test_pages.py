@@ -1,0 +1,36 @@
+"""Where a job may run, in the editor."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.app.pages.test_pages import press
+from tests.features.resources.test_pages import field
+from tests.kit.fixtures.responses.jobs import JOB
+
+GIVEN = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
+
+
+def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, client: Any) -> None:
+    client.answers["job"] = JOB | {"region_config": GIVEN}
+    at = pages.open("build.editor", id="job_a")
+    assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
+    field(at, "selectbox", "Its region is chosen").set_value("nearest").run(timeout=30)
+    field(at, "number_input", "Latitude").set_value(48.9).run(timeout=30)
+    field(at, "text_input", "Runs only in the regions").set_value("paris").run(timeout=30)
+    press(at, "Save")
+    [(args, _)] = client.called("update_job")
+    assert args[1]["region_config"] == {
+        "data_residency": "DE, FR",
+        "regions": "paris",
+        "routing": "nearest",
+        "latitude": 48.9,
+        "longitude": 8.7,
+    }
+
+
+def test_a_job_that_says_nothing_of_regions_goes_on_saying_nothing(pages: Any, client: Any) -> None:
+    client.answers["job"] = JOB
+    press(pages.open("build.editor", id="job_a"), "Save")
+    [(args, _)] = client.called("update_job")
+    assert args[1]["region_config"] is None

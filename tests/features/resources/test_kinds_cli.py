@@ -1,0 +1,88 @@
+"""`chronosctl apply`, `diff`, `get`, `edit`, `history`, `rollback`, `delete` and `explain`."""
+
+from __future__ import annotations
+
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from tests.kit.fixtures.cli import Run
+
+
+def test_a_folder_of_things_is_applied_shown_and_deleted(run: Run, tmp_path: Path) -> None:
+    (tmp_path / "told").mkdir()
+    (tmp_path / "a.yaml").write_text("{name: a, schedule: '@daily', webhook: {url: 'http://h/'}}")
+    (tmp_path / "told" / "channels.yml").write_text(
+        "{kind: channel, name: ops, address: 'https://h/x'}\n---\n"
+        "{kind: rule, name: night, channels: [ops]}\n"
+    )
+    planned = run("apply", "-f", str(tmp_path), "--dry-run")
+    assert planned.exit_code == 1
+    assert planned.output.count("created") == 3
+    assert run("apply", "-f", str(tmp_path)).exit_code == 0
+    assert run("apply", "-f", str(tmp_path), "--dry-run").exit_code == 0
+    assert "channels:\n- ops\n" in run("get", "rule", "night").output
+    assert "default" in run("get", "jobs", "-o", "table").output
+    assert run("delete", "channel", "ops").exit_code == 1
+    assert run("delete", "rule", "night").exit_code == 0
+    assert run("delete", "job", "a").exit_code == 0
+
+
+def test_fields_are_explained_where_they_are_declared(run: Run) -> None:
+    assert "Where messages go." in run("explain").output
+    assert "How long each channel stays on call." in run("explain", "rota.turn").output
+    assert "schedule" in run("explain", "job").output
+    assert "One of ignore, execute_one, execute_all." in run("explain", "job").output
+    assert "starts_with" in run("explain", "policy.rules.condition.operator").output
+    assert "The only values" in run("explain", "template.variables.choices").output
+    wrong = run("explain", "rotas.turns")
+    assert wrong.exit_code == 2
+    assert "did you mean turn?" in wrong.stderr
+
+
+def test_a_thing_is_followed_compared_edited_and_taken_back(
+    run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = tmp_path / "week.yaml"
+    file.write_text(
+        "{kind: channel, name: ops, address: 'https://h/x'}\n---\n"
+        "{kind: rota, name: week, channels: [ops], since: '2026-12-21 09:00'}\n"
+    )
+    new = run("diff", "-f", str(file))
+    assert (new.exit_code, "+since: 2026-12-21 09:00" in new.output) == (1, True)
+    run("apply", "-f", str(file))
+    assert run("diff", "-f", str(file)).exit_code == 0
+
+    monkeypatch.setenv("VISUAL", "sed -i -e '$aturn: 2d'")
+    assert "rota week is at version 2" in run("edit", "rota", "week").output
+    monkeypatch.setenv("VISUAL", "true")
+    assert "nothing was changed" in run("edit", "rota", "week").output
+    assert "-turn: 2d" in run("diff", "-f", str(file)).output
+
+    listed = run("history", "rota", "week").output
+    assert [line.split()[0] for line in listed.splitlines()] == ["VERSION", "2", "1"]
+    assert "+turn: 2d" in run("history", "rota", "week", "-p").output
+    assert "now version 3, as version 1 was" in run("rollback", "rota", "week", "1").output
+    run("delete", "rota", "week")
+    assert "deleted by" in run("history", "rota", "week").output
+
+
+def test_what_is_at_fault_is_shown_in_the_editor_and_the_text_is_kept(
+    run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    job = tmp_path / "a.json"
+    job.write_text('{"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/"}}')
+    run("apply", "-f", str(job))
+    monkeypatch.setenv("VISUAL", "sed -i s/@daily/soon/")
+    refused = run("edit", "job", "a")
+    assert refused.exit_code == 1
+    (kept,) = tmp_path.glob("chronos-*.yaml")
+    assert str(kept) in refused.stderr
+    assert kept.read_text().startswith("# not saved: schedule: ")
+    monkeypatch.setenv("VISUAL", "sed -i s/@daily/@hourly/")
+    assert "job a is at version 2" in run("edit", "job", "a").output
+    assert run("history", "job", "a").exit_code == 0
+    monkeypatch.setenv("VISUAL", "/nowhere/vi")
+    assert "set EDITOR" in run("edit", "job", "a").stderr

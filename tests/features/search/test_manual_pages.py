@@ -1,0 +1,23 @@
+"""A page of the manual is drawn, and its links stay in the console."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.app.pages.test_pages import texts
+
+TEXT = """# Pause jobs
+
+![Pauses](../images/pauses-light.png)
+
+See [disks](install.md#disk), [why](../adr/0001-four-floors.md) and [more](https://example.com/a).
+"""
+
+
+def test_a_page_is_shown_with_its_links(pages: Any, client: Any) -> None:
+    client.answers["manual"] = lambda name: {"name": name, "text": TEXT}
+    shown = texts(pages.open("understand.manual", topic="how-to/pause-jobs"))
+    assert client.called("manual") == [(("how-to/pause-jobs",), {})]
+    assert "Pause jobs" in shown
+    assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in shown
+    assert "images" not in shown

@@ -1,0 +1,170 @@
+"""Secrets over REST: written once, shown never, kept while a job names them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import httpx
+
+from app.writes.resources import open_secret
+from engine.guard.need import target_needs
+from engine.model.credentials.references import resolve_webhook_secrets
+from tests.kit.door import Door
+from tests.kit.jobs import spec
+
+SECRETS = "/api/v1/secrets"
+SLACK = {"name": "slack", "value": "xoxb-s3cret", "description": "the chat"}
+JOB = {
+    "name": "a",
+    "schedule": "@daily",
+    "webhook": {
+        "url": "http://127.0.0.1:9/",
+        "auth": {"type": "bearer", "token": "${secret:slack}"},
+    },
+}
+
+
+def value(door: Door, name: str = "default/slack") -> str:
+    return open_secret(door.store.view, door.keyring, name).value
+
+
+async def test_a_secret_is_kept_and_not_shown(door: Door, client: httpx.AsyncClient) -> None:
+    made = await client.post(SECRETS, json=SLACK)
+    assert made.status_code == 201, made.text
+    assert made.headers["location"] == f"{SECRETS}/default/slack"
+    shown = made.json()["data"]
+    assert (shown["value"], shown["description"], shown["version"]) == ("***", "the chat", 1)
+    listed = (await client.get(SECRETS)).json()["data"]
+    assert listed == {"secrets": [shown], "total": 1}
+    assert value(door) == "xoxb-s3cret"
+    assert "s3cret" not in door.replica.state_bytes().decode()
+    assert (await client.post(SECRETS, json=SLACK)).status_code == 409
+
+
+async def test_what_is_hidden_stays_as_it_is(door: Door, client: httpx.AsyncClient) -> None:
+    shown = (await client.post(SECRETS, json=SLACK)).json()["data"]
+    path = f"{SECRETS}/slack"
+    edited = await client.put(path, json=shown | {"description": "else"})
+    assert edited.json()["data"]["version"] == 2, edited.text
+    assert value(door) == "xoxb-s3cret"
+    await client.patch(path, json={"value": "new"})
+    assert value(door) == "new"
+    again = await client.patch(path, json={"value": "new"})
+    assert again.json()["data"]["version"] == 3
+    stale = await client.put(path, json=shown, headers={"If-Match": '"1"'})
+    assert stale.status_code == 409
+    hidden = await client.post(SECRETS, json={"name": "b", "value": "***"})
+    assert hidden.json()["error"]["details"][0]["reason"] == (
+        "is redacted, and nothing is stored for it"
+    )
+
+
+async def test_each_fault_of_a_document_is_named(client: httpx.AsyncClient) -> None:
+    answer = await client.post(SECRETS, json={"name": "a b", "valeu": "x", "kind": "query"})
+    faults = {one["field"]: one["reason"] for one in answer.json()["error"]["details"]}
+    assert faults == {
+        "kind": "'query' is not secret",
+        "name": "'a b' is not a name",
+        "value": "is missing",
+        "valeu": "is not a known field",
+    }
+    empty = await client.post(SECRETS, json={"name": "a", "value": ""})
+    assert empty.json()["error"]["details"][0] == {
+        "field": "value",
+        "reason": "is empty",
+        "hint": "",
+    }
+
+
+async def test_secrets_in_the_text_of_jobs_are_kept_apart(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    webhook = {
+        "url": "http://127.0.0.1:9/?token=t%2B1&day=1",
+        "headers": {"X-Api-Key": "k1"},
+        "body": '{"login": {"password": "p1"}}',
+        "auth": {"type": "bearer", "token": "k1"},
+    }
+    await client.post("/api/v1/jobs", json=JOB | {"webhook": webhook})
+    before = door.store.view.job("default/a")
+    path = f"{SECRETS}/-/move"
+    would = (await client.post(path, json={}, params={"dry_run": True})).json()["data"]
+    assert door.store.view.job("default/a") == before
+    moved = await client.post(path, json={"jobs": ["default/a"]})
+    assert moved.json()["data"] == would, moved.text
+    assert [one["secret"] for one in would["moved"]] == [
+        *("a-token", "a-token-2", "a-token", "a-password"),
+    ]
+    job = door.store.view.job("default/a")
+    assert before is not None
+    assert job is not None
+    values = {name: value(door, name) for name in job.spec.secrets}
+    sent = resolve_webhook_secrets(job.spec.webhook, "default", values)
+    assert sent == before.spec.webhook
+    assert (await client.post(path, json={})).json()["data"] == {"moved": [], "more": False}
+
+
+async def test_a_secret_stays_while_a_job_names_it(client: httpx.AsyncClient) -> None:
+    refused = await client.post("/api/v1/jobs", json=JOB)
+    assert (refused.status_code, refused.json()["error"]["message"]) == (
+        409,
+        "there is no secret default/slack",
+    )
+    await client.post(SECRETS, json=SLACK)
+    job = await client.post("/api/v1/jobs", json=JOB)
+    assert job.json()["data"]["webhook"]["auth"]["token"] == "${secret:slack}"
+    shown = (await client.get(f"{SECRETS}/default/slack")).json()["data"]
+    assert shown["used_by"] == ["default/a"]
+    assert (await client.delete(f"{SECRETS}/slack")).status_code == 409
+    await client.delete("/api/v1/jobs/default/a")
+    assert (await client.delete(f"{SECRETS}/slack")).status_code == 200
+    assert (await client.get(f"{SECRETS}/slack")).status_code == 404
+
+
+async def test_a_job_sends_a_secret_to_its_hosts_only(client: httpx.AsyncClient) -> None:
+    wrong = await client.post(SECRETS, json=SLACK | {"hosts": ["https://a.example/x"]})
+    assert wrong.json()["error"]["details"][0]["field"] == "hosts"
+    made = await client.post(SECRETS, json=SLACK | {"hosts": ["*.slack.com", "127.0.0.1:9"]})
+    assert made.json()["data"]["hosts"] == ["*.slack.com", "127.0.0.1:9"]
+    assert (await client.post("/api/v1/jobs", json=JOB)).status_code == 201
+
+    async def refused(method: str, path: str, body: dict[str, Any]) -> str:
+        answer = await client.request(method, f"/api/v1/jobs/{path}", json=body)
+        assert answer.status_code == 409, answer.text
+        return str(answer.json()["error"]["details"][0]["reason"])
+
+    home = "home.test:443 is not among the hosts of the secret default/slack"
+    for url, reason in (
+        ("https://home.test/", home),
+        ("https://api.slack.com@home.test/", home),
+        ("http://127.0.0.1:99/", home.replace("home.test:443", "127.0.0.1:99")),
+    ):
+        assert await refused("PATCH", "default/a", {"webhook": {"url": url}}) == reason
+    assert await refused("PATCH", "default/a?dry_run=true", {"webhook": {"url": url}}) == reason
+    moved = {"status_url": "https://home.test/{execution_id}"}
+    assert await refused("PATCH", "default/a", {"webhook": moved}) == home
+    at_run = {"url": "https://${secret:slack}@home.test/"}
+    answer = await client.patch("/api/v1/jobs/default/a", json={"webhook": at_run})
+    assert answer.status_code == 200, "which host that is shows when it is sent"
+
+
+async def test_a_run_again_sends_no_secret_elsewhere(door: Door, client: httpx.AsyncClient) -> None:
+    await client.post(SECRETS, json=SLACK | {"hosts": ["127.0.0.1"]})
+    await client.post("/api/v1/jobs", json=JOB)
+    run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
+    door.begin(run)
+    door.finish(run)
+    path = f"/api/v1/jobs/default/a/executions/{run}/replay"
+    changed = await client.post(path, json={"change": {"url": "http://home.test/"}})
+    assert changed.status_code == 409, changed.text
+    assert "default/slack" in changed.json()["error"]["message"]
+    assert (await client.post(path, json={})).status_code == 200
+
+
+def test_a_job_that_moves_needs_the_secrets_of_where_it_goes() -> None:
+    webhook = JOB["webhook"]
+    here, there = (spec("a", webhook=webhook, namespace=place) for place in ("here", "there"))
+    assert [*target_needs(here, here)] == []
+    assert [(one.permission, one.namespace) for one in target_needs(there, here)] == [
+        ("secret:use", "there")
+    ]

@@ -1,0 +1,133 @@
+"""Vaults over REST: who may name their secrets, where these may go, and whether they answer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import httpx
+import pytest
+
+from app.writes.resources import open_vault
+from tests.kit.door import Door
+from tests.kit.servers.clouds import Clouds
+
+VAULTS, JOBS = "/api/v1/vaults", "/api/v1/jobs"
+
+
+@pytest.fixture
+def clouds() -> Iterator[Clouds]:
+    clouds = Clouds()
+    yield clouds
+    clouds.stop()
+
+
+def job(name: str = "a", token: str = "${secret:k8s/default/db#password}", **more: Any) -> Any:
+    auth = {"type": "bearer", "token": token}
+    webhook = {"url": "http://127.0.0.1:9/", "auth": auth}
+    return {"name": name, "schedule": "@daily", "webhook": webhook, **more}
+
+
+async def reason(client: httpx.AsyncClient, document: Any, path: str = JOBS) -> str:
+    answer = await client.post(path, json=document)
+    assert answer.status_code in (400, 409), answer.text
+    return str(answer.json()["error"]["details"][0]["reason"])
+
+
+async def test_jobs_name_what_a_vault_has(
+    door: Door, client: httpx.AsyncClient, clouds: Clouds
+) -> None:
+    assert await reason(client, job()) == "there is no vault k8s"
+    vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url}
+    vault |= {"password": "canary-token", "namespaces": ["etl"], "hosts": ["127.0.0.1:9"]}
+    made = await client.post(VAULTS, json=vault)
+    assert made.status_code == 201, made.text
+    assert made.json()["data"]["password"] == "***"
+    assert "canary" not in door.replica.state_bytes().decode()
+    opened = open_vault(door.store.view, door.keyring, "k8s")
+    assert (opened.access.password, opened.namespaces) == ("canary-token", ("etl",))
+
+    assert (
+        await reason(client, job())
+        == "the vault k8s is not available to jobs in the namespace default"
+    )
+    written = await client.post(JOBS, json=job(namespace="etl"))
+    assert written.status_code == 201, written.text
+    assert written.json()["data"]["webhook"]["auth"]["token"] == "${secret:k8s/default/db#password}"
+    elsewhere = job("b", namespace="etl")
+    elsewhere["webhook"]["url"] = "http://127.0.0.1:10/"
+    assert "127.0.0.1:10 is not among the hosts" in await reason(client, elsewhere)
+
+    shown = (await client.get(f"{VAULTS}/k8s")).json()["data"]
+    assert shown["used_by"] == ["etl/a"]
+    assert (await client.delete(f"{VAULTS}/k8s")).status_code == 409
+
+
+async def test_a_reference_in_a_url_is_shown_as_it_was_written(client: httpx.AsyncClient) -> None:
+    aws = {"provider": "aws", "region": "eu-west-1", "username": "AKIA", "password": "k"}
+    assert (await client.post(VAULTS, json={"name": "aws"} | aws)).status_code == 201
+    url = "http://127.0.0.1:9/?key=${secret:aws/prod/db#key}&token=t0p#x"
+    webhook = {"url": url}
+    made = await client.post(JOBS, json=job(webhook=webhook))
+    shown = made.json()["data"]["webhook"]
+    assert shown["url"] == url.replace("t0p", "***")
+    again = await client.patch(f"{JOBS}/default/a", json={"webhook": shown, "description": "x"})
+    assert again.json()["data"]["webhook"]["url"] == shown["url"], again.text
+
+
+async def test_a_vault_says_whether_it_answers(client: httpx.AsyncClient, clouds: Clouds) -> None:
+    vault = {"provider": "kubernetes", "url": clouds.url, "password": clouds.token()}
+    await client.post(VAULTS, json=vault | {"name": "good"})
+    await client.post(VAULTS, json=vault | {"name": "strange", "password": "canary-wrong"})
+    await client.post(VAULTS, json=vault | {"name": "unset", "password": "${env:NO_TOKEN}"})
+    answer = (await client.get(f"{VAULTS}/-/answers")).json()["data"]["vaults"]
+    faults = {one["vault"]: one["fault"] for one in answer}
+    assert faults["good"] == ""
+    assert faults["strange"] == "the login is refused: Unauthorized"
+    assert "dispatcher.secrets.env of this node does not list NO_TOKEN" in faults["unset"]
+    one = await client.get(f"{VAULTS}/-/answers", params={"name": "good"})
+    assert [found["vault"] for found in one.json()["data"]["vaults"]] == ["good"]
+    assert (await client.get(f"{VAULTS}/-/answers?name=none")).status_code == 404
+
+
+@pytest.mark.parametrize(
+    ("fields", "fault"),
+    [
+        ({"provider": "vault", "password": "t"}, "vault needs url"),
+        ({"provider": "vault", "url": "https://v", "auth": "approle", "password": "t"}, "username"),
+        ({"provider": "aws", "username": "a", "password": "b"}, "aws needs region"),
+        ({"provider": "azure", "url": "ftp://v"}, "is not a valid address"),
+        ({"provider": "azure", "url": "https://a:b@v"}, "has more than an address"),
+        ({"provider": "google", "project": "p", "refresh": "1ms"}, "must be at least 10 seconds"),
+        ({"provider": "google", "project": "p", "hosts": ["https://x/"]}, "is not a valid host"),
+    ],
+)
+async def test_each_fault_of_a_vault_is_said(
+    client: httpx.AsyncClient, fields: dict[str, Any], fault: str
+) -> None:
+    assert fault in await reason(client, {"name": "v", **fields}, VAULTS)
+
+
+async def test_a_connection_takes_its_password_from_a_vault(
+    client: httpx.AsyncClient, clouds: Clouds
+) -> None:
+    target = Clouds()
+    clouds.secrets["default/mq"] = {"password": "canary"}
+    vault = {"provider": "kubernetes", "url": clouds.url, "password": clouds.token()}
+    try:
+        await client.post(VAULTS, json=vault | {"name": "k8s"})
+        server = {"url": target.url, "password": "${secret:k8s/default/mq#password}"}
+        await client.post("/api/v1/connections", json=server | {"name": "mq"})
+        tried = await client.post("/api/v1/connections/mq/-/test")
+        assert tried.status_code == 200, tried.text
+        assert "/api/v1/namespaces/default/secrets/mq" in clouds.asked
+        for change, said in (
+            ({"hosts": ["other.test"]}, "is not among the hosts of the secret k8s/default/mq"),
+            ({"namespaces": ["etl"]}, "is not for connections of the namespace default"),
+        ):
+            await client.patch(f"{VAULTS}/k8s", json=change | {"description": said})
+            tried = await client.post("/api/v1/connections/mq/-/test")
+            assert tried.status_code == 409
+            assert said in tried.text
+    finally:
+        target.stop()

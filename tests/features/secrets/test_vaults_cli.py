@@ -1,0 +1,29 @@
+"""`chronosctl vault`."""
+
+from __future__ import annotations
+
+from app.writes.resources import open_vault
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run
+from tests.kit.servers.clouds import Clouds
+
+
+def test_a_vault_is_set_changed_and_tried(run: Run, door: Door) -> None:
+    clouds = Clouds()
+    try:
+        said = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
+        made = run("vault", "set", "k8s", *said, "--password", stdin=f"{clouds.token()}\n")
+        assert made.output == "k8s saved; try it: chronosctl vault test k8s\n"
+        assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
+        vault = open_vault(door.store.view, door.keyring, "k8s")
+        assert (vault.namespaces, vault.keep_us) == ((), 0)
+        assert vault.access.password in clouds.tokens
+        assert "login succeeded" in run("vault", "test").output
+        assert clouds.url in run("vault", "list").output
+        clouds.expire()
+        refused = run("vault", "test", "k8s")
+        assert refused.exit_code == 1
+        assert "the login is refused: Unauthorized" in refused.output
+    finally:
+        clouds.stop()
+    assert run("vault", "delete", "k8s").exit_code == 0

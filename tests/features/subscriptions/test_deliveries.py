@@ -1,0 +1,229 @@
+"""Events reach the programs of subscriptions: each, in order by key, and again when asked."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections import defaultdict
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from app.features.subscriptions import deliveries, delivery
+from app.features.subscriptions.deliveries import SubscriptionManager
+from engine.core.clock import rfc3339
+from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.worker import Worker
+from engine.state.messages.executions import TriggerJob
+from tests.kit.door import Door, open_door
+from tests.kit.item_failures import Injector
+from tests.kit.program import Program
+
+KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
+
+
+async def until(condition: Callable[[], Any]) -> None:
+    """Wait until something holds."""
+    async with asyncio.timeout(30):
+        while not condition():  # noqa: ASYNC110  # threads change it
+            await asyncio.sleep(0.01)
+
+
+async def came_to(program: Program, path: str, count: int) -> list[dict[str, Any]]:
+    """What came there, once there are so many."""
+    await until(lambda: len(program.came[path]) >= count)
+    return program.came[path]
+
+
+@pytest.fixture
+def program(monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setattr(delivery, "WAIT_US", 1_000)
+    monkeypatch.setattr(delivery, "WAIT_US_MAX", 10_000)
+    monkeypatch.setattr(delivery, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(deliveries, "POLL_INTERVAL_S", 0.02)
+    program = Program()
+    yield program
+    program.close()
+
+
+@asynccontextmanager
+async def leading(door: Door) -> AsyncIterator[SubscriptionManager]:
+    """What the leader does."""
+    served = SubscriptionManager(
+        "chronos-1",
+        door.store,
+        door.history,
+        door.keyring,
+        epoch=lambda: door.store.view.epoch,
+        clock=door.store.log_time,
+        make_worker=lambda on_results: Worker(
+            limits=WorkerLimits(),
+            clock=door.store.log_time,
+            may_send=lambda: True,
+            on_results=on_results,
+        ),
+    )
+    task = asyncio.create_task(served.run())
+    try:
+        yield served
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+
+
+async def subscribe(client: httpx.AsyncClient, name: str, url: str, **more: Any) -> None:
+    document = {"name": name, "event_types": ["order.*"], "url": f"{url}/{name}"} | more
+    answer = await client.post("/api/v1/subscriptions", json=document)
+    assert answer.is_success, answer.text
+
+
+async def send(client: httpx.AsyncClient, *data: Any, type_: str = "order.paid") -> None:
+    events = [{"id": f"{n}", "source": "/s", "type": type_, "data": one} for n, one in data]
+    answer = await client.post("/api/v1/events", json=events)
+    assert answer.status_code == 202, answer.text
+
+
+async def status(
+    client: httpx.AsyncClient, name: str, wanted: Callable[[dict[str, Any]], Any]
+) -> dict[str, Any]:
+    """How a subscription does, once that is so."""
+    async with asyncio.timeout(30):
+        while True:
+            answer = await client.get(f"/api/v1/subscriptions/{name}/-/status")
+            found: dict[str, Any] = answer.json()["data"]
+            if wanted(found):
+                return found
+            await asyncio.sleep(0.01)
+
+
+async def test_each_event_comes_in_the_order_of_its_key_whatever_the_program_answers(
+    program: Program, tmp_path: Path
+) -> None:
+    chosen, answers = random.Random(1), [200, 200, 500, 503, 429]
+    program.answer = lambda *_: chosen.choice(answers)
+    async with open_door(tmp_path) as (door, client), leading(door):
+        await subscribe(client, "crm", program.url, key="event.data.shop", retries=100)
+        orders = [(n, {"shop": n % 7, "n": n}) for n in range(200)]
+        await send(client, *orders)
+        await send(client, *orders)
+        came = await came_to(program, "/crm", 200)
+        by_shop: defaultdict[int, list[int]] = defaultdict(list)
+        for event in came:
+            by_shop[event["data"]["shop"]].append(event["data"]["n"])
+        assert by_shop == {shop: [*range(shop, 200, 7)] for shop in range(7)}
+
+
+async def test_what_is_refused_is_given_up_and_delivered_once_asked(
+    program: Program, tmp_path: Path
+) -> None:
+    program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
+    async with open_door(tmp_path) as (door, client), leading(door):
+        await subscribe(client, "crm", program.url, retries=2, secret=KEY)
+        await send(client, (1, "good"), (2, "bad"), (3, "fine"))
+        await came_to(program, "/crm", 2)
+        lost = (await status(client, "crm", lambda one: one["undelivered"]))["undelivered"]
+        assert [(one["id"], one["status_code"]) for one in lost] == [("2", 422)]
+        assert all(one["webhook-signature"].startswith("v1,") for one in program.headers)
+        program.answer = lambda *_: 200
+        answer = await client.post("/api/v1/subscriptions/crm/-/resend", json={})
+        assert answer.status_code == 202, answer.text
+        came = await came_to(program, "/crm", 3)
+        assert came[-1]["data"] == "bad"
+        await status(client, "crm", lambda one: not one["undelivered"])
+
+
+async def test_a_program_that_is_away_delays_no_other_and_gets_all_once_it_is_back(
+    program: Program, tmp_path: Path
+) -> None:
+    program.answer = lambda path, _: 503 if path == "/away" else 200
+    async with open_door(tmp_path) as (door, client), leading(door):
+        await subscribe(client, "away", program.url, retries=0)
+        await subscribe(client, "there", program.url)
+        await send(client, *((n, n) for n in range(50)))
+        await came_to(program, "/there", 50)
+        found = await status(client, "away", lambda one: one["state"] == "failing")
+        assert "503" in found["fault"]
+        program.answer = lambda *_: 200
+        came = await came_to(program, "/away", 50)
+        assert {one["data"] for one in came} == {*range(50)}
+
+
+async def test_the_next_leader_goes_on_and_the_past_can_be_had_again(
+    program: Program, tmp_path: Path
+) -> None:
+    async with open_door(tmp_path) as (door, client):
+        webhook = {"url": "http://127.0.0.1:9/"}
+        job = {"name": "load", "schedule": "@yearly", "webhook": webhook}
+        job_id = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
+
+        def run(name: str) -> None:
+            door.store.apply(TriggerJob(job_id=job_id, execution_id=name))
+            door.begin(name)
+            door.finish(name)
+
+        run("exe_before")
+        types = ["chronos.job.*", "chronos.run.started"]
+        await subscribe(client, "ends", program.url, event_types=types)
+        async with leading(door):
+            run("exe_1")
+            begun = door.store.index
+            came = await came_to(program, "/ends", 2)
+            # Without a key, events are delivered concurrently and may arrive in any order.
+            assert {one["type"] for one in came} == {"chronos.run.started", "chronos.job.succeeded"}
+            assert {one["data"]["job"] for one in came} == {"load"}
+            key = "subscription/default/ends"
+            await until(lambda: door.store.view.delivered(key).entry >= begun)
+        async with leading(door):
+            run("exe_2")
+            came = await came_to(program, "/ends", 4)
+            assert [one["data"]["execution_id"] for one in came[2:]] == ["exe_2", "exe_2"]
+            since = {"since": rfc3339(door.clock.now_us() - 3_600_000_000)}
+            answer = await client.post("/api/v1/subscriptions/ends/-/resend", json=since)
+            assert answer.is_success, answer.text
+            came = await came_to(program, "/ends", 9)
+            again = {one["data"]["execution_id"] for one in came[4:]}
+            assert again == {"exe_before", "exe_1", "exe_2"}
+
+
+async def test_events_are_refused_that_do_not_fit_or_go_in_a_circle(
+    program: Program, tmp_path: Path
+) -> None:
+    async with open_door(tmp_path) as (_, client):
+        await subscribe(client, "crm", program.url)
+        schema = {"name": "order", "event_types": ["order.*"], "definition": {"type": "object"}}
+        answer = await client.post("/api/v1/schemas", json=schema)
+        assert answer.is_success, answer.text
+        event = {"id": "1", "type": "order.paid", "source": "/s", "data": "text"}
+        answer = await client.post("/api/v1/events", json=event)
+        assert (answer.status_code, "data is invalid" in answer.text) == (400, True)
+        answer = await client.post("/api/v1/events", json=event | {"data": {}, "chronoshops": 25})
+        assert (answer.status_code, "circle" in answer.text) == (409, True)
+        answer = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})
+        assert answer.status_code == 400
+
+
+async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
+    tmp_path: Path, program: Program, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    injector = Injector(monkeypatch)
+    injector.fail(delivery, "hops_of", lambda event: event["id"] == "1")
+    injector.fail(delivery.EventRequestBuilder, "request", lambda _, event, *__: event["id"] == "2")
+    async with open_door(tmp_path) as (door, client), leading(door):
+        await subscribe(client, "shop", program.url, key="'same'")
+        await send(client, (1, {}), (2, {}), (3, {}))
+        assert [event["id"] for event in await came_to(program, "/shop", 1)] == ["3"]
+    assert [name[-1] for _, name in injector.reported] == ["1", "2"]
+
+
+async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
+    async with open_door(tmp_path) as (door, client), leading(door):
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
+            await subscribe(client, "crm", program.url)
+            failing = await status(client, "crm", lambda shown: shown["state"] == "failing")
+            assert failing["fault"] == "ZeroDivisionError: division by zero"
+        await status(client, "crm", lambda shown: not shown["fault"])

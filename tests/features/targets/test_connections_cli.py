@@ -1,0 +1,94 @@
+"""`chronosctl connection`, and what else jobs of other protocols need on the command line."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from app.writes.resources import open_connection
+from tests.kit.certificates import Authority
+from tests.kit.cluster import free_ports
+from tests.kit.door import Door
+from tests.kit.fixtures.cli import Run
+
+JOB = "{name: a, schedule: '@daily', dispatch: {type: nats, nats: {connection: mq, subject: a.b}}}"
+
+
+def test_a_connection_is_set_changed_tried_and_named(run: Run, door: Door, tmp_path: Path) -> None:
+    certificate, key = Authority(tmp_path).issue("client")
+    url = f"nats://127.0.0.1:{free_ports(1)[0]}"
+    files = ("--certificate", str(certificate), "--private-key", str(key))
+    made = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
+    assert made.output.startswith("default/mq saved")
+    assert run("connection", "set", "mq", "--username", "ann").exit_code == 0
+    server = open_connection(door.store.view, door.keyring, "default/mq")
+    assert (server.url, server.username, server.password) == (url, "ann", "s3cret")
+    assert server.private_key == key.read_text()
+    listed = run("connection", "list").output
+    assert "ann" in listed
+    assert "s3cret" not in listed + run("connection", "show", "mq").output
+    tried = run("connection", "test", "mq")
+    assert tried.exit_code == 1
+    assert "default/mq does not work from chronos-1: not connected" in tried.stderr
+
+    file = tmp_path / "job.yaml"
+    file.write_text(JOB)
+    assert run("job", "create", "-f", str(file)).exit_code == 0
+    assert run("connection", "delete", "mq").exit_code == 1
+    assert "+" in run("job", "set", "default/a", "dispatch.nats.body=42").output
+    assert "body: '42'" in run("job", "get", "default/a").output
+
+
+def test_a_crontab_runs_over_ssh_as_whom_the_connection_logs_in(run: Run, tmp_path: Path) -> None:
+    over = ("import", "crontab", "-", "--connection", "db1")
+    unknown = run(*over, stdin="0 1 * * * date\n")
+    assert (unknown.exit_code, "names no ssh:// server" in unknown.stderr) == (2, True)
+    key = "256 SHA256:" + "a" * 43 + " root@db1 (ED25519)"
+    made = ("connection", "set", "db1", "--url", "ssh://db1", "--host-keys", key)
+    assert "needs username" in run(*made).stderr
+    assert run(*made, "--username", "ann").exit_code == 0
+    assert run(*over, stdin="0 1 * * * date\n").exit_code == 0
+    assert "connection: default/db1" in run("job", "get", "default/date-1").output
+
+
+def test_each_field_of_a_connection_is_an_option(run: Run, door: Door, tmp_path: Path) -> None:
+    authority = Authority(tmp_path)
+    (tmp_path / "api.pb").write_bytes(b"\x0a\x00\xff")
+    said = {
+        "url": "https://billing.test/api",
+        "auth": "oauth2",
+        "username": "chronos",
+        "token_url": "https://login.test/token",
+        "scope": "invoices",
+        "audience": "billing",
+        "tenant": "t1",
+    }
+    options = [part for name, one in said.items() for part in (f"--{name}".replace("_", "-"), one)]
+    files = ("--ca", str(authority.file), "--descriptors", str(tmp_path / "api.pb"))
+    made = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
+    assert made.exit_code == 0, made.stderr
+    server = open_connection(door.store.view, door.keyring, "default/billing")
+    assert said == {name: getattr(server, name) for name in said}
+    assert (server.password, server.descriptors) == ("s3cret", "CgD/")
+    assert server.ca == authority.file.read_text()
+
+    assert run("connection", "set", "billing", "--ca", "", "--scope", "").exit_code == 0
+    server = open_connection(door.store.view, door.keyring, "default/billing")
+    assert (server.ca, server.scope, server.tenant) == ("", "", "t1")
+    refused = run("connection", "set", "billing", "--auth", "oath")
+    assert refused.exit_code == 1
+    assert "auth: input should be 'password', 'bearer'" in refused.stderr
+
+
+def test_options_are_explained_to_their_end(run: Run) -> None:
+    assert (
+        "The NATS subject to publish to, such as a.b."
+        in run("explain", "job.dispatch.nats.subject").output
+    )
+    every = run("explain", "job.dispatch").output
+    assert "nats" in every
+    assert "heartbeat" in every
+    assert "delivery" in run("explain", "job.dispatch.nats").output
+    assert "GET" in run("explain", "job.webhook.method").output
+    wrong = run("explain", "job.dispatch.nats.subjet")
+    assert wrong.exit_code == 2
+    assert "job.dispatch.nats has no field subjet: did you mean subject?" in wrong.stderr

@@ -1,0 +1,41 @@
+"""Jobs that were made from an earlier version of a built-in template move to the newest."""
+
+from __future__ import annotations
+
+import pytest
+
+from app.features.templates.marketplace import (
+    CatalogEntry,
+    TemplateInstance,
+    built_in,
+    job_from_template,
+)
+from app.features.templates.upgrade import plan_upgrade
+from engine.model.jobs.document import Defaults, parse_job
+from engine.model.templates.template import Template
+from engine.model.templates.template_document import sample_values, validate_template_values
+from tests.kit.jobs import known
+
+OLDER = [(shelf, old) for shelf in built_in() for old in shelf.versions[1:]]
+
+
+@pytest.mark.parametrize(
+    ("shelf", "old"), OLDER, ids=[f"{old.ref}@{old.version}" for _, old in OLDER]
+)
+def test_a_job_of_an_older_version_moves_to_the_newest(shelf: CatalogEntry, old: Template) -> None:
+    new = shelf.newest
+    spec, _ = parse_job(job_from_template(old, validate_template_values(old, sample_values(old))))
+    instance = TemplateInstance(known("job_a", spec), old.ref, old.version, shelf)
+    plan = plan_upgrade(instance, new, {}, {}, Defaults())
+    samples = sample_values(new)
+    asked = {variable.name: samples[variable.name] for variable, _ in plan.needs}
+    assert set(asked) <= {variable.name for variable in new.variables}
+    if asked:
+        plan = plan_upgrade(instance, new, asked, {}, Defaults())
+    assert not plan.needs
+    assert not plan.conflicts
+    upgraded, _ = parse_job(plan.document, instance.job)
+    fresh, _ = parse_job(job_from_template(new, validate_template_values(new, samples)))
+    assert upgraded.webhook.method == fresh.webhook.method
+    assert upgraded.webhook.headers.keys() == fresh.webhook.headers.keys()
+    assert upgraded.guarantee == fresh.guarantee

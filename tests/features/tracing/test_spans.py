@@ -1,0 +1,340 @@
+"""What becomes of runs in a trace, by the facts of a real log."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from app.config.load import load_config
+from app.features.tracing import buffer as waiting
+from app.features.tracing.buffer import TraceBuffer
+from app.features.tracing.conventions import describe_attempt_span
+from app.features.tracing.sampling import TraceSampler
+from app.features.tracing.spans import SpanBatchBuilder
+from app.node.dispatch_feed import DispatchFeed
+from engine.core.ids import execution_id
+from engine.dispatch.http.headers import (
+    identity_header_lines,
+    identity_headers,
+    trace_id,
+    traceparent,
+)
+from engine.model.runs.execution import AttemptOutcome, Trigger
+from engine.scheduler.events import DueBatches, prepare_batches
+from engine.state.messages.events import StartBatches
+from engine.state.messages.executions import CancelExecution, TriggerJob
+from engine.state.messages.jobs import CreateJobs
+from tests.kit.door import Door, open_door
+from tests.kit.jobs import known, new_job, spec
+from tests.kit.steps import advance, create, create_nightly, start_nightly
+
+SECRET = "canary-5d1f"
+
+
+class Traced:
+    """A log, and whoever makes traces of it."""
+
+    def __init__(self, door: Door):
+        self.door = door
+        self.epoch = door.store.view.epoch
+        self.batches = SpanBatchBuilder({"service.name": "chronos"})
+        self.follow()
+
+    def follow(self, share: float = 1.0) -> TraceBuffer:
+        chosen = TraceSampler(share).chosen if share < 1 else None
+        self.ended = TraceBuffer(self.door.store.view, lambda: self.epoch, chosen)
+        self.door.replica.subscribe(self.ended.take)
+        return self.ended
+
+    def add(self, name: str = "a", **fields: Any) -> None:
+        job = new_job(name, next_us=1 << 60, **fields)
+        self.door.store.apply(CreateJobs(jobs=(job,)))
+
+    def begin(self, run: str, job: str = "job_a", **how: Any) -> None:
+        self.door.store.apply(TriggerJob(job_id=job, execution_id=run, **how))
+        self.door.begin(run)
+
+    def spans(self) -> dict[str, Any]:
+        """By their names."""
+        made = self.batches.batch(self.ended.next(100))
+        return {span.name: span for span in made.resource_spans[0].scope_spans[0].spans}
+
+
+@pytest.fixture
+async def traced(tmp_path: Path) -> AsyncIterator[Traced]:
+    async with open_door(tmp_path) as (door, _):
+        yield Traced(door)
+
+
+def said(span: Any) -> dict[str, Any]:
+    return {one.key: getattr(one.value, one.value.WhichOneof("value")) for one in span.attributes}
+
+
+def test_an_attempt_has_the_span_that_its_target_was_told(traced: Traced) -> None:
+    traced.add(webhook={"url": "http://127.0.0.1:9/run", "method": "POST"})
+    traced.begin("exe_1")
+    traced.door.finish("exe_1")
+    spans = traced.spans()
+    run, call = spans["default/a"], spans["POST"]
+    _, trace, span, flags = traceparent("exe_1", 1).split("-")
+    assert (call.trace_id.hex(), call.span_id.hex(), flags) == (trace, span, "01")
+    assert (call.parent_span_id, run.parent_span_id) == (run.span_id, b"")
+    assert run.start_time_unix_nano <= call.start_time_unix_nano
+    assert [event.name for event in call.events] == ["sent"]
+    assert said(call) == {
+        "http.request.method": "POST",
+        "url.full": "http://127.0.0.1:9/run",
+        "server.address": "127.0.0.1",
+        "server.port": 9,
+        "http.response.status_code": 200,
+    }
+    assert said(run)["chronos.execution.id"] == "exe_1"
+    assert said(run)["chronos.execution.status"] == "success"
+
+
+def test_a_failed_attempt_is_told_before_its_run_is_over_and_all_of_it_is_kept(
+    traced: Traced,
+) -> None:
+    traced.follow(share=0.0)
+    traced.add(retry_policy={"max_attempts": 2, "initial_interval": "1ms"})
+    traced.begin("exe_1")
+    traced.door.finish("exe_1", AttemptOutcome.FAILED)
+    (first,) = (span for name, span in traced.spans().items() if name == "GET")
+    assert (first.status.code, said(first)["error.type"]) == (2, "500")
+    traced.door.begin("exe_1")
+    traced.door.finish("exe_1")
+    spans = traced.spans()
+    assert spans["default/a"].span_id == first.parent_span_id
+    assert said(spans["GET"])["chronos.attempt"] == 2
+    traced.begin("exe_2")
+    traced.door.finish("exe_2")
+    assert not traced.spans(), "it went well at once, and none of those are wanted"
+
+
+def test_a_trace_leads_to_the_run_that_was_repeated_and_to_the_one_before(traced: Traced) -> None:
+    traced.add()
+    traced.begin("exe_1")
+    traced.door.finish("exe_1")
+    root = traced.spans()["default/a"]
+    traced.begin("exe_2", trigger=Trigger.REPLAY, replay_of="exe_1")
+    traced.door.finish("exe_2")
+    links = traced.spans()["default/a"].links
+    assert {(link.trace_id, link.span_id) for link in links} == {(root.trace_id, root.span_id)}
+    assert [link.attributes[0].value.string_value for link in links] == ["replay_of", "before"]
+
+
+def test_a_cancelled_run_has_its_attempt(traced: Traced) -> None:
+    traced.add()
+    traced.begin("exe_1")
+    traced.door.store.apply(CancelExecution(id="exe_1"))
+    spans = traced.spans()
+    assert said(spans["default/a"])["chronos.execution.status"] == "cancelled"
+    assert spans["GET"].status.code == 0
+
+
+def test_a_node_that_does_not_lead_tells_nothing(traced: Traced) -> None:
+    traced.epoch = 0
+    ended = traced.follow()
+    traced.add()
+    traced.begin("exe_1")
+    traced.door.finish("exe_1")
+    assert len(ended) == 0
+
+
+def test_many_successes_push_out_no_failure(
+    traced: Traced, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(waiting, "QUEUE_SIZE_MAX", 2)
+    ended = traced.follow()
+    ended._successes = type(ended._successes)(maxlen=2)
+    traced.add(retry_policy={"max_attempts": 1})
+    for number, outcome in enumerate(["failed", "success", "success", "success"]):
+        traced.begin(f"exe_{number}")
+        traced.door.finish(f"exe_{number}", AttemptOutcome(outcome))
+    assert ended.dropped == 1
+    assert [one.execution.id for one in ended.next(9)] == ["exe_0", "exe_2", "exe_3"]
+
+
+def test_no_secret_is_in_a_trace(traced: Traced) -> None:
+    traced.add(
+        webhook={
+            "url": f"http://bob:{SECRET}@127.0.0.1:9/run?token={SECRET}",
+            "method": "POST",
+            "headers": {"Authorization": f"Bearer {SECRET}"},
+            "body": f'{{"password": "{SECRET}"}}',
+        }
+    )
+    traced.begin("exe_1")
+    traced.door.finish("exe_1")
+    made = traced.batches.batch(traced.ended.next(9)).SerializeToString()
+    assert b"127.0.0.1:9/run" in made
+    assert SECRET.encode() not in made
+
+
+def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
+    sent: list[Any] = []
+
+    class Hands:
+        def submit(self, requests: list[Any]) -> None:
+            sent.extend(requests)
+
+    hands: Any = Hands()
+    sampling = TraceSampler(0.5)
+    feed = DispatchFeed(traced.door.store.view, hands, lambda: traced.epoch, sampling.chosen)
+    traced.door.replica.subscribe(feed.take)
+    traced.follow(share=0.5)
+    traced.add(concurrency="allow")
+    for number in range(40):
+        traced.begin(f"exe_{number}")
+        traced.door.finish(f"exe_{number}")
+    kept = {one.execution.id for one in traced.ended.next(100)}
+    flagged = {
+        request.execution.id
+        for request in sent
+        if identity_headers(request)["traceparent"].endswith("-01")
+    }
+    assert kept == flagged
+    assert 5 < len(kept) < 35
+
+
+def test_the_share_of_traces_is_as_asked() -> None:
+    runs = [execution_id("job_a", 1, at) for at in range(4000)]
+    assert 350 < sum(map(TraceSampler(0.1).chosen, runs)) < 450
+    assert not any(map(TraceSampler(0.0).chosen, runs))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "options", "name", "attributes"),
+    [
+        (
+            "nats",
+            {"url": "nats://127.0.0.1:4222", "subject": "shop.orders"},
+            "publish shop.orders",
+            {"messaging.system": "nats", "messaging.destination.name": "shop.orders"},
+        ),
+        (
+            "grpc",
+            {"url": "grpc://127.0.0.1:5000", "method": "shop.Orders/Close"},
+            "shop.Orders/Close",
+            {"rpc.system.name": "grpc", "server.port": 5000},
+        ),
+        (
+            "sql",
+            {"url": "postgresql://127.0.0.1/shop", "statement": "CALL clean(:days)"}
+            | {"parameters": {"days": "7"}},
+            "shop",
+            {"db.system.name": "postgresql", "db.query.text": "CALL clean(:days)"},
+        ),
+        ("command", {"run": "pg_dump shop"}, "run pg_dump", {"process.executable.name": "pg_dump"}),
+        (
+            "ssh",
+            {"connection": "db1", "run": "pg_dump shop"},
+            "run pg_dump",
+            {"process.executable.name": "pg_dump"},
+        ),
+        ("redis", {"connection": "cache", "key": "jobs"}, "publish jobs", {}),
+    ],
+)
+def test_each_protocol_is_named_as_everybody_names_it(
+    protocol: str, options: dict[str, Any], name: str, attributes: dict[str, Any]
+) -> None:
+    job = known("job_a", spec(webhook=None, dispatch={"type": protocol, protocol: options}))
+    call = describe_attempt_span(job)
+    assert call.name == name
+    assert attributes.items() <= call.attributes.items()
+
+
+CALLER = f"00-{'a' * 32}-{'b' * 16}-01"
+
+
+@pytest.fixture
+async def api(tmp_path):
+    config = load_config(None, {"traces": {"to": "jaeger", "endpoint": "http://127.0.0.1:9"}})
+    async with open_door(tmp_path, config) as (door, client):
+        await create_nightly(client)
+        yield Traced(door), client
+
+
+def all_spans(traced):
+    return traced.batches.batch(traced.ended.next(100)).resource_spans[0].scope_spans[0].spans
+
+
+def run_spans(spans):
+    return [span for span in spans if "chronos.execution.id" in said(span)]
+
+
+async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
+    traced, client = api
+    run, requests = await start_nightly(traced.door, client)
+    for request in requests:
+        traced.door.finish(request.execution.id)
+    advance(traced.door)
+    spans = all_spans(traced)
+    assert {span.trace_id for span in spans} == {trace_id(run)}
+    names = {span.span_id: span.name for span in spans}
+    assert {span.name: names.get(span.parent_span_id) for span in run_spans(spans)} == {
+        "default/nightly": None,
+        "default/nightly.load": "default/nightly",
+        "default/nightly.fan": "default/nightly",
+        "default/plain": "default/nightly",
+        "default/inner": "default/nightly",
+        "default/inner.deep": "default/inner",
+    }
+    fan = [said(span) for span in spans if span.name == "default/nightly.fan"]
+    assert {(row["chronos.workflow.run_id"], row["chronos.workflow.item"]) for row in fan} == {
+        (run, 0),
+        (run, 1),
+    }
+    for request in requests:
+        context = identity_headers(request)["traceparent"]
+        _, trace, span, _ = context.split("-")
+        assert (trace, names[bytes.fromhex(span)]) == (trace_id(run).hex(), "GET")
+        assert context in identity_header_lines(request)
+    assert traced.door.history.wait_for(traced.door.store.index, 60)
+    deepest = (await client.get(f"/api/v1/executions/{requests[0].execution.id}")).json()["data"]
+    assert trace_id(run).hex() in deepest["trace_url"]
+
+
+async def test_a_step_that_failed_keeps_its_ancestors_whatever_the_sampling(api):
+    traced, client = api
+    ended = traced.follow(share=0.0)
+    run, (deepest, *others) = await start_nightly(traced.door, client)
+    traced.door.finish(deepest.execution.id, AttemptOutcome.FAILED)
+    traced.door.begin(deepest.execution.id)
+    for request in (deepest, *others):
+        traced.door.finish(request.execution.id)
+    advance(traced.door)
+    names = [span.name for span in run_spans(all_spans(traced))]
+    assert names == ["default/inner.deep", "default/inner", "default/nightly"]
+    assert ended.root_of(deepest.execution.id) == run
+
+
+@pytest.mark.parametrize("way", ["job", "workflow", "event attribute", "event header", "invalid"])
+async def test_a_trace_links_to_the_span_of_its_caller(api, way):
+    traced, client = api
+    door, view = traced.door, traced.door.store.view
+    context = {"traceparent": "00-wrong" if way == "invalid" else CALLER}
+    if way.startswith("event"):
+        await create(client, "triggers", {"name": "paid", "job": "plain"})
+        event = {"id": "e1", "source": "/shop", "type": "paid", "data": {}}
+        if way == "event header":
+            await create(client, "events", event, headers=context)
+        else:
+            await create(client, "events", event | context)
+        due = DueBatches(view)
+        due.rebuild()
+        now = door.store.now_us()
+        batches = prepare_batches(door.store.view, due.take(now), now)
+        door.store.apply(StartBatches(epoch=view.epoch, batches=batches))
+    else:
+        path = "workflows/default/inner" if way == "workflow" else "jobs/default/plain"
+        await create(client, f"{path}/trigger", {}, headers=context)
+    (request,) = advance(door)
+    door.finish(request.execution.id)
+    advance(door)
+    links = [link for span in all_spans(traced) for link in span.links]
+    contexts = [f"00-{link.trace_id.hex()}-{link.span_id.hex()}-01" for link in links]
+    assert contexts == ([] if way == "invalid" else [CALLER])

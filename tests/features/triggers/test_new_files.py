@@ -1,0 +1,349 @@
+"""Files that appear start jobs: once, when they are whole, and only where they may be watched."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from app.config.load import load_config
+from app.features.triggers import file_tracker
+from app.features.triggers.file_tracker import FileTracker, ScannedFile
+from app.features.triggers.new_files import FileWatcher
+from app.node.watched_folders import WatchedFolders
+from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
+from tests.kit.cluster import wait_for
+from tests.kit.door import Door, open_door
+
+
+async def watching(door: Door, client: Any, pattern: Path) -> FileWatcher:
+    job = {"name": "import", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+    assert (await client.post("/api/v1/jobs", json=job)).is_success
+    trigger = {"name": "t", "job": "import", "files": str(pattern)}
+    assert (await client.post("/api/v1/triggers", json=trigger)).is_success
+    wait_for_file_clock()
+    return again(door, pattern.parent)
+
+
+def wait_for_file_clock():
+    """File times lag by up to a kernel tick, so a new file could seem older than its trigger."""
+    now_ns, coarse_clock = time.time_ns(), 5  # CLOCK_REALTIME_COARSE
+    wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
+
+
+def again(door: Door, folder: Path) -> FileWatcher:
+    """As after a start of the node, or on another one."""
+    return FileWatcher(
+        "n",
+        WatchedFolders([folder]),
+        door.store.view,
+        door.gate.events,
+        checkpoints=folder / "seen",
+    )
+
+
+def taken(door: Door) -> list[str]:
+    return [text for one in door.store.view.event_batches() for text in one.events]
+
+
+async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> None:
+    folder = tmp_path / "in"
+    folder.mkdir()
+    (folder / "before.csv").write_text("old")
+    async with open_door(tmp_path / "node") as (door, client):
+        looking = await watching(door, client, folder / "*.csv")
+        file = folder / "a.csv"
+        file.write_text("1")
+        (folder / "a.txt").write_text("1")
+        await looking.look()
+        file.write_text("1,2")
+        os.utime(file, (1, 1))  # as `cp -p` leaves it
+        await looking.look()
+        assert taken(door) == []
+        await looking.look()
+        assert len(taken(door)) == 1
+        assert str(file) in taken(door)[0]
+        for _ in range(2):
+            await looking.look()
+        shutil.rmtree(folder / "seen")
+        other = again(door, folder)
+        for _ in range(2):
+            await other.look()
+        assert len(taken(door)) == 1
+
+
+@pytest.mark.parametrize(
+    ("pattern", "may"),
+    [
+        ("/data/in/*.csv", True),
+        ("/data/in/a.csv", True),
+        ("/data/*/a.csv", True),
+        ("/data/[ab]/a.csv", True),
+        ("/data/inner/*.csv", False),
+        ("/etc/*", False),
+    ],
+)
+def test_a_pattern_says_whether_its_files_may_be_watched(pattern: str, may: bool) -> None:
+    assert WatchedFolders([Path("/srv"), Path("/data/in")]).may_match("default", pattern) is may
+    assert not WatchedFolders([]).may_match("default", pattern)
+
+
+async def test_a_trigger_tells_that_no_file_will_start_it(tmp_path: Path) -> None:
+    async with open_door(tmp_path / "node") as (door, client):
+        await watching(door, client, tmp_path / "*.csv")
+        shown = (await client.get("/api/v1/triggers/t")).json()["data"]
+        assert shown["unwatched"]
+        again = await client.put("/api/v1/triggers/t", json=shown | {"files": ""})
+        assert not again.json()["data"]["unwatched"]
+
+
+@pytest.mark.parametrize("way", ["elsewhere", "link"])
+async def test_nothing_outside_of_the_folders_is_seen(tmp_path: Path, way: str) -> None:
+    folder, secret = tmp_path / "in", tmp_path / "secret"
+    folder.mkdir()
+    secret.mkdir()
+    async with open_door(tmp_path / "node") as (door, client):
+        place = secret if way == "elsewhere" else folder / "link"
+        await watching(door, client, place / "*")
+        if way == "link":
+            place.symlink_to(secret)
+        (secret / "key").write_text("1")
+        looking = again(door, folder)
+        for _ in range(3):
+            await looking.look()
+        assert taken(door) == []
+
+
+async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path) -> None:
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        (tmp_path / os.fsdecode(b"M\xfcller.csv")).write_text("1")
+        (tmp_path / "good.csv").write_text("1")
+        for _ in range(4):
+            await watcher.look()
+        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+        assert door.history.wait_for(door.store.index, 60)
+        listed = (await client.get("/api/v1/triggers/t/-/events")).text
+        assert listed.count("its path is not valid UTF-8") == 1
+        assert r"M\\xfcller.csv" in listed
+
+
+async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        (tmp_path / "loop.csv").symlink_to(tmp_path / "loop.csv")
+        (tmp_path / "good.csv").write_text("1")
+        for _ in range(2):
+            await watcher.look()
+        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+
+
+async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
+    inbox = tmp_path / "in"
+    for folder in ("alpha", "public"):
+        (inbox / folder).mkdir(parents=True)
+    shared, assigned = [str(inbox)], {"alpha": [str(inbox / "alpha")]}
+    settings = {"scheduler": {"watched_folders": shared, "namespace_folders": assigned}}
+    async with open_door(tmp_path / "node", load_config(None, settings)) as (door, client):
+        for namespace in ("alpha", "beta"):
+            job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+            assert (
+                await client.post("/api/v1/jobs", json=job | {"namespace": namespace})
+            ).is_success
+        for namespace, name, pattern, is_unwatched in (
+            ("alpha", "own", "alpha/*", False),
+            ("beta", "foreign", "alpha/*", True),
+            ("beta", "all", "*/*", False),
+        ):
+            trigger = {
+                "namespace": namespace,
+                "name": name,
+                "job": "a",
+                "files": f"{inbox}/{pattern}",
+            }
+            saved = await client.post("/api/v1/triggers", json=trigger)
+            assert saved.json()["data"]["unwatched"] is is_unwatched
+        wait_for_file_clock()
+        for path in (inbox / "alpha" / "private.csv", inbox / "public" / "shared.csv"):
+            path.touch()
+        (inbox / "public" / "link.csv").symlink_to(inbox / "alpha" / "private.csv")
+        folders = WatchedFolders([inbox], {"alpha": [inbox / "alpha"]})
+        watcher = FileWatcher(
+            "n", folders, door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
+        )
+        for _ in range(2):
+            await watcher.look()
+        events = sorted(json.loads(text)["subject"] for text in taken(door))
+        assert events == ["private.csv", "shared.csv"]
+
+
+async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
+    (tmp_path / "loop").symlink_to("loop")
+    config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
+    async with open_door(tmp_path / "node", config) as (door, client):
+        await watching(door, client, tmp_path / "loop" / "*.csv")
+        trigger = {"name": "u", "job": "import", "files": f"{tmp_path}/*.csv"}
+        assert (await client.post("/api/v1/triggers", json=trigger)).is_success
+        listed = (await client.get("/api/v1/triggers")).json()["data"]["triggers"]
+        assert {item["name"]: item["unwatched"] for item in listed} == {"t": True, "u": False}
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+        invalid = {"files": "/in/a\0b/*.txt"}
+        assert (await client.patch("/api/v1/triggers/u", json=invalid)).status_code == 400
+    assert not WatchedFolders([Path("/in")]).may_match("default", invalid["files"])
+
+
+async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
+    async with open_door(tmp_path / "node") as (door, client):
+        await watching(door, client, tmp_path / "*.csv")
+        monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
+        assert (await client.get("/api/v1/triggers")).json()["data"]["total"] == 1
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+
+
+async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path):
+    now = 0.0
+    failures = ItemFailures("files", lambda: now)
+    async with open_door(tmp_path / "node") as (door, client):
+        item_failures.set(failures)
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        file = tmp_path / os.fsdecode(b"\xff.csv")
+        file.write_text("1")
+        for _ in range(3):
+            await watcher.look()
+        now += 2 * RECOVERY_S
+        assert len(failures.current()) == 1
+        file.unlink()
+        await watcher.look()
+        now += 2 * RECOVERY_S
+        assert not failures.current()
+
+
+async def scan(watcher, times=2):
+    for _ in range(times):
+        await watcher.look()
+
+
+def wait_for_a_later_ctime(folder):
+    """File times advance in steps of some milliseconds."""
+    probe, now_ns = folder / "probe", time.time_ns()
+    probe.touch()
+    wait_for(lambda: probe.touch() or probe.stat().st_ctime_ns > now_ns)
+
+
+async def test_old_files_do_not_hide_new_ones(tmp_path):
+    (tmp_path / "old").touch()
+    for number in range(12_000):
+        os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        wait_for_a_later_ctime(tmp_path)
+        for number in range(100):
+            (tmp_path / f"new-{number}.csv").touch()
+        await scan(watcher)
+        assert len(taken(door)) == 100
+
+
+async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
+    monkeypatch.setattr("app.features.triggers.new_files.FILES_MAX", 2)
+    failures = ItemFailures("files")
+    async with open_door(tmp_path / "node") as (door, client):
+        item_failures.set(failures)
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        for name in "abc":
+            assert not failures.current()
+            (tmp_path / f"{name}.csv").touch()
+            await scan(watcher)
+        assert [item.name for item in failures.current()] == ["default/t"]
+
+
+async def test_a_file_is_complete_after_its_settle_time(tmp_path):
+    now = 0.0
+    async with open_door(tmp_path / "node") as (door, client):
+        await watching(door, client, tmp_path / "*.csv")
+        assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
+        wait_for_a_later_ctime(tmp_path)
+        watcher = FileWatcher(
+            "n",
+            WatchedFolders([tmp_path]),
+            door.store.view,
+            door.gate.events,
+            lambda: now,
+            checkpoints=tmp_path / "seen",
+        )
+        for text in ("1", "1,2", "1,2,3"):
+            (tmp_path / "a.csv").write_text(text)
+            await watcher.look()
+            now += 3.5
+            await watcher.look()
+        assert taken(door) == []
+        now += 2
+        await watcher.look()
+        assert [json.loads(text)["data"]["size"] for text in taken(door)] == [5]
+
+
+async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
+    file, original = tmp_path / "a.csv", tmp_path / "original"
+    original.write_text("1")
+    shutil.copy2(original, file)
+    async with open_door(tmp_path / "node") as (door, client):
+        watcher = await watching(door, client, tmp_path / "*.csv")
+        await scan(watcher)
+        for deliveries in range(3):
+            wait_for_a_later_ctime(tmp_path)
+            file.chmod(0o600)
+            await scan(watcher)
+            assert len(taken(door)) == deliveries
+            file.unlink()
+            await watcher.look()
+            wait_for_a_later_ctime(tmp_path)
+            shutil.copy2(original, file)
+            await scan(watcher)
+            assert len(taken(door)) == deliveries + 1
+        await scan(again(door, tmp_path))
+        assert len(taken(door)) == 3
+
+
+async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
+    file, original = tmp_path / "a.csv", tmp_path / "original"
+    original.write_text("1")
+    shutil.copy2(original, file)
+    async with open_door(tmp_path / "node") as (door, client):
+        await scan(await watching(door, client, tmp_path / "*.csv"))
+        for deliveries in range(2):
+            wait_for_a_later_ctime(tmp_path)
+            file.chmod(0o600)
+            await scan(again(door, tmp_path))
+            assert len(taken(door)) == deliveries
+            file.rename(tmp_path / f"processed-{deliveries}")
+            shutil.copy2(original, file)
+            await scan(again(door, tmp_path))
+            assert len(taken(door)) == deliveries + 1
+
+        (checkpoint,) = (tmp_path / "seen").iterdir()
+        checkpoint.write_text("damaged")
+        watcher = again(door, tmp_path)
+        (tmp_path / "b.csv").touch()
+        await scan(watcher)
+        assert len(taken(door)) == 3
+        assert (await client.delete("/api/v1/triggers/t")).is_success
+        await watcher.look()
+        assert not checkpoint.exists()
+
+
+def test_a_file_that_is_replaced_between_two_scans_is_a_redelivery(tmp_path):
+    path = tmp_path / "a.csv"
+    path.touch()
+    tracker, first = FileTracker(0), ScannedFile(str(path), 1, 1, changed_ns=1, inode=1)
+    tracker.update([first], 0, 0)
+    tracker.mark_reported(tracker.update([first], 0, 0))
+    for files in ([], [first], [first]):  # an unmounted disk comes back
+        assert not tracker.update(files, 0, 0)
+    # The inode number may be reused wherever birth times are available to tell the files apart.
+    second = first._replace(changed_ns=2, inode=1 if file_tracker._birth_ns(str(path)) else 2)
+    tracker.update([second], 0, 0)
+    assert [tracked.is_redelivery for tracked in tracker.update([second], 0, 0)] == [True]

@@ -1,0 +1,49 @@
+"""The page of triggers has messages start a job, and says what is wrong with their servers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.kit.fixtures.responses.operation import TRIGGER
+
+READ = TRIGGER | {"name": "orders", "connection": "shop", "topic": "orders"}
+WELL = {"trigger": "default/orders", "up": True, "fault": "", "lag": 7, "silent": ""}
+
+
+def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
+    pages: Any, client: Any
+) -> None:
+    client.answers["resources"] = {"triggers": [READ]}.__getitem__
+    down = {"trigger": "default/old", "up": False, "fault": "it may not", "silent": "2h"}
+    client.answers["trigger_sources"] = [WELL, WELL | down | {"lag": None}]
+    at = pages.open("operate.triggers")
+    assert not at.exception
+    assert "default/old** cannot read its source: it may not" in at.error[0].value
+    assert "**default/old** has received no event for 2h" in at.warning[0].value
+    assert "default/orders: 7 messages" in " ".join(one.value for one in at.caption)
+
+
+def test_without_a_leader_the_events_are_shown_all_the_same(
+    pages: Any, client: Any, refusal: Any
+) -> None:
+    client.answers["resources"] = {"triggers": [READ]}.__getitem__
+    client.refuse("trigger_sources", refusal)
+    at = pages.open("operate.triggers")
+    assert at.error
+    assert len(at.dataframe) == 2
+
+
+def test_a_job_a_server_and_a_topic_make_a_trigger(pages: Any, client: Any) -> None:
+    at = pages.open_part("operate.triggers", "read_messages")
+    assert at.button[-1].disabled
+    at.text_input(key="reading_topic").input("orders").run()
+    at.button[-1].click().run()
+    assert not at.exception
+    ((_, trigger), _) = client.called("create_resource")[0]
+    assert trigger == {
+        "name": "nightly-backup-by-messages",
+        "namespace": "default",
+        "job": "nightly-backup",
+        "connection": "broker",
+        "topic": "orders",
+    }

@@ -1,0 +1,201 @@
+"""Messages of servers start jobs, each once, also when their acknowledgement was lost."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import orjson
+import pytest
+from httpx import ASGITransport, AsyncClient
+
+from app.features.triggers.metrics import GRACE_US, SourceStates
+from app.features.triggers.source_reader import TOO_LARGE_REASON, SourceContext
+from app.features.triggers.sources import SourceManager
+from engine.core.supervisor import Supervisor
+from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.egress import Egress
+from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.source import Came, Wanted, sources
+from engine.guard.namespace_set import NamespaceSet
+from engine.history.queries.events import latest_events
+from engine.model.connection import Connection
+from tests.kit.clocks import SetClock
+from tests.kit.door import Door, open_door
+from tests.kit.injection import InjectedError
+
+
+class Kept:
+    """A server in this process: it gives again what was not acknowledged."""
+
+    def __init__(self) -> None:
+        self.messages: list[Came] = []
+        self.loses_answers = False
+        self.readers: list[str] = []
+        self._given = 0
+
+    async def open(self, wanted: Wanted) -> Kept:
+        if wanted.topic != "orders":
+            raise ConnectionRefusedError(f"{wanted.server.password} may not read it")
+        self.readers.append(wanted.reader)
+        return self
+
+    async def read(self) -> Sequence[Came]:
+        await asyncio.sleep(0.01)
+        self._given = len(self.messages)
+        return self.messages[:]
+
+    async def settle(self) -> None:
+        if self.loses_answers:
+            self.loses_answers = False
+            raise ConnectionResetError
+        del self.messages[: self._given]
+
+    async def lag(self) -> int:
+        return len(self.messages)
+
+    async def close(self) -> None:
+        pass
+
+
+SERVER = Connection("kept://127.0.0.1", password="s3cr3t-of-the-queue")
+
+
+@asynccontextmanager
+async def reading(
+    folder: Path, **trigger: Any
+) -> AsyncIterator[tuple[Door, Kept, SourceManager, SourceStates]]:
+    """A node that leads, and reads what a trigger names."""
+    server = Kept()
+    async with open_door(folder) as (door, client):
+        job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+        known = {"name": "t", "job": "a", "connection": "shop", "topic": "orders"} | trigger
+        for kind, document in {
+            "jobs": job,
+            "connections": {"name": "shop", "url": SERVER.url},
+            "triggers": known,
+        }.items():
+            answer = await client.post(f"/api/v1/{kind}", json=document)
+            assert answer.is_success, answer.text
+        states = door.services.sources
+        how = SourceContext(
+            view=door.store.view,
+            events=door.gate.events,
+            clock=door.clock,
+            egress=Egress(HttpSettings(), door.store.view.reach, lambda _: SERVER),
+            limits=WorkerLimits(),
+            states=states,
+        )
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setitem(sources._known, "kept", server.open)
+            yield door, server, SourceManager(how, door.history), states
+
+
+@asynccontextmanager
+async def running(read: SourceManager) -> AsyncIterator[None]:
+    task = asyncio.create_task(read.run())
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+
+
+async def until(condition: Any) -> None:
+    async with asyncio.timeout(10):
+        while not condition():  # noqa: ASYNC110  # nobody tells
+            await asyncio.sleep(0.01)
+
+
+def taken(door: Door) -> list[Any]:
+    return [orjson.loads(text) for one in door.store.view.event_batches() for text in one.events]
+
+
+async def test_a_message_that_comes_twice_starts_a_job_once(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("app.features.triggers.source_reader.RETRY_S", 0.01)
+    async with reading(tmp_path) as (door, server, read, states):
+        server.loses_answers = True
+        server.messages += [Came("orders/0/1", b'{"n": 1}'), Came("orders/0/2", b"two")]
+        async with running(read):
+            await until(lambda: not server.messages and states.read["default/t"].lag == 0)
+        async with running(read):  # as the next leader does
+            server.messages.append(Came("orders/0/2", b"two"))
+            await until(lambda: not server.messages)
+        assert [one["data"] for one in taken(door)] == [{"n": 1}, "two"]
+        assert len(server.readers) == 3
+        assert len({*server.readers}) == 1
+        assert not states.read
+
+
+async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, monkeypatch):
+    supervisor = Supervisor()
+    supervisor.activate()
+    async with reading(tmp_path) as (door, server, read, _):
+
+        async def fail_once(*_, **__):
+            monkeypatch.undo()
+            raise InjectedError
+
+        monkeypatch.setattr(type(door.gate.events), "take", fail_once)
+        server.messages.append(Came("1", b"{}"))
+        async with running(read):
+            await until(lambda: not server.messages)
+        assert [event["id"] for event in taken(door)] == ["1"]
+        assert supervisor.restarts()["source-reader"] == 1
+
+
+async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path: Path) -> None:
+    async with reading(tmp_path, topic="secret") as (door, _server, read, states):
+        client = AsyncClient(transport=ASGITransport(door.app), base_url="http://127.0.0.1")
+        clock = states.clock = SetClock()
+        clock.pass_(1)
+        async with running(read):
+            await until(lambda: states.read)
+            assert not [*states.alarms()]
+            (told,) = (await client.get("/api/v1/triggers/-/sources")).json()["data"]["sources"]
+            assert (told["trigger"], told["up"]) == ("default/t", False)
+            assert "may not read it" in told["fault"]
+            clock.pass_(GRACE_US)
+            (alarm,) = states.alarms()
+            assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
+        assert "default/t cannot read its source" in alarm
+        assert SERVER.password not in alarm
+        assert not [*states.alarms()]
+
+
+async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monkeypatch):
+    async with reading(tmp_path, silence="1h") as (door, server, read, states):
+        await read.check_silence()
+        assert not [*states.alarms()]
+        (trigger,) = door.store.view.resources("trigger")
+        an_hour_later = SetClock()
+        an_hour_later.wall = trigger.updated_us + 3_600_000_001
+        monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
+        await read.check_silence()
+        assert [*states.alarms()] == ["the trigger default/t has received no event for 1h"]
+        assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
+        server.messages.append(Came("orders/0/1", b"{}"))
+        async with running(read):
+            await until(lambda: taken(door))
+            await until(lambda: door.history.watermark >= door.store.index)
+            await read.check_silence()
+            assert not [*states.alarms()]
+
+
+async def test_a_message_that_no_log_can_take_is_left_and_holds_up_no_other(
+    tmp_path: Path,
+) -> None:
+    async with reading(tmp_path) as (door, server, read, _):
+        server.messages += [Came("1", b'"' + b"a" * (1 << 20) + b'"'), Came("2", b"{}")]
+        async with running(read):
+            await until(lambda: not server.messages)
+        assert [one["id"] for one in taken(door)] == ["2"]
+        await until(lambda: door.history.watermark >= door.store.index)
+        seen = {one.event_id: one.reason for one in latest_events(door.history, "default", "t", 9)}
+        assert seen == {"1": TOO_LARGE_REASON, "2": ""}

@@ -1,0 +1,132 @@
+"""`chronosctl studio`: bins, what came to them, and a program here that hears of it."""
+
+from __future__ import annotations
+
+import json
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+
+import httpx
+import pytest
+
+from app.client.client import Client
+from app.client.errors import ApiError, Unreachable
+from app.features.webhook_studio import cli as studio
+from tests.kit.fixtures.cli import Run
+from tests.kit.served import Served
+
+
+@pytest.fixture(autouse=True)
+def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(studio, "user_config_dir", lambda: tmp_path / "own")
+
+
+def test_what_came_is_shown_explained_and_turned(run: Run) -> None:
+    address = run("studio", "new", "hooks", "--status", "202").output.strip()
+    headers = {"X-Hub-Signature-256": "sha256=00", "X-Api-Key": "k"}
+    assert httpx.post(f"{address}/a", json={"b": 1}, headers=headers).status_code == 202
+    assert "/a" in run("studio", "captures", "hooks").output
+    assert "***" in run("studio", "capture", "hooks").output
+    assert "X-Api-Key: k" in run("studio", "capture", "hooks", "--reveal").output
+    told = run("studio", "diagnose", "hooks", "--secret", "s").output
+    assert "is not signed as GitHub does it" in told
+    assert "another secret" in told
+    job = run("studio", "turn", "hooks", "job", "--url", "http://127.0.0.1:9/")
+    assert run("job", "create", "-f", "-", stdin=job.stdout).exit_code == 0
+    assert run("studio", "job", "hooks", "default/hooks").exit_code == 0
+    (newest, first) = json.loads(run("studio", "captures", "hooks", "-o", "json").output)[
+        "captures"
+    ]
+    assert "headers.x-chronos-job" in run("studio", "compare", "hooks", first["id"]).output
+    assert newest["client"] == "anonymous"
+    sent = run("studio", "send", "hooks", address, "-X", "PUT", "-H", "X-Api-Key:")
+    assert sent.output.startswith("202 in ")
+    assert run("studio", "try", address, "-X", "POST").output.startswith("202 in ")
+    httpx.post(address, content=b"\x1b[2J", headers={"X-A": b"\xc2\x9b2J"})
+    told = run("studio", "capture", "hooks").output
+    assert "X-A: \ufffd2J" in told
+    assert "4 bytes, no text" in told
+    assert run("studio", "renew", "hooks").output.strip() != address
+    assert run("studio", "clear", "hooks").exit_code == 0
+    assert "(none)" in run("studio", "captures", "hooks").output
+
+
+class Here(HTTPServer):
+    """A program on this machine; it interrupts who listens once it has heard enough."""
+
+    heard: list[tuple[str, str, bytes]]
+
+
+def test_a_program_here_gets_what_comes_and_what_came_while_it_was_away(
+    run: Run, served: Served, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    address = run("studio", "new", "hooks").output.strip()
+
+    class Handler(BaseHTTPRequestHandler):
+        server: Here
+
+        def do_POST(self) -> None:
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            twice = ",".join(self.headers.get_all("X-Twice") or ())
+            self.server.heard.append((self.path, twice, body))
+            self.send_response(204)
+            self.end_headers()
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    def stop_when_idle(*_: object, **__: object) -> None:
+        raise KeyboardInterrupt
+
+    here = Here(("127.0.0.1", 0), Handler)
+    here.heard = []
+    thread = threading.Thread(target=here.serve_forever, daemon=True)
+    thread.start()
+    place = f"http://127.0.0.1:{here.server_port}/app"
+    twice = [("X-Twice", "1"), ("X-Twice", "2")]
+    try:
+        httpx.post(f"{address}/before")
+        monkeypatch.setattr(studio, "WAIT", "10ms")
+        whole = Client.later_captures
+
+        def once(self: object, *given: object, **how: object) -> object:
+            found = whole(self, *given, **how)  # type: ignore[arg-type]
+            return found if found["captures"] else stop_when_idle()
+
+        monkeypatch.setattr(Client, "later_captures", once)
+        run("studio", "listen", "hooks", "--forward", place)
+        assert here.heard == []
+        httpx.post(f"{address}/a?x=%20", content=b"\x00\xff", headers=twice)
+        httpx.post(address, content=b"2")
+        run("studio", "listen", "hooks", "--forward", place)
+        assert here.heard == [("/app/a?x=%20", "1,2", b"\x00\xff"), ("/app", "", b"2")]
+        run("studio", "listen", "hooks", "--forward", place, "--all")
+        assert [path for path, _, _ in here.heard[2:]] == ["/app/before", "/app/a?x=%20", "/app"]
+    finally:
+        here.shutdown()
+        here.server_close()
+        thread.join()
+
+
+def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
+    run("studio", "new", "restarted")
+    errors = [
+        ApiError("NO_LEADER", "this node is shutting down", [], 503),
+        Unreachable("http://127.0.0.1:9", "connection refused"),
+        None,
+        ApiError("NOT_FOUND", "the bin was deleted", [], 404),
+    ]
+    later_captures = Client.later_captures
+
+    def restarting(*arguments, **options):
+        if error := errors.pop(0):
+            raise error
+        return later_captures(*arguments, **options)
+
+    monkeypatch.setattr(Client, "later_captures", restarting)
+    monkeypatch.setattr(studio, "WAIT", "10ms")
+    monkeypatch.setattr(studio, "RETRY_DELAY_S", 0)
+    result = run("studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")
+    assert (result.exit_code, errors) == (1, [])
+    assert (result.stderr.count("reconnecting"), result.stderr.count("reconnected")) == (1, 1)

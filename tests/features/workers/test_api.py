@@ -1,0 +1,241 @@
+"""Workers over REST: they take runs from any node, and report them."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+import httpx
+
+from app.node.health import silent_worker_alarms
+from engine.state.messages.cluster import Barrier
+from engine.state.messages.workers import EndLeases, NoteWorkers
+from engine.state.workers import SILENCE_US
+from tests.kit.access import bearer, give_key, guarded
+from tests.kit.cluster import wait_for
+from tests.kit.door import Door, open_door
+
+ROOT = {"Authorization": "Bearer an-administrator's-key"}
+W1 = "/api/v1/workers/w1"
+
+
+async def waiting(
+    door: Door, client: httpx.AsyncClient, name: str = "a", headers: Any = None, **fields: Any
+) -> str:
+    """A run that waits for a worker with host=db1."""
+    command = {"run": "echo", "labels": {"host": "db1"}, **fields.pop("command", {})}
+    document = {
+        "name": name,
+        "schedule": "@daily",
+        "concurrency": "allow",
+        "dispatch": {"type": "command", "command": command},
+        **fields,
+    }
+    made = await client.post("/api/v1/jobs", json=document, headers=headers)
+    assert made.status_code == 201, made.text
+    job = made.json()["data"]["id"]
+    run = await client.post(f"/api/v1/jobs/{job}/trigger", headers=headers)
+    identity = str(run.json()["data"]["id"])
+    door.begin(identity)
+    return identity
+
+
+async def join(client: httpx.AsyncClient, path: str = W1, **how: Any) -> httpx.Response:
+    body = {"session": "s", "labels": {"host": "db1"}, "places": 2}
+    return await client.put(path, json=body, **how)
+
+
+async def claim(client: httpx.AsyncClient, path: str = W1, **asked: Any) -> Any:
+    headers = asked.pop("headers", None)
+    body = {"session": "s", "turn": 1, **asked}
+    answer = await client.post(f"{path}/claim", json=body, headers=headers)
+    assert answer.status_code == 200, answer.text
+    return answer.json()["data"]
+
+
+def ended(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
+    ran = {"began": True, "exit_status": 0, "output": "done"} | ran
+    return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
+
+
+async def test_a_run_from_its_claim_to_its_report(door: Door, client: httpx.AsyncClient) -> None:
+    run = await waiting(door, client)
+    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (shown["status"], shown["reason"]) == ("pending", "waits for a worker with host=db1")
+    assert (await join(client)).json()["data"]["silence_s"] == 30
+    handed = await claim(client)
+    (order,) = handed["orders"]
+    assert (order["execution_id"], order["options"]["run"]) == (run, "echo")
+    (worker,) = (await client.get("/api/v1/workers")).json()["data"]["workers"]
+    assert (worker["state"], worker["labels"], worker["running"]) == ("ready", {"host": "db1"}, 1)
+    assert worker["runs"][0]["execution_id"] == run
+    wrote = {"execution_id": run, "attempt": 1, "text": "half"}
+    told = await client.post(f"{W1}/report", json={"wrote": [wrote]})
+    assert told.json()["data"] == {"late": 0}
+    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (shown["node_id"], shown["response"]) == ("w1", "half")
+    for late in (0, 1):
+        told = await client.post(f"{W1}/report", json={"ended": [ended(run)]})
+        assert told.json()["data"] == {"late": late}
+    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (shown["status"], shown["response"], shown["error"]) == ("success", "done", "")
+
+
+async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.AsyncClient) -> None:
+    await join(client)
+    asked = asyncio.create_task(claim(client, wait_s=20))
+    await asyncio.sleep(0.05)
+    assert not asked.done()
+    run = await waiting(door, client)
+    handed = await asyncio.wait_for(asked, 15)
+    assert [one["execution_id"] for one in handed["orders"]] == [run]
+
+
+async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -> None:
+    await join(client)
+    has_body, is_closed = asyncio.Event(), asyncio.Event()
+
+    async def server(scope, receive, send):
+        async def receive_until_closed():
+            if has_body.is_set():
+                await is_closed.wait()
+                return {"type": "http.disconnect"}
+            message = await receive()
+            if not message.get("more_body"):
+                has_body.set()
+            return message
+
+        await door.app(scope, receive_until_closed, send)
+
+    transport = httpx.ASGITransport(app=server)
+    async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as killed:
+        poll = asyncio.create_task(claim(killed, wait_s=20))
+        await has_body.wait()
+        is_closed.set()
+        run = await waiting(door, client)
+        assert (await poll)["orders"] == []
+    assert door.store.view.execution(run).status == "pending"
+    assert [order["execution_id"] for order in (await claim(client))["orders"]] == [run]
+
+
+async def test_a_cancelled_run_is_to_be_ended(
+    door: Door, client: httpx.AsyncClient, monkeypatch
+) -> None:
+    run = await waiting(door, client)
+    await join(client)
+    index = (await claim(client))["index"]
+    holds = [[run, 1]]
+    asked = asyncio.create_task(claim(client, turn=2, wait_s=20, holds=holds, index=index))
+    await asyncio.sleep(0.05)
+    assert not asked.done()
+    monkeypatch.setattr("app.features.executions.api.STOP_WAIT_US", 1)
+    unconfirmed = await client.post(f"/api/v1/executions/{run}/cancel")
+    assert (unconfirmed.status_code, unconfirmed.json()["data"]["status"]) == (200, "running")
+    assert (await asyncio.wait_for(asked, 15))["stop"] == holds
+    behind = await claim(client, turn=2, holds=holds, index=index + 1_000)
+    assert behind["stop"] == [], "a node that lags does not know"
+
+
+async def test_who_is_no_worker_hears_it(client: httpx.AsyncClient) -> None:
+    asked = {"session": "s", "turn": 1}
+    answer = await client.post(f"{W1}/claim", json=asked)
+    assert answer.json()["error"]["code"] == "NOT_FOUND"
+    await join(client)
+    other = await client.post(f"{W1}/claim", json=asked | {"session": "other"})
+    assert "another process" in other.json()["error"]["message"]
+    for body in ({"turn": 1}, asked | {"most": 10_000}, asked | {"sesion": "s"}, []):
+        assert (await client.post(f"{W1}/claim", json=body)).status_code == 400
+    for path, labels in (("/api/v1/workers/-", {"a": "b"}), (W1, {}), (W1, {"a b": "c"})):
+        answer = await client.put(path, json={"session": "s", "labels": labels})
+        assert answer.status_code == 400, answer.text
+    assert (await client.delete(f"{W1}?session=s")).status_code == 200
+    assert (await client.get("/api/v1/workers")).json()["data"]["workers"] == []
+
+
+async def test_secrets_go_to_workers_that_may_have_them(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        secret = {"name": "pg", "value": "s3cret"}
+        assert (await client.post("/api/v1/secrets", json=secret, headers=ROOT)).is_success
+        role = {"name": "poor", "permissions": ["worker:run"]}
+        assert (await client.post("/api/v1/roles", json=role, headers=ROOT)).is_success
+        env = {"env": {"PGPASSWORD": "${secret:pg}"}}
+        outcomes = {}
+        for name, roles in (("rich", ["worker"]), ("poor", ["poor"])):
+            key = await give_key(client, name, roles)
+            path = f"/api/v1/workers/{name}"
+            run = await waiting(door, client, name, ROOT, command=env)
+            assert (await join(client, path, headers=key)).status_code == 200
+            orders = (await claim(client, path, headers=key))["orders"]
+            outcomes[name] = [order["secrets"] for order in orders]
+            shown = await client.get(f"/api/v1/executions/{run}", headers=ROOT)
+            outcomes[f"{name} {shown.json()['data']['status']}"] = shown.json()["data"]["error"]
+        assert outcomes == {
+            "rich": [{"default/pg": "s3cret"}],
+            "rich running": "",
+            "poor": [],
+            "poor failed": "the command cannot be sent: its worker is not allowed to use secrets: the worker's key "
+            "needs secret:use in the namespace default",
+        }
+
+
+async def test_a_key_takes_runs_of_its_own_namespaces(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        key = await give_key(client, "red", ["worker"], "red")
+        blue = await waiting(door, client, "a", ROOT, namespace="blue")
+        red = await waiting(door, client, "b", ROOT, namespace="red")
+        await join(client, headers=key)
+        orders = (await claim(client, most=5, headers=key))["orders"]
+        assert [one["execution_id"] for one in orders] == [red]
+        reader = await give_key(client, "reader", ["viewer"], "blue")
+        (worker,) = (await client.get("/api/v1/workers", headers=reader)).json()["data"]["workers"]
+        assert (worker["running"], worker["runs"]) == (1, []), "whose runs is not shown"
+        other = await give_key(client, "other", ["worker"])
+        taken = await client.post(f"{W1}/report", json={"ended": [ended(red)]}, headers=other)
+        assert taken.json()["data"] == {"late": 1}, "nobody reports by another's name"
+        assert (await join(client, headers=other)).status_code == 409
+        assert (await client.post(f"{W1}/claim", json={}, headers=reader)).status_code == 403
+        assert blue != red
+        assert bearer("x")
+
+
+async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        red, blue = [await give_key(client, name, ["worker"], name) for name in ("red", "blue")]
+        await join(client, headers=red)
+        await join(client, "/api/v1/workers/w2", headers=blue)
+        view = door.store.view
+        before = [view.worker(name).heard_us for name in ("w1", "w2")]
+        for name in ("w1", "w2"):
+            await client.post(f"/api/v1/workers/{name}/report", json={}, headers=blue)
+        await asyncio.to_thread(wait_for, lambda: view.worker("w2").heard_us > before[1])
+        assert view.worker("w1").heard_us == before[0]
+
+
+async def test_runs_that_wait_in_vain_are_shown(door: Door, client: httpx.AsyncClient) -> None:
+    await waiting(door, client)
+    clock = door.store.log_time
+    ahead = SILENCE_US + 1_000_000
+    now_us = clock.now_us
+    clock.now_us = lambda: now_us() + ahead  # type: ignore[method-assign]
+    door.store.apply(Barrier())
+    view = door.store.view
+    assert [one.labels for one in view.missed_workers(view.now_us)] == ["host=db1"]
+
+
+async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client) -> None:
+    await waiting(door, client)
+    await join(client)
+    await client.put("/api/v1/workers/idle", json={"session": "s", "labels": {"host": "web"}})
+    await claim(client)
+    store = door.store
+    assert list(silent_worker_alarms(store.view)) == []
+    later_us = store.now_us() + SILENCE_US + 10_000_000
+    store.log_time.now_us = lambda: later_us
+    store.apply(EndLeases(workers=("w1", "idle")))
+    assert list(silent_worker_alarms(store.view)) == [
+        "the worker w1 is not responding and still has 1 run: restart the worker, or cancel its "
+        "runs; see chronosctl worker list"
+    ]
+    store.apply(NoteWorkers(heard=("w1",)))
+    assert list(silent_worker_alarms(store.view)) == []

@@ -1,0 +1,118 @@
+"""Targets that work on after they answered 202, and report by the token that they were given."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import httpx
+import pytest
+
+from app.features.workers.callbacks import SealedCallbacks
+from engine.dispatch.http.async_targets import TOKEN_HEADER
+from engine.state.messages.executions import Begin, StartExecutions
+from tests.kit.door import Door
+
+ACCEPTED = {"timeout": "2h", "silence": "10m"}
+
+
+async def working(
+    door: Door, client: httpx.AsyncClient, body: str = ""
+) -> tuple[str, dict[str, str]]:
+    """A run whose target works on, and the header that it was given."""
+    await door.keyring.ready()
+    webhook = {"url": "http://127.0.0.1:9/", "accepted": ACCEPTED, "body": body}
+    retry = {"max_attempts": 2, "initial_interval": "1ms"}
+    job = {"name": "a", "schedule": "@daily", "webhook": webhook, "retry_policy": retry}
+    made = await client.post("/api/v1/jobs", json=job)
+    assert made.json()["data"]["webhook"]["accepted"] == ACCEPTED
+    run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
+    door.begin(run)
+    return run, token(door, run)
+
+
+def token(door: Door, run: str, attempt: int = 1) -> dict[str, str]:
+    callbacks = SealedCallbacks(door.keyring, "http://node:8080/")
+    callback = callbacks.of(run, attempt)
+    assert callback.url == f"http://node:8080/api/v1/executions/{run}"
+    return {TOKEN_HEADER: callback.token}
+
+
+async def test_a_target_says_how_it_goes_and_how_it_went(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    run, shown = await working(door, client)
+    path = f"/api/v1/executions/{run}"
+    assert (await client.post(f"{path}/heartbeat", headers=shown)).status_code == 200
+    assert (await client.post(f"{path}/log", content="half", headers=shown)).status_code == 200
+    assert (await client.post(f"{path}/log", json={"text": "more"}, headers=shown)).is_success
+    assert (await client.get(path)).json()["data"]["response"] == "half\nmore"
+    ended = await client.post(f"{path}/complete", json={"output": "all"}, headers=shown)
+    assert ended.json()["data"]["status"] == "success"
+    execution = (await client.get(path)).json()["data"]
+    assert (execution["status"], execution["response"]) == ("success", "half\nmore\nall")
+
+
+async def test_secrets_are_redacted_from_callbacks(door, client):
+    await door.keyring.ready()
+    await client.post("/api/v1/secrets", json={"name": "pw", "value": 'made-up "value"'})
+    run, headers = await working(door, client, body="${secret:pw}")
+    path = f"/api/v1/executions/{run}"
+    await client.post(f"{path}/log", content=f"got {headers[TOKEN_HEADER]}", headers=headers)
+    await client.post(f"{path}/log", content="got made-up%20%22value%22", headers=headers)
+    await client.post(f"{path}/complete", content='used made-up "value".', headers=headers)
+    assert (await client.get(path)).json()["data"]["response"] == "got ***\ngot ***\nused ***."
+
+
+async def test_what_comes_late_or_twice_is_answered_clearly(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    run, first = await working(door, client)
+    path = f"/api/v1/executions/{run}/complete"
+    failed = {"status": "failed", "error": "disk full"}
+    assert (await client.post(path, json=failed, headers=first)).status_code == 200
+    again = await client.post(path, json=failed, headers=first)
+    assert again.json()["data"]["repeated"] is True
+    other = await client.post(path, headers=first)
+    assert other.status_code == 409
+    message = other.json()["error"]["message"]
+    assert message.startswith("attempt 1 ended as failed: disk full; the execution is pending")
+    begin = StartExecutions(epoch=door.store.view.epoch, begins=(Begin(run, 2),))
+    door.store.apply(begin)
+    assert (await client.post(path, headers=token(door, run, 2))).status_code == 200
+    late = await client.post(f"/api/v1/executions/{run}/heartbeat", headers=first)
+    assert "the execution is success" in late.json()["error"]["message"]
+
+
+@pytest.mark.parametrize(
+    ("headers", "words"),
+    [({}, "is missing"), ({TOKEN_HEADER: "guess"}, "not issued by this cluster")],
+)
+async def test_without_its_token_nobody_reports(
+    door: Door, client: httpx.AsyncClient, headers: dict[str, str], words: str
+) -> None:
+    run, _ = await working(door, client)
+    answer = await client.post(f"/api/v1/executions/{run}/complete", headers=headers)
+    assert answer.status_code == 401
+    assert words in answer.json()["error"]["message"]
+    other = await client.post("/api/v1/executions/exe_2/complete", headers=token(door, run))
+    assert "for another execution" in other.json()["error"]["message"]
+
+
+@pytest.mark.parametrize(
+    ("body", "field"),
+    [({"status": "good"}, "status"), ({"output": 1}, "output"), ({"result": "x"}, "result")],
+)
+async def test_a_report_that_cannot_be_read_ends_nothing(
+    door: Door, client: httpx.AsyncClient, body: Any, field: str
+) -> None:
+    run, shown = await working(door, client)
+    answer = await client.post(f"/api/v1/executions/{run}/complete", json=body, headers=shown)
+    assert answer.json()["error"]["details"][0]["field"] == field
+    assert (await client.get(f"/api/v1/executions/{run}")).json()["data"]["status"] == "running"
+
+
+async def test_how_long_a_target_may_work_is_checked(client: httpx.AsyncClient) -> None:
+    for accepted in (True, {"timeout": "1ms"}, {"silence": 5}, {"other": "1s"}):
+        webhook = {"url": "http://127.0.0.1:9/", "accepted": accepted}
+        job = {"name": "a", "schedule": "@daily", "webhook": webhook}
+        assert (await client.post("/api/v1/jobs", json=job)).status_code == 400, accepted

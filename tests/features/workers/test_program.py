@@ -1,0 +1,371 @@
+"""A worker beside a real node's API: it runs what waits, and loses nothing on the way."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from app.features.workers.agent import program
+from app.features.workers.agent.journal import Journal
+from app.features.workers.agent.link import ClusterClient, Denied, NoNodeAvailable
+from app.features.workers.agent.program import NameTaken, Settings, WorkerProgram
+from engine.core.clock import SystemClock
+from engine.core.supervisor import Supervisor
+from engine.dispatch.commands import OnOutput, Order, Ran, RunOrder
+from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.commands.shim import GRACE_S
+from engine.state.workers import SILENCE_US
+from tests.features.workers.test_api import join, waiting
+from tests.kit.commands import ALL
+from tests.kit.door import Door, open_door
+from tests.kit.injection import InjectedError
+
+JOURNALS: list[Journal] = []
+
+
+class Edge(httpx.AsyncBaseTransport):
+    """The way to a node, on which answers can be lost."""
+
+    def __init__(self, app: Any):
+        self._inner = httpx.ASGITransport(app=app)
+        self.loses: list[str] = []
+        self.asked: list[str] = []
+        self.is_cut = False
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        self.asked.append(f"{request.method} {request.url.path}")
+        if self.is_cut:
+            raise httpx.ConnectError("unreachable")
+        answer = await self._inner.handle_async_request(request)
+        if asyncio.current_task().cancelling():  # the application turns that into a response
+            raise asyncio.CancelledError
+        for part in self.loses:
+            if request.url.path.endswith(part) and answer.status_code == 200:
+                body = await answer.aread()
+                if b'"orders":[]' not in body:
+                    self.loses.remove(part)
+                    raise httpx.ReadError("the answer was lost")
+        return answer
+
+
+def linked(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
+    link = ClusterClient([], None)
+    link._clients = deque(
+        httpx.AsyncClient(transport=edge, base_url="http://127.0.0.1") for edge in edges
+    )
+    return link
+
+
+async def good(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
+    on_output("so far")
+    return Ran(began=True, exit_status=0, output="done")
+
+
+def made(
+    link: ClusterClient, folder: Path, run: RunOrder = good, name: str = "w1"
+) -> WorkerProgram:
+    settings = Settings(name=name, labels={"host": "db1"}, places=2, grace_s=60.0)
+    journal = Journal(folder)
+    JOURNALS.append(journal)
+    return WorkerProgram(settings, link, journal, SystemClock(), run)
+
+
+@pytest.fixture(autouse=True)
+def closed() -> Iterator[None]:
+    """The journals are closed, as by the end of their processes."""
+    yield
+    while JOURNALS:
+        JOURNALS.pop().close()
+
+
+async def true(condition: Callable[[], Any]) -> None:
+    while True:
+        if condition():
+            return
+        await asyncio.sleep(0.01)
+
+
+async def until(door: Door, run: str, status: str) -> Any:
+    """The execution once it has a status; the test's own time-out ends the wait."""
+    while (execution := door.store.view.execution(run)) is not None or status != "over":
+        if execution is not None and execution.status == status:
+            return execution
+        await asyncio.sleep(0.01)
+    door.history.written_upto(door.store.index)
+    return door.queries.execution(run)
+
+
+@pytest.mark.parametrize("lost", ["claim", "report", "w1"])
+async def test_each_run_is_carried_out_once_whatever_answer_is_lost(
+    door: Door, client: httpx.AsyncClient, tmp_path: Path, lost: str, monkeypatch: Any
+) -> None:
+    monkeypatch.setattr(program, "BACK_OFF_S", (0.01,))
+    runs = [await waiting(door, client, name) for name in "abc"]
+    seen: list[str] = []
+
+    async def count(order: Order, *_: Any) -> Ran:
+        seen.append(order.execution_id)
+        return Ran(began=True, exit_status=0)
+
+    edge = Edge(door.app)
+    edge.loses = [lost]
+    stop = asyncio.Event()
+    serving = asyncio.create_task(made(linked(edge), tmp_path / "w", count).serve(stop))
+    for run in runs:
+        assert (await until(door, run, "over"))["status"] == "success"
+    stop.set()
+    await serving
+    assert sorted(seen) == sorted(runs)
+    assert edge.loses == []
+    assert door.store.view.workers() == [], "it said good-bye"
+
+
+async def test_a_node_that_is_down_is_passed_over(door: Door) -> None:
+    class Down(httpx.AsyncBaseTransport):
+        async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+            raise httpx.ConnectError("refused")
+
+    link = linked(Down(), Edge(door.app))
+    assert await link.call("GET", "/api/v1/workers", None, dict) == {"workers": [], "missing": []}
+    with pytest.raises(Denied):
+        await link.call("POST", "/api/v1/workers/w1/claim", {"session": "s", "turn": 1}, dict)
+    with pytest.raises(NoNodeAvailable, match="refused"):
+        await linked(Down(), Down()).call("GET", "/api/v1/workers", None, dict)
+
+
+async def test_a_result_outlives_the_worker_and_comes_before_its_next_life(
+    door: Door, client: httpx.AsyncClient, tmp_path: Path
+) -> None:
+    run = await waiting(door, client)
+    edge = Edge(door.app)
+    ran = asyncio.Event()
+
+    async def end(*_: Any) -> Ran:
+        edge.loses = ["report"] * 99  # from here on nobody takes anything
+        edge._inner = httpx.ASGITransport(app=_nobody)
+        ran.set()
+        return Ran(began=True, exit_status=0, output="kept")
+
+    worker = made(linked(edge), tmp_path / "w", end)
+    serving = asyncio.create_task(worker.serve(asyncio.Event()))
+    await ran.wait()
+    await true(lambda: len(worker._journal))
+    serving.cancel()  # as kill -9: it says nothing any more
+    with suppress(asyncio.CancelledError):
+        await serving
+    worker._journal.close()
+    stop = asyncio.Event()
+    again = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "w").serve(stop))
+    execution = await until(door, run, "over")
+    assert (execution["response"], execution["attempts"]) == ("kept", 1)
+    stop.set()
+    await again
+
+
+async def _nobody(_scope: Any, _receive: Any, _send: Any) -> None:
+    raise httpx.ConnectError("refused")
+
+
+@pytest.mark.parametrize("is_draining", [False, True])
+async def test_a_cancelled_command_is_terminated_and_reported(
+    door: Door, client: httpx.AsyncClient, tmp_path: Path, is_draining: bool
+) -> None:
+    run = await waiting(door, client)
+    started, stop = asyncio.Event(), asyncio.Event()
+
+    async def sleep(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
+        started.set()
+        try:
+            await asyncio.sleep(3600)
+        finally:
+            on_output("cleaned up")
+        raise AssertionError
+
+    worker = made(linked(Edge(door.app)), tmp_path / "w", sleep)
+    serving = asyncio.create_task(worker.serve(stop))
+    await started.wait()
+    if is_draining:
+        stop.set()
+    assert (await client.post(f"/api/v1/executions/{run}/cancel")).status_code == 200
+    execution = await until(door, run, "over")
+    assert (execution["status"], execution["response"]) == ("cancelled", "cleaned up")
+    stop.set()
+    await serving
+
+
+async def test_two_workers_of_one_name_are_one_too_many(
+    door: Door, tmp_path: Path, client: httpx.AsyncClient
+) -> None:
+    first = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "1").serve(asyncio.Event()))
+    await true(door.store.view.workers)
+    stop = asyncio.Event()
+    second = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "2").serve(stop))
+    await waiting(door, client)  # it wakes both
+    with pytest.raises(NameTaken, match="another process"):
+        await first
+    stop.set()
+    await second
+
+
+@asynccontextmanager
+async def running(worker):
+    task = asyncio.create_task(worker.serve(asyncio.Event()))
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+
+
+class PendingCommand:
+    """Runs until `finish` is set, and exposes its lease."""
+
+    def __init__(self):
+        self.started, self.finish = asyncio.Event(), asyncio.Event()
+
+    async def run(self, _order, _on_output, lease):
+        self.lease = lease
+        self.started.set()
+        await self.finish.wait()
+        return Ran(began=True, exit_status=0)
+
+
+@pytest.fixture
+def quick_renewals(monkeypatch):
+    monkeypatch.setattr(program, "RENEW_S", 0.02)
+    monkeypatch.setattr(program, "BACK_OFF_S", (0.02,))
+
+
+@pytest.mark.usefixtures("quick_renewals")
+async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
+    door, client, tmp_path
+):
+    script = "trap 'echo terminated > events; exit 1' TERM; touch events; sleep 300 & wait"
+    command = {"run": script, "directory": str(tmp_path)}
+    run = await waiting(door, client, command=command, retry_policy={"max_attempts": 1})
+    await join(client, "/api/v1/workers/w2")
+    edge, events, runner = Edge(door.app), tmp_path / "events", CommandRunner(ALL)
+    skipped_s = 0.0
+
+    async def run_later(order, on_output, lease):
+        return await runner.run(order, on_output, lambda: lease() - skipped_s)
+
+    async with running(made(linked(edge), tmp_path / "w", run_later)):
+        await true(events.exists)
+        edge.is_cut = True
+        skipped_s = SILENCE_US / 1e6 - GRACE_S
+        await true(events.read_text)
+        assert door.store.view.execution(run).attempt == 1
+        edge.is_cut = False
+        await true(lambda: door.store.view.execution(run).attempt == 2)
+        assert door.store.view.execution(run).failures == 0
+
+
+@pytest.mark.usefixtures("quick_renewals")
+async def test_a_lease_outlasts_a_failover_and_ends_before_the_takeover(door, client, tmp_path):
+    await waiting(door, client)
+    await join(client, "/api/v1/workers/w2")
+    first, second, command = Edge(door.app), Edge(door.app), PendingCommand()
+    before = time.monotonic()
+    async with running(made(linked(first, second), tmp_path / "w", command.run)):
+        await command.started.wait()
+        assert before + 20 < command.lease() < time.monotonic() + SILENCE_US / 1e6 - GRACE_S
+        first.is_cut = second.is_cut = True
+        await true(lambda: len(second.asked) > 3)
+        lease, heard_us = command.lease(), door.store.view.worker("w1").heard_us
+        second.is_cut = False
+        await true(lambda: command.lease() > lease)
+        assert door.store.view.worker("w1").heard_us > heard_us
+
+
+@pytest.mark.usefixtures("quick_renewals")
+@pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
+async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
+    door, client, tmp_path, guarantee
+):
+    await waiting(door, client, guarantee=guarantee)
+    edge, command = Edge(door.app), PendingCommand()
+
+    async def has_lease():
+        heard_us = door.store.view.worker("w1").heard_us
+        for _ in range(3):  # the first may be no renewal, and the last may not have arrived
+            await true(lambda us=heard_us: door.store.view.worker("w1").heard_us > us)
+            heard_us = door.store.view.worker("w1").heard_us
+        return command.lease() < math.inf
+
+    async with running(made(linked(edge), tmp_path / "w", command.run)):
+        await command.started.wait()
+        assert command.lease() == math.inf
+        await join(client, "/api/v1/workers/w2")
+        assert await has_lease() == (guarantee == "at_least_once")
+        await client.delete("/api/v1/workers/w2?session=s")
+        assert not await has_lease()
+
+
+@pytest.mark.usefixtures("quick_renewals")
+@pytest.mark.parametrize(
+    ("task", "method", "is_draining"),
+    [
+        ("worker-claims", "_claim", False),
+        ("worker-claims", "_claim", True),
+        ("worker-leases", "_renew", False),
+        ("worker-reports", "_deliver", False),
+    ],
+)
+async def test_a_failed_task_is_restarted_and_the_command_continues(
+    door, client, tmp_path, monkeypatch, task, method, is_draining
+):
+    monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.02)
+    supervisor = Supervisor()
+    supervisor.activate()
+    run = await waiting(door, client)
+    command, stop = PendingCommand(), asyncio.Event()
+    worker = made(linked(Edge(door.app)), tmp_path / "w", command.run)
+    original, calls = getattr(worker, method), []
+
+    async def fail_once():
+        if worker._is_leaving == is_draining:
+            calls.append(method)
+            if len(calls) == 1:
+                raise InjectedError
+        await original()
+
+    served = asyncio.create_task(worker.serve(stop))
+    await command.started.wait()
+    monkeypatch.setattr(worker, method, fail_once)
+    if is_draining:
+        stop.set()
+    if task == "worker-reports":
+        command.finish.set()
+    await true(lambda: len(calls) > 1 or served.done())
+    assert supervisor.restarts()[task] == 1
+    command.finish.set()
+    execution = await until(door, run, "over")
+    assert (execution["status"], execution["attempts"]) == ("success", 1)
+    stop.set()
+    await served
+
+
+@pytest.fixture
+async def pair(tmp_path: Path) -> Any:
+    async with open_door(tmp_path / "node") as opened:
+        yield opened
+
+
+@pytest.fixture
+def door(pair: tuple[Door, httpx.AsyncClient]) -> Door:
+    return pair[0]
+
+
+@pytest.fixture
+def client(pair: tuple[Door, httpx.AsyncClient]) -> httpx.AsyncClient:
+    return pair[1]

@@ -1,0 +1,474 @@
+"""Workflows over REST: written as graphs, run, repaired, approved; and who may do that."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from engine.model.jobs.canary import CanaryRule
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
+from engine.scheduler.steps_due import DueWorkflowRuns
+from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
+from tests.features.workers.test_api import W1, claim, ended, join
+from tests.features.workers.test_callbacks_api import token
+from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.door import Door, open_door
+
+NIGHTLY: dict[str, Any] = {
+    "name": "nightly",
+    "inputs": {"day": "today"},
+    "nodes": {
+        "extract": {"type": "http", "config": {"url": "http://h/${{ inputs.day }}"}},
+        "load": {
+            "type": "http",
+            "config": {"url": "http://h/load"},
+            "each": "steps.extract.output",
+        },
+        "sign": {"type": "approval", "config": {"message": "Publish it?"}},
+        "publish": {"type": "http", "config": {"url": "http://h/publish"}},
+    },
+    "edges": ["extract -> load", "load -> sign", "sign -> publish"],
+}
+RETRIES = {"max_attempts": 1}
+
+
+class Leader:
+    """Goes on with workflows as a leader does, and answers for their targets."""
+
+    def __init__(self, door: Door):
+        self.door = door
+        self.due = DueWorkflowRuns(door.store.view)
+        door.replica.subscribe(self.due.take)
+        self.broken: set[str] = set()
+        self.called: list[str] = []
+        self.responses = {"extract": "[1, 2]"}
+
+    def finish(self) -> None:
+        while self.step():
+            pass
+
+    def advance(self) -> bool:
+        """Start the runs and steps that are due; False if there are none."""
+        store, view = self.door.store, self.door.store.view
+        if waiting := [one for one in view.open_executions() if one.starts_at_due_time]:
+            begins = tuple(Begin(one.id, one.attempt) for one in waiting)
+            store.apply(StartExecutions(epoch=view.epoch, begins=begins))
+        if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
+            store.apply(command)
+        return bool(waiting or command)
+
+    def step(self) -> bool:
+        has_advanced, store = self.advance(), self.door.store
+        runs = store.view.open_executions()
+        running = [one for one in runs if one.status is Status.RUNNING and one.lease is None]
+        if running:
+            store.apply(RecordExecutions(results=tuple(map(self._answer, running))))
+        return has_advanced or bool(running)
+
+    def name_of(self, execution: Any) -> str:
+        job = self.door.store.view.sent_by(execution)
+        assert job is not None
+        return job.name.removeprefix("nightly.").removeprefix("a.")
+
+    def _answer(self, one: Any) -> AttemptResult:
+        name = self.name_of(one)
+        self.called.append(name)
+        is_broken = name in self.broken
+        return AttemptResult(
+            execution_id=one.id,
+            attempt=one.attempt,
+            outcome=AttemptOutcome.FAILED if is_broken else AttemptOutcome.SUCCESS,
+            started_us=one.attempt_started_us,
+            finished_us=one.attempt_started_us + 1,
+            status_code=400 if is_broken else 200,
+            error="HTTP 400" if is_broken else "",
+            response=self.responses.get(name, "{}"),
+            retry_after_us=None if is_broken else 0,
+        )
+
+
+@pytest.fixture
+def leader(door: Door) -> Leader:
+    return Leader(door)
+
+
+async def said(answer: Any, status: int = 200) -> Any:
+    response = await answer
+    assert response.status_code == status, response.text
+    return response.json()["data"]
+
+
+async def test_a_nightly_load_breaks_is_repaired_and_approved(
+    client: httpx.AsyncClient, leader: Leader
+) -> None:
+    path = "/api/v1/workflows"
+    made = await said(client.post(path, json=NIGHTLY), 201)
+    assert made["kind"] == "workflow"
+    assert made["schedule"] == "@manually"
+    assert made["next_run"] is None
+    assert made["edges"][0] == {
+        "source_node": "extract",
+        "target_node": "load",
+        "condition": "success",
+    }
+    assert made["nodes"]["publish"] == NIGHTLY["nodes"]["publish"]
+
+    leader.broken = {"load"}
+    run = await said(
+        client.post(f"{path}/default/nightly/trigger", json={"inputs": {"day": "Mon"}}), 202
+    )
+    assert run["inputs"] == {"day": "Mon"}
+    leader.finish()
+    place = f"{path}/{made['id']}/runs"
+    broke = await said(client.get(f"{place}/{run['id']}"))
+    assert broke["status"] == "failed"
+    assert "load: 2 of 2 failed" in broke["error"]
+    states = {name: state["status"] for name, state in broke["node_states"].items()}
+    assert states == {
+        "extract": "success",
+        "load": "failed",
+        "sign": "skipped",
+        "publish": "skipped",
+    }
+    extract = broke["node_states"]["extract"]
+    assert extract["output"] == [1, 2]
+    step = await said(client.get(f"/api/v1/executions/{extract['execution_id']}"))
+    assert step["job_name"] == "nightly.extract"
+    assert step["step_of"] == {"run_id": run["id"], "step": "extract"}
+    assert broke["node_states"]["load"]["items"] == {
+        "total": 2,
+        "running": 0,
+        "failed": 2,
+        "succeeded": 0,
+    }
+
+    leader.broken.clear()
+    leader.called.clear()
+    again = await said(
+        client.post(f"{place}/{run['id']}/restart", json={"inputs": {"day": "Tue"}}), 202
+    )
+    leader.finish()
+    assert leader.called == ["load", "load"]
+    waits = await said(client.get(f"{place}/{again['id']}"))
+    assert waits["replay_of"] == run["id"]
+    assert waits["node_states"]["sign"]["status"] == "waiting"
+    answered = f"{place}/{again['id']}/nodes/sign"
+    await said(client.post(f"{answered}/approve", json={"note": "looks good"}))
+    assert (await client.post(f"{answered}/approve")).status_code == 409
+    leader.finish()
+    ended = await said(client.get(f"{place}/{again['id']}"))
+    assert ended["status"] == "success"
+    assert ended["node_states"]["sign"]["output"] == "looks good"
+    runs = await said(client.get(place))
+    assert [one["status"] for one in runs["runs"]] == ["success", "failed"]
+    assert runs["total"] == 2
+    replay = f"/api/v1/jobs/{made['id']}/executions/{run['id']}/replay"
+    refused = await client.post(replay, json={"change": {"body": "x"}})
+    assert (refused.status_code, "is not supported for a workflow" in refused.text) == (400, True)
+
+
+async def test_steps_that_only_join_others_are_seen_to_have_passed(
+    client: httpx.AsyncClient, leader: Leader
+) -> None:
+    nodes = {name: {"type": "join"} for name in ("begin", "yes", "no", "end")}
+    nodes["ask"] = {"type": "condition", "config": {"expression": "1 > 0"}}
+    edges = ["begin -> ask", "ask -> yes: true", "ask -> no: false", "yes -> end", "no -> end"]
+    document = {"name": "a", "nodes": nodes, "edges": edges}
+    made = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{made['id']}"
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    assert {name for name, state in states.items() if state["status"] == "success"} == {
+        *("begin", "ask", "yes", "end")
+    }
+
+
+async def test_steps_behind_a_failed_one_were_skipped_and_say_why(
+    client: httpx.AsyncClient, leader: Leader
+) -> None:
+    http = {"type": "http", "config": {"url": "http://h/"}, "retry_policy": RETRIES}
+    nodes = {"good": http, "bad": http, "then": http, "end": {"type": "join"}}
+    edges = ["bad -> then", "then -> end", "good -> end"]
+    document = {"name": "a", "nodes": nodes, "edges": edges}
+    made = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{made['id']}"
+    leader.broken = {"bad"}
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    assert {name: (one["status"], one["error"]) for name, one in states.items()} == {
+        "good": ("success", ""),
+        "bad": ("failed", "its attempt failed, the last with: HTTP 400"),
+        "then": ("skipped", "bad failed"),
+        "end": ("skipped", "bad failed"),
+    }
+
+
+async def test_a_run_is_found_at_its_own_workflow(
+    client: httpx.AsyncClient, leader: Leader
+) -> None:
+    join = {"nodes": {"a": {"type": "join"}}}
+    made = await said(client.post("/api/v1/workflows", json={"name": "a", **join}), 201)
+    other = await said(client.post("/api/v1/workflows", json={"name": "b", **join}), 201)
+    job = {"name": "c", "schedule": "@daily", "webhook": {"url": "http://h/"}}
+    plain = await said(client.post("/api/v1/jobs", json=job), 201)
+    for kind, one in (("workflows", other), ("jobs", plain)):
+        run = await said(client.post(f"/api/v1/{kind}/{one['id']}/trigger"), 202)
+        path = f"/api/v1/workflows/{made['id']}/runs/{run['id']}"
+        for answer in (
+            client.get(path),
+            client.post(f"{path}/cancel"),
+            client.post(f"{path}/restart"),
+            client.post(f"{path}/nodes/a/approve"),
+        ):
+            assert (await answer).status_code == 404
+        leader.finish()
+        assert (await client.get(path)).status_code == 404
+
+
+async def test_a_run_goes_on_from_any_step(client: httpx.AsyncClient, leader: Leader) -> None:
+    http = {"type": "http", "config": {"url": "http://h/"}}
+    document = {
+        "name": "a",
+        "nodes": dict.fromkeys(("one", "two", "three", "side"), http),
+        "edges": ["one -> two", "two -> three"],
+    }
+    made = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{made['id']}"
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    leader.called.clear()
+    restart = f"{path}/runs/{run['id']}/restart"
+    await said(client.post(restart, json={"from": ["two"]}), 202)
+    leader.finish()
+    assert leader.called == ["two", "three"]
+    refused = await client.post(restart, json={"from": ["tow"]})
+    assert refused.status_code == 400
+    assert "did you mean two?" in refused.text
+
+
+async def test_a_workflow_is_edited_in_part_and_deleted(client: httpx.AsyncClient) -> None:
+    made = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    path = f"/api/v1/workflows/{made['id']}"
+    patch = {"schedule": "0 2 * * *", "nodes": {"publish": {"timeout": "1m"}}}
+    changed = await said(client.patch(path, json=patch))
+    assert changed["nodes"]["publish"]["timeout"] == "1m"
+    assert changed["nodes"]["extract"] == made["nodes"]["extract"]
+    assert changed["version"] == 2
+    same = await said(client.put(path, json=changed))
+    assert same["version"] == 2
+    listed = await said(client.get("/api/v1/workflows?q=night"))
+    assert [one["id"] for one in listed["workflows"]] == [made["id"]]
+    step = await said(client.get(f"/api/v1/jobs/{made['id']}.publish"))
+    assert step["webhook"]["url"] == "http://h/publish"
+    assert step["name"] == "nightly.publish"
+    assert (await said(client.get("/api/v1/jobs/default/nightly.publish")))["id"] == step["id"]
+    refused = await client.post(f"/api/v1/jobs/{step['id']}/trigger")
+    assert (refused.status_code, "is a step of a workflow" in refused.text) == (409, True)
+    await said(client.delete(path))
+    assert (await client.get(path)).status_code == 404
+
+
+async def test_a_run_is_planned_by_how_long_its_steps_took(
+    client: httpx.AsyncClient, leader: Leader, door: Door
+) -> None:
+    waits = {"type": "delay", "config": {"duration": "2h"}}
+    later = {"nodes": {**NIGHTLY["nodes"], "wait": waits}, "schedule": "0 2 * * *"}
+    document = NIGHTLY | later | {"edges": [*NIGHTLY["edges"], {"load -> wait": "complete"}]}
+    path = "/api/v1/workflows/plan"
+    new = await said(client.post(path, json=document, params={"by": "06:00"}))
+    assert new["unknown"] == ["extract", "load", "sign", "publish"]
+    assert new["critical"][-1] == "wait"
+    assert new["begins"].endswith("T02:00:00Z")
+    assert new["ends"].endswith("T04:00:00Z")
+    assert new["quicker"]["late_ms"] == 0
+    made = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    run = await said(client.post(f"/api/v1/workflows/{made['id']}/trigger"), 202)
+    leader.finish()
+    await said(client.post(f"/api/v1/workflows/{made['id']}/runs/{run['id']}/nodes/sign/approve"))
+    leader.finish()
+    assert door.history.wait_for(door.store.view.applied_index, 60)
+    known = await said(client.post(path, json=document, params={"by": "03:30"}))
+    assert known["unknown"] == []
+    assert known["steps"]["extract"]["usual_ms"] is not None
+    assert known["quicker"]["late_ms"] >= 30 * 60_000
+    assert known["quicker"]["share"] is None, "nobody quickens a delay"
+    assert (await client.post(path, json=document, params={"by": "late"})).status_code == 400
+    assert (await client.post(path, json={"name": "a"})).status_code == 400
+
+
+async def test_faults_name_their_step(client: httpx.AsyncClient) -> None:
+    bad = {"name": "a", "nodes": {"x": {"type": "http", "config": {"url": "nowhere"}}}}
+    refused = await client.post("/api/v1/workflows", json=bad)
+    assert refused.status_code == 400
+    assert "nodes.x.config.url" in refused.text
+    assert "dispatch" not in refused.text
+
+
+async def test_a_plain_job_takes_inputs_where_it_reads_them(
+    client: httpx.AsyncClient, door: Door
+) -> None:
+    job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/${{ inputs.day }}"}}
+    made = await said(client.post("/api/v1/jobs", json=job), 201)
+    path = f"/api/v1/jobs/{made['id']}/trigger"
+    run = await said(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
+    execution = door.store.view.execution(run["id"])
+    assert execution is not None
+    assert execution.change is not None
+    assert execution.change.url == "http://h/Mon"
+    job |= {"name": "b", "webhook": {"url": "http://h/"}}
+    other = await said(client.post("/api/v1/jobs", json=job), 201)
+    refused = await client.post(f"/api/v1/jobs/{other['id']}/trigger", json={"inputs": {"day": 1}})
+    assert (refused.status_code, "are not read by this job" in refused.text) == (400, True)
+
+
+async def test_who_may_write_run_and_approve(tmp_path: Path) -> None:
+    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+        leader = Leader(door)
+        sign = {"type": "approval", "config": {"approvers": ["key:boss"]}}
+        document = {"name": "a", "namespace": "mine", "nodes": {"sign": sign}}
+        viewer = await give_key(client, "viewer", ["viewer"], "mine")
+        developer = await give_key(client, "developer", ["developer"], "mine")
+        operator = await give_key(client, "operator", ["operator"], "mine")
+        boss = await give_key(client, "boss", ["operator"], "mine")
+        refused = await client.post("/api/v1/workflows", json=document, headers=viewer)
+        assert refused.status_code == 403
+        made = await said(client.post("/api/v1/workflows", json=document, headers=developer), 201)
+        other = {"type": "job", "config": {"job": "theirs/a"}}
+        reaching = document | {"name": "b", "nodes": {"x": other}}
+        refused = await client.post("/api/v1/workflows", json=reaching, headers=developer)
+        assert (refused.status_code, "job:trigger" in refused.text) == (403, True)
+        path = f"/api/v1/workflows/{made['id']}"
+        run = await said(client.post(f"{path}/trigger", headers=developer), 202)
+        leader.finish()
+        approve = f"{path}/runs/{run['id']}/nodes/sign/approve"
+        assert (await client.post(approve, headers=developer)).status_code == 403
+        refused = await client.post(approve, headers=operator)
+        assert (refused.status_code, "approved by key:boss" in refused.text) == (403, True)
+        await said(client.post(approve, headers=boss))
+        leader.finish()
+        ended = await said(client.get(f"{path}/runs/{run['id']}", headers=viewer))
+        assert ended["status"] == "success"
+        assert (await client.get(path, headers=bearer(ADMIN))).status_code == 200
+
+
+async def test_new_steps_are_tried_beside_the_old_ones(
+    leader: Leader, client: httpx.AsyncClient
+) -> None:
+    step = {"type": "http", "config": {"url": "http://h/step"}}
+    workflow = {"name": "nightly", "nodes": {"old": step}, "edges": []}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    await leader.door.gate.jobs.update(
+        "default/nightly",
+        {
+            "name": "nightly",
+            "schedule": "@manually",
+            "dispatch": {"type": "workflow", "workflow": {"nodes": {"new": step}}},
+        },
+        actor="ann",
+        request_id="try",
+        canary=CanaryRule(steps=(50,)),
+    )
+    for version in (2, 1):
+        url = "/api/v1/jobs/default/nightly/trigger"
+        await said(client.post(url, params={"version": version}), 202)
+        leader.finish()
+    assert leader.called == ["new", "old"]
+
+
+@pytest.mark.parametrize("depth", [300, 1_500])
+async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
+    client: httpx.AsyncClient, leader: Leader, depth: int
+) -> None:
+    nodes = {
+        "a": {"type": "http", "config": {"url": "http://h/deep"}},
+        "b": {"type": "http", "config": {"url": "http://h/b?s=${{ steps.a.output }}"}},
+        "c": {"type": "http", "config": {"url": "http://h/c"}},
+        "sign": {"type": "approval", "config": {"message": "Continue?"}},
+    }
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b", "a -> c", "c -> sign"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    leader.responses["a"] = deep = "[" * depth + "]" * depth
+    run = await said(client.post("/api/v1/workflows/default/nightly/trigger"), 202)
+    leader.finish()
+
+    path = f"/api/v1/workflows/default/nightly/runs/{run['id']}"
+    steps = (await said(client.get(path)))["node_states"]
+    assert leader.called == ["a", "c"]
+    assert (steps["a"]["status"], steps["a"]["output"]) == ("success", deep)
+    assert steps["b"]["status"] == "failed"
+    assert steps["b"]["error"] == "the output of step a is nested more than 200 levels deep"
+    assert (await client.post(f"{path}/cancel")).is_success
+    assert (await said(client.get(path)))["status"] == "cancelled"
+
+
+async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -> None:
+    def nodes(url):
+        urls = {"a": "http://h/a", "b": url}
+        return {name: {"type": "http", "config": {"url": url}} for name, url in urls.items()}
+
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes("http://h/b"), "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    leader.responses["a"], leader.broken = "1\n[12538 characters left out]\n6000", {"b"}
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    await said(client.patch(path, json={"nodes": nodes("http://h/${{ steps.a.output }}")}))
+    restarted = await said(client.post(f"{path}/runs/{run['id']}/restart"), 202)
+    leader.finish()
+    steps = (await said(client.get(f"{path}/runs/{restarted['id']}")))["node_states"]
+    assert steps["b"]["error"].startswith("the output of step a was truncated in the earlier run")
+
+
+@pytest.mark.parametrize(
+    ("ran", "output", "error"),
+    [
+        ({"output": "warning\nready\n", "step_output": "ready"}, "ready", ""),
+        ({"output": "ready", "written": 5}, "ready", ""),
+        ({"output": "rea", "written": 10**6}, None, "truncated by an outdated worker"),
+    ],
+)
+async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output, error) -> None:
+    nodes = {
+        "a": {"type": "script", "config": {"run": "check", "labels": {"host": "db1"}}},
+        "b": {"type": "transform", "config": {"output": "${{ steps.a.output }}"}},
+    }
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await said(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    await join(client)
+    (order,) = (await claim(client))["orders"]
+    assert order["captures_output"]
+    await said(client.post(f"{W1}/report", json={"ended": [ended(order["execution_id"], **ran)]}))
+    leader.finish()
+    step = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]["b"]
+    assert step["output"] == output
+    assert error in step["error"]
+
+
+async def test_a_completion_callback_passes_on_its_whole_output(door, client, leader) -> None:
+    await door.keyring.ready()
+    nodes = {
+        "a": {"type": "http", "config": {"url": "http://h/a", "accepted": {"timeout": "1h"}}},
+        "b": {"type": "transform", "config": {"output": "${{ size(steps.a.output) }}"}},
+    }
+    path = "/api/v1/workflows/default/nightly"
+    workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
+    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await said(client.post(f"{path}/trigger"), 202)
+    door.begin(run["id"])
+    store = door.store
+    store.apply(leader.due.plan(store.now_us(), epoch=store.view.epoch, policies=None))
+    step = store.view.flow(run["id"]).steps["a"].execution
+    callback, headers = f"/api/v1/executions/{step}", token(door, step)
+    await said(client.post(f"{callback}/log", content="half done", headers=headers))
+    await said(client.post(f"{callback}/complete", content=str([1] * 9_000), headers=headers))
+    leader.finish()
+    steps = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    assert steps["b"]["output"] == 9_000

@@ -1,0 +1,158 @@
+"""Workflows in the console: the list, the text and its dry run, a run and its approval."""
+
+from __future__ import annotations
+
+import pytest
+
+from app.client.errors import ApiError
+from app.console.widgets.schema_form import REQUIRED_MARK
+from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
+from pages.workflows.editor import TYPES
+from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
+from tests.kit.fixtures.responses.workflows import PLAN, RUN, SOURCE, workflow
+
+PAGE = "build.workflow"
+
+
+@pytest.fixture
+def client() -> RecordingClient:
+    return RecordingClient(
+        workflows={"workflows": [workflow()], "total": 1},
+        workflow=workflow(),
+        workflow_runs={"runs": [RUN], "total": 1, "next_cursor": None},
+        workflow_run=RUN,
+        plan_workflow=PLAN,
+        update_workflow=workflow(),
+        answer_step=RUN,
+    )
+
+
+def _said(at) -> str:  # type: ignore[no-untyped-def]  # of Streamlit's own
+    return "\n".join(str(one.value) for one in [*at.markdown, *at.caption, *at.error])
+
+
+def test_the_list_leads_to_a_workflow(pages: Pages, client: RecordingClient) -> None:
+    at = pages.open(PAGE)
+    assert not at.exception
+    assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
+    at.button[0].click().run()
+    assert pages.went == [("workflow", {"new": "1"})]
+    client.answers["workflows"] = {"workflows": [], "total": 0}
+    assert "No workflow yet" in _said(pages.open(PAGE))
+
+
+def test_its_text_is_saved_with_its_comments(pages: Pages, client: RecordingClient) -> None:
+    at = pages.open(PAGE, id="job_1", by="06:00")
+    assert not at.exception
+    assert written(at) == SOURCE
+    assert client.called("plan_workflow")[0][1] == {"by": "06:00"}
+    assert "10m late" in _said(at)
+    write(at, SOURCE.replace("slow", "quick"))
+    next(one for one in at.button if one.label == "Save").click().run()
+    ((_, document), how) = client.called("update_workflow")[0]
+    assert document["source"] == SOURCE.replace("slow", "quick")
+    assert document["edges"] == ["load -> sign"]
+    assert how["if_match"] == '"3"'
+
+
+@pytest.fixture
+def chosen(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Somebody has chosen the step `load` on the canvas."""
+    monkeypatch.setattr("pages.workflows.editor.canvas", lambda *_, **__: "load")
+
+
+def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
+    return next(one for one in elements if one.label.removesuffix(REQUIRED_MARK) == label)
+
+
+@pytest.mark.usefixtures("chosen")
+def test_the_chosen_step_is_a_form_that_changes_the_text(
+    pages: Pages, client: RecordingClient
+) -> None:
+    fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    client.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+    at = pages.open(PAGE, id="job_1")
+    assert not at.exception
+    assert "is no URL" in "".join(str(one.value) for one in at.caption)
+    _labelled(at.selectbox, "Method").set_value("POST").run()
+    _labelled(at.text_input, "Timeout").set_value("1h").run()
+    said = 'load: {type: http, config: {url: "http://h/load", method: POST}, timeout: 1h}  # slow'
+    assert said in written(at)
+    _labelled(at.selectbox, "Method").set_value("GET").run()
+    _labelled(at.text_input, "Timeout").set_value("").run()
+    assert written(at) == SOURCE
+
+
+@pytest.mark.usefixtures("chosen")
+def test_every_type_of_step_has_a_form(pages: Pages) -> None:
+    at = pages.open(PAGE, new="1")
+    for kind in TYPES:
+        write(at, f"nodes: {{load: {{type: {kind}}}}}")
+        assert not at.exception, kind
+        assert "write it as text" not in _said(at), kind
+        assert _labelled(at.selectbox, "Condition"), kind
+
+
+def test_faults_of_the_text_stand_beside_it(pages: Pages, client: RecordingClient) -> None:
+    fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    client.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+    at = pages.open(PAGE, id="job_1")
+    assert "is no URL" in _said(at)
+    write(at, "nodes: [")
+    assert "is not YAML" in _said(at)
+
+
+def test_a_run_shows_its_steps(pages: Pages, client: RecordingClient) -> None:
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert not at.exception
+    assert "Publish?" in _said(at), "what waits for a person is shown first"
+    client.answers["workflow_run"] = RUN | {"status": "failed", "error": "load: HTTP 503"}
+    client.answers["restart_workflow_run"] = RUN | {"id": "exe_9"}
+    client.answers["workflow_run"]["node_states"] = {}
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert "HTTP 503" in _said(at)
+    assert "Choose a step" in _said(at)
+    next(button for button in at.button if button.label == "Resume now").click().run()
+    assert pages.went == [("workflow", {"id": "job_1", "run": "exe_9"})]
+
+
+def test_a_second_resume_must_be_forced(pages: Pages, client: RecordingClient) -> None:
+    resumed = [{"id": "exe_9", "status": "success"}]
+    client.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
+    client.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert "already resumed" in _said(at)
+    assert next(button for button in at.button if button.label == "Resume now").disabled
+    at.checkbox(key="force_exe_1").check().run()
+    next(button for button in at.button if button.label == "Resume now").click().run()
+    assert client.called("restart_workflow_run")[0][1]["force"] is True
+
+
+def test_a_run_is_given_what_it_takes(pages: Pages, client: RecordingClient) -> None:
+    client.answers["workflow"] = workflow(inputs={"day": "today", "most": 3})
+    client.answers["run_workflow"] = RUN
+    at = pages.open(PAGE, id="job_1")
+    next(one for one in at.text_input if one.label == "most").set_value("5").run()
+    next(one for one in at.button if one.label == "Run now").click().run()
+    assert client.called("run_workflow")[0][0] == ("job_1", {"most": 5})
+
+
+def test_the_text_says_what_is_kept() -> None:
+    assert workflow_source_text(workflow()) == SOURCE
+    changed = workflow_source_text(workflow(schedule="0 3 * * *"))
+    assert changed.startswith(SOURCE)
+    assert "schedule: 0 3 * * *" in changed
+    assert workflow_document_from_text(changed)["schedule"] == "0 3 * * *"
+    plain = workflow_source_text(workflow(source=""))
+    assert "  load:" in plain
+    assert "- load -> sign" in plain
+    assert "source" not in plain
+    assert "retry_policy" not in plain
+
+
+def test_a_broadcast_shows_a_row_for_each_worker(pages: Pages, client: RecordingClient) -> None:
+    result = {"status": "success", "execution_id": "exe_2", "error": "", "output": "done"}
+    state = {"status": "success", "workers": [result | {"worker": name} for name in "ab"]}
+    client.answers["workflow_run"] = RUN | {"status": "success", "node_states": {"load": state}}
+    at = pages.open(PAGE, id="job_1", run="exe_1")
+    assert list(at.dataframe[0].value["worker"]) == ["a", "b"]

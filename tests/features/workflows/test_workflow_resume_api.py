@@ -1,0 +1,310 @@
+"""Resuming a workflow run repeats only what failed or was compensated."""
+
+import pytest
+
+from engine.history.storage.transfer import SCHEMA, unpack
+from engine.model.workflows.checkpoint import Checkpoint
+from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
+from tests.features.workflows.test_api import Leader, said
+from tests.kit.flows import Flows
+
+PATH = "/api/v1/workflows/default/nightly"
+
+
+def call(path, **fields):
+    config = {"url": f"http://h/{path}"}
+    return {"type": "http", "config": config, "retry_policy": {"max_attempts": 1}, **fields}
+
+
+class Workflows(Leader):
+    """Runs the workflow `nightly`. A request is known by its path, and fails if that is broken."""
+
+    def __init__(self, door, client):
+        super().__init__(door)
+        self.client = client
+
+    def name_of(self, execution):
+        job = self.door.store.view.sent_by(execution)
+        return (execution.change.url if execution.change else job.spec.url).rpartition("/")[2]
+
+    async def create(self, nodes, *edges, name="nightly", **fields):
+        document = {"name": name, "nodes": nodes, "edges": edges, **fields}
+        response = await self.client.post("/api/v1/workflows", json=document)
+        assert response.status_code == 201, response.text
+        return response
+
+    async def start(self, path="trigger", *, broken=(), at=PATH, **body):
+        self.broken, self.called = set(broken), []
+        run = await said(self.client.post(f"{at}/{path}", json=body), 202)
+        self.finish()
+        return await said(self.client.get(f"{at}/runs/{run['id']}"))
+
+    async def resume(self, run, **options):
+        return await self.start(f"runs/{run['id']}/restart", **options)
+
+    async def rejection(self, run):
+        response = await self.client.post(f"{PATH}/runs/{run['id']}/restart")
+        assert response.status_code == 409, response.text
+        return response.text
+
+
+@pytest.fixture
+def workflows(door, client):
+    return Workflows(door, client)
+
+
+def states(run):
+    return {name: state["status"] for name, state in run["node_states"].items()}
+
+
+async def test_only_failed_entries_run_again_however_often_a_run_is_resumed(workflows):
+    nodes = {
+        "first": call("first"),
+        "fan": call("${{ item }}", each="inputs.items"),
+        "last": call("${{ steps.fan.output[0] }}${{ steps.fan.output[3] }}-${{ inputs.day }}"),
+    }
+    await workflows.create(nodes, "first -> fan", "fan -> last", inputs={"items": [], "day": ""})
+    workflows.responses |= {"a": "1", "d": "4", "e": "5"}
+    run = await workflows.start(inputs={"items": [*"abcd"], "day": "Mon"}, broken="bc")
+    run = await workflows.resume(run, broken="c")
+    assert workflows.called == ["b", "c"]
+    counts = {"total": 4, "running": 0, "failed": 1, "succeeded": 3, "reused": 2}
+    assert run["node_states"]["fan"]["items"] == counts
+
+    run = await workflows.resume(run, inputs={"items": [*"deba"]})
+    assert workflows.called == ["e", "41-Mon"]
+    assert states(run) == {"first": "reused", "fan": "success", "last": "success"}
+
+
+async def test_a_fan_out_is_done_when_its_failed_entry_is_removed(workflows):
+    await workflows.create({"fan": call("${{ item }}", each="inputs.items")}, inputs={"items": []})
+    run = await workflows.start(inputs={"items": [*"ab"]}, broken="b")
+    run = await workflows.resume(run, inputs={"items": ["a"]})
+    assert (run["status"], states(run), workflows.called) == ("success", {"fan": "reused"}, [])
+
+
+async def test_entries_that_a_cancel_kept_from_starting_are_not_omitted(workflows, client):
+    await workflows.create({"fan": call("${{ item }}", each="['a', 'b']", parallel=1)})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    while not workflows.called:
+        workflows.step()
+    cancelled = await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    assert states(cancelled) == {"fan": "cancelled"}
+    await workflows.resume(run)
+    assert workflows.called == ["b"]
+
+
+async def test_a_sub_workflow_continues_where_it_failed(workflows):
+    inner = {name: call(name + "${{ inputs.n }}") for name in ("get", "put", "end")}
+    await workflows.create(inner, "get -> put", "put -> end", name="inner", inputs={"n": 0})
+    config = {"workflow": "inner", "inputs": {"n": "${{ item }}"}}
+    await workflows.create({"sub": {"type": "sub_workflow", "config": config, "each": "[1, 2]"}})
+    run = await workflows.start(broken=["put2"])
+    run = await workflows.resume(run, broken=["end2"])
+    assert workflows.called == ["put2", "end2"]
+
+    sub_run = {"id": run["node_states"]["sub"]["execution_id"]}
+    await workflows.resume(sub_run, at="/api/v1/workflows/default/inner")
+    assert workflows.called == ["end2"]
+    assert (await workflows.resume(run))["status"] == "success"
+    assert workflows.called == []
+
+
+@pytest.mark.parametrize("attempts", [1, 2])
+async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
+    workflows, client, door, attempts
+):
+    """The step is ready but not yet started, in a resumed run or in the run's second attempt."""
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
+    step = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+    retries = {"max_attempts": attempts}
+    await workflows.create({"sub": step}, retry_policy=retries, cleanup_timeout="1h")
+    if attempts == 1:
+        failed = await workflows.start(broken="b")
+        run = await said(client.post(f"{PATH}/runs/{failed['id']}/restart"), 202)
+    else:
+        workflows.broken = {"b"}
+        run = await said(client.post(f"{PATH}/trigger"), 202)
+        while door.store.view.execution(run["id"]).attempt == 1:
+            workflows.step()
+    begin = Begin(run["id"], attempts)
+    door.store.apply(StartExecutions(epoch=door.store.view.epoch, begins=(begin,)))
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    workflows.finish()
+    await workflows.resume(run)
+    assert workflows.called == ["b"]
+
+
+@pytest.mark.parametrize(
+    ("broken", "repeated"),
+    [(["pay"], ["reserve", "pay", "ship"]), (["pay", "release"], ["pay", "ship"])],
+)
+async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeated):
+    nodes = {name: call(name) for name in ("reserve", "mail", "pay", "ship")}
+    nodes["release"] = call("release", compensates="reserve")
+    await workflows.create(nodes, "reserve -> mail", "mail -> pay", "pay -> ship")
+    await workflows.resume(await workflows.start(broken=broken))
+    assert workflows.called == repeated
+
+
+@pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
+async def test_steps_that_read_a_compensated_output_run_again(workflows, guarantee):
+    nodes = {
+        "mk": call("mk"),
+        "undo": call("undo", compensates="mk"),
+        "use": call("use${{ steps.mk.output }}", guarantee=guarantee),
+        "next": call("next${{ steps['use'].output }}"),
+        "mkdir": call("mkdir-${{ steps.mk.status }}"),
+        "z": call("z"),
+    }
+    await workflows.create(nodes, "mk -> use", "use -> next", "next -> mkdir", "mkdir -> z")
+    workflows.responses |= {"mk": "1", "use1": "1"}
+    run = await workflows.start(broken="z")
+    workflows.responses |= {"mk": "2", "use2": "2"}
+    if is_risky := guarantee == "at_most_once":
+        assert "step use is at_most_once and would run again" in await workflows.rejection(run)
+    await workflows.resume(run, force=is_risky)
+    assert workflows.called == ["mk", "use2", "next2", "z"]
+
+
+async def test_a_computed_reference_counts_as_reading_every_earlier_step(workflows):
+    nodes = {
+        "early": call("early${{ size(steps) > 9 }}"),
+        "mk": call("mk"),
+        "undo": call("undo", compensates="mk"),
+        "use": call("use${{ steps[item].output }}", each="['mk']"),
+        "look": call("${{ steps[item].status }}${{ '-steps' }}", each="['mk']"),
+        "z": call("z"),
+    }
+    await workflows.create(nodes, "early -> mk", "mk -> use", "use -> look", "look -> z")
+    workflows.responses["mk"] = "1"
+    run = await workflows.start(broken="z")
+    workflows.responses["mk"] = "2"
+    await workflows.resume(run)
+    assert workflows.called == ["mk", "use2", "z"]
+
+
+async def test_a_step_that_only_an_input_names_keeps_its_output(workflows):
+    nodes = {"mk": call("mk"), "use": call("use${{ steps[inputs.source].output }}")}
+    await workflows.create(nodes, "mk -> use", inputs={"source": "mk"})
+    workflows.responses["mk"] = "1"
+    await workflows.start()
+    assert workflows.called == ["mk", "use1"]
+
+
+def delete_run(door, run):
+    """Remove a run from the history, as a retention rule for its job does."""
+    assert door.history.wait_for(door.store.index, 60)
+    with door.history.cursor() as db:
+        db.execute("DELETE FROM executions WHERE id = $id", {"id": run})
+
+
+@pytest.mark.parametrize("consent", [{"force": True}, {"from": ["sub"]}])
+async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
+    workflows, door, consent
+):
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b", name="inner")
+    await workflows.create({"sub": {"type": "sub_workflow", "config": {"workflow": "inner"}}})
+    run = await workflows.start(broken="b")
+    delete_run(door, run["node_states"]["sub"]["execution_id"])
+    assert "step sub is no longer in the history" in await workflows.rejection(run)
+    await workflows.resume(run, **consent)
+    assert workflows.called == ["a", "b"]
+
+
+async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, client, door):
+    await workflows.create({"pay": call("pay", guarantee="at_most_once")})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    workflows.advance()
+    (step,) = (step for step in door.store.view.open_executions() if step.part)
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    delete_run(door, step.id)
+    assert "step pay is at_most_once" in await workflows.rejection(run)
+
+
+async def test_own_steps_inherit_at_most_once_and_other_steps_produce_a_warning(workflows, door):
+    await workflows.create({"a": call("a")}, name="inner")
+    nodes = {
+        "pay": call("pay"),
+        "read": call("read", guarantee="at_least_once"),
+        "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}},
+    }
+    response = await workflows.create(nodes, guarantee="at_most_once")
+    assert "another job or workflow: sub" in response.headers["X-Chronos-Warnings"]
+    steps = door.store.view.job("default/nightly").spec.steps
+    assert (steps["pay"].guarantee, steps["read"].guarantee) == ("at_most_once", "at_least_once")
+
+
+async def test_a_resumed_run_cleans_up_again_and_keeps_the_scheduled_time(workflows):
+    await workflows.create({"a": call("${{ run.scheduled_time }}")}, name="inner")
+    tidy = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+    nodes = {"load": call("load"), "tidy": tidy}
+    await workflows.create(nodes, "load -> tidy: complete")
+    run = await workflows.start(broken=["load"])
+    first = workflows.called
+    await workflows.resume(run)
+    assert workflows.called == first
+
+
+async def test_a_second_resume_must_be_forced(workflows, client):
+    await workflows.create({"a": call("a"), "b": call("b")}, "a -> b")
+    run = await workflows.start(broken="b")
+    workflows.broken.clear()
+    restart, key = f"{PATH}/runs/{run['id']}/restart", {"Idempotency-Key": "first"}
+    resumed = await said(client.post(restart, headers=key), 202)
+    assert f"already resumed as {resumed['id']} (pending)" in await workflows.rejection(run)
+    workflows.finish()
+    assert (await said(client.post(restart, headers=key), 202))["id"] == resumed["id"]
+    assert f"already resumed as {resumed['id']} (success)" in await workflows.rejection(run)
+    shown = await said(client.get(f"{PATH}/runs/{run['id']}"))
+    assert shown["resumed_as"] == [{"id": resumed["id"], "status": "success"}]
+    assert (await client.post(restart, json={"force": "yes"})).status_code == 400
+    await workflows.resume(run, force=True)
+    assert workflows.called == ["b"]
+
+
+def test_the_log_accepts_only_one_of_two_simultaneous_resumes():
+    flows = Flows()
+    job = flows.workflow({"a": call("a")}, concurrency="allow")
+    resume = {"replay_of": "exe_0", "checkpoint": Checkpoint(run="exe_0", job_id=job)}
+    flows.run(**resume)
+    rejected = flows.refused(TriggerJob(job_id=job, execution_id="exe_2", **resume))
+    assert rejected.message == "run exe_0 was already resumed as exe_1"
+
+
+async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflows, client):
+    await workflows.create({"pay": call("pay", guarantee="at_most_once")})
+    run = await said(client.post(f"{PATH}/trigger"), 202)
+    workflows.advance()
+    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    assert "step pay is at_most_once" in await workflows.rejection(run)
+    await workflows.resume(run, force=True)
+    assert workflows.called == ["pay"]
+
+
+async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, door):
+    await workflows.create({"fan": call("${{ item }}", each="['a']")})
+    await workflows.start()
+    for schema, has_records in ((9, False), (SCHEMA, True)):
+        _, tables = unpack(door.history.export_range(0, door.history.watermark, schema=schema), 0)
+        assert ("workflow_records" in tables) is has_records
+
+
+CHECK = {"type": "condition", "config": {"expression": "false"}}
+GUARDED = {"prep": call("prep"), "ok": CHECK, "drop": call("drop")}
+DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab"}
+
+
+@pytest.mark.parametrize(
+    ("nodes", "edges", "warning"),
+    [
+        (GUARDED, ["prep -> drop", "ok -> drop: true"], "runs after prep even if the condition ok"),
+        (GUARDED, ["ok -> prep: false", "prep -> drop", "ok -> drop: true"], ""),
+        (DELAYS, ["a -> b"], "but the run times out after 24h"),
+        (DELAYS, [], ""),
+    ],
+)
+async def test_a_surprising_definition_produces_a_warning(workflows, nodes, edges, warning):
+    header = (await workflows.create(nodes, *edges)).headers.get("X-Chronos-Warnings", "")
+    assert warning in header
+    assert bool(header) is bool(warning)
